@@ -52,6 +52,9 @@ PATHS = [
     Path("AMQP transient, publish to deliver, 16 B", "amqp", "memory", dict(payload=16, window=100)),
     Path("AMQP persistent, publish to acknowledgement, 16 B", "amqp", "sync", dict(payload=16, window=100, persistent=1)),
     Path("AMQP persistent, one message at a time", "amqp", "sync", dict(payload=16, window=1, persistent=1)),
+    Path("AMQP transient, to ten queues, each delivery", "amqp", "memory", dict(payload=64, window=100, subscribers=10, fan=10)),
+    Path("AMQP persistent, to ten queues, each delivery", "amqp", "sync",
+         dict(payload=64, window=100, subscribers=10, fan=10, persistent=1)),
 ]
 SHORT_S, LONG_S = 1, 4
 
