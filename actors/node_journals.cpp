@@ -6,6 +6,7 @@
 #include "actors/health/node_health.hpp"
 #include "actors/node.hpp"
 #include "actors/shard_places.hpp"
+#include "model/crc32c.hpp"
 #include "model/max_loops.hpp"
 #include "persistence/queue/types.hpp"
 #include "runtime/log.hpp"
@@ -15,6 +16,15 @@ namespace {
 
 std::string journal_directory(const Settings& settings, std::size_t number) {
   return settings.storage.path + "/journal/" + std::to_string(number);
+}
+
+/// The node's identity is made with its data, and kept nowhere else.
+JournalOwner journal_owner(const Services& services, std::size_t journals) {
+  const std::uint32_t cluster = crc32c(services.cluster_id);
+  for (std::size_t number = 0; number < journals; ++number)
+    if (const auto found = Journal::find_owner(services.loop.disk(), journal_directory(services.settings, number)))
+      return {cluster, found->node};
+  return {cluster, services.loop.random() | 1};
 }
 
 }  // namespace
@@ -44,11 +54,14 @@ Outcome<std::string> Node::open_journals() {
   if (!count) return Unexpected{count.error()};
   const std::uint64_t file_bytes = journal_file_bytes(*count);
   const std::uint64_t memory_bytes = budget_.cache_bytes(*count);
+  const JournalOwner owner = journal_owner(*services_.front(), *count);
   for (std::size_t number = 0; number < *count; ++number) {
     RecoveryReport report;
     auto& services = *services_[number % loops_.size()];
     auto journal = Journal::open(services.loop.disk(),
                                  {.directory = journal_directory(settings_, number),
+                                  .owner = owner,
+                                  .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
                                   .file_bytes = file_bytes,
                                   .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
                                   .memory_bytes = std::min(JournalOptions().memory_bytes, memory_bytes),
@@ -67,6 +80,9 @@ Outcome<std::string> Node::open_journals() {
       log::error("journal", "{}", place);
       if (!is_known) services.health->damage.report(place, {.text = place, .since_ms = services.loop.now_ms()});
     }
+    for (const LostEntries& lost : report.lost)
+      log::error("journal", "journal {}: shard {} has lost its entries {} to {}", number, lost.shard.value,
+                 lost.first.value, lost.last.value);
     journals_.push_back(std::move(*journal));
   }
   return ok;
@@ -117,6 +133,10 @@ Outcome<std::string> Node::place_shards() {
       place = i;
     }
   }
+  // A shard whose records have all gone stays, too: its log goes on where it ended.
+  for (std::uint32_t shard = 0; shard < shards_; ++shard)
+    for (std::size_t i = 0; i < journals_.size() && !found[shard]; ++i)
+      if (journals_[i]->shard_position(ShardId(shard)).last.value != 0) found[shard] = i;
   const std::vector<std::size_t> places = braid::place_shards(found, loops_.size());
   for (const EmptyLog& log : empty)
     if (places[log.shard.value] != log.journal) journals_[log.journal]->drop(log.partition, [](Errc) {});

@@ -190,9 +190,9 @@ class Registry : public Pinned<ClientRegistry::base> {
 
   Services& services_;
   Publisher publisher_;
-  std::vector<std::unique_ptr<Shard>> shards_;  ///< by number; null where another loop has it
-  std::size_t opening_ = 0;                     ///< sessions on their way into the log
-  Fifo<std::string> waiting_;                   ///< client identifiers whose sessions come behind those
+  std::vector<std::unique_ptr<Shard>> shards_;                 ///< by number; null where another loop has it
+  std::size_t opening_ = 0;                                    ///< sessions on their way into the log
+  Fifo<std::string> waiting_;                                  ///< client identifiers whose sessions come behind those
   std::vector<std::pair<Entry*, StateChange>> unstored_ends_;  ///< to be tried again
   std::unordered_map<std::uint64_t, std::shared_ptr<DeliveryQueue>> buried_;  ///< queues of sessions that are over
   struct PlaceOfEntry {

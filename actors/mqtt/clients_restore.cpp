@@ -141,7 +141,7 @@ void Registry::tick() {
   tick_ = after(kTickMs, [this] { tick(); });
   for (auto& [entry, change] : std::exchange(unstored_ends_, {})) store_end(*entry, std::move(change));
   look_after_logs(false);
-  services_.publish_names.trim(loop().wall_clock());
+  services_.publish_names.trim(services_.expiry_clock.now());
 }
 
 void Registry::load(Shard& shard) {
@@ -231,7 +231,7 @@ void Registry::adopt_some(Shard& shard) {
       [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
-        services_.publish_names.load(services_.log_of(shard.id), loop().wall_clock(),
+        services_.publish_names.load(services_.log_of(shard.id), services_.expiry_clock.now(),
                                      guard([this](const std::vector<std::uint64_t>& names) {
                                        names_.insert(names_.end(), names.begin(), names.end());
                                        read_one();
@@ -320,7 +320,7 @@ void Registry::subscribed_one() {
 }
 
 void Registry::restored(const SessionsRestored& told) {
-  services_.publish_names.know(told.names, loop().wall_clock());
+  services_.publish_names.know(told.names, services_.expiry_clock.now());
   if (++registries_restored_ < services_.clients.size()) return;
   services_.health->has_read("MQTT sessions");
   services_.clients_may_come.open(loop());

@@ -194,7 +194,9 @@ void PartitionHostActor::sweep_some() {
     sweeping_cursor_ = 0;
   }
   const auto now = services_.expiry_clock.now();
-  for (const PartitionId partition : slice) retain(partition, now);
+  std::map<ShardId, std::vector<LogStart>> starts;
+  for (const PartitionId partition : slice) retain(partition, now, starts);
+  for (const auto& [shard, of_shard] : starts) services_.log_of(shard).set_log_starts(of_shard, [](Errc) {});
   if (sweeping_journal_ < services_.journals.size()) {
     sweep_timer_ = after(1, [this] { sweep_some(); });
     return;
@@ -205,7 +207,8 @@ void PartitionHostActor::sweep_some() {
   sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
 }
 
-void PartitionHostActor::retain(PartitionId partition, Timestamp now) {
+void PartitionHostActor::retain(PartitionId partition, Timestamp now,
+                                std::map<ShardId, std::vector<LogStart>>& starts) {
   const auto place = services_.directory.find_partition(partition);
   if (!place) return;
   const ShardId shard = place->topic->partition(place->index)->shard;
@@ -220,7 +223,7 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now) {
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;
   if (start <= before) return;
-  services_.log_of(shard).set_log_start(partition, start, [](Errc) {});
+  starts[shard].push_back({partition, start});
   Removed& removed = removed_[place->topic->name];
   ++removed.partitions;
   removed.records += static_cast<std::uint64_t>(start.value - before.value);

@@ -61,8 +61,8 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void checkpoint_regularly();
   void sweep();
   void sweep_some();
-  /// Applies the topic's limits to one partition.
-  void retain(PartitionId partition, Timestamp now);
+  /// Applies the topic's limits to one partition; where its log is to begin later, that is added to `starts`.
+  void retain(PartitionId partition, Timestamp now, std::map<ShardId, std::vector<LogStart>>& starts);
   void report_removed();
 
   Services& services_;

@@ -284,9 +284,10 @@ void Partition::note_names(const OnceNames& once, std::optional<Offset> offset) 
   for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
     if (const std::uint64_t name = once.of(i)) names.push_back(PublishNames::at(name, placement_.id.value));
   if (offset)
-    services_.publish_names.note(log_, names, loop().wall_clock(), PublishNames::Place{placement_.id, *offset});
+    services_.publish_names.note(log_, names, services_.expiry_clock.now(),
+                                 PublishNames::Place{placement_.id, *offset});
   else
-    services_.publish_names.revoke(log_, names, loop().wall_clock());
+    services_.publish_names.revoke(log_, names, services_.expiry_clock.now());
 }
 
 // -- life -------------------------------------------------------------------------------------------------------------

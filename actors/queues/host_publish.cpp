@@ -132,6 +132,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
          .targets = targets,
          .last_offset_delta = static_cast<std::int32_t>(count) - 1,
          .max_timestamp = header->max_timestamp,
+         .arrived = services_.expiry_clock.now(),
          .durability = durability,
          .visible_at_once = true},
         guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));

@@ -83,7 +83,7 @@ void QueueHostActor::name_last(StoreJob& job, std::vector<std::pair<ShardId, std
     const auto last = job.last_in(*shard->journal);
     // What is noted may have gone to the queues with the request before this.
     if (last == job.last.end())
-      services_.publish_names.note(*shard->logs, together, loop().wall_clock());
+      services_.publish_names.note(*shard->logs, together, services_.expiry_clock.now());
     else
       last->names.insert(last->names.end(), together.begin(), together.end());
   }
@@ -160,10 +160,11 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   for (const QueueId queue : entry.queues) targets.push_back({queue_partition(queue, 0)});
   const PartitionId first = targets.front().partition;
   ShardLog& log = services_.log_of(shard_of(entry.queues.front()));
-  services_.publish_names.note(log, entry.names, loop().wall_clock(), PublishNames::Place{first, log.state(first).end});
+  services_.publish_names.note(log, entry.names, services_.expiry_clock.now(),
+                               PublishNames::Place{first, log.state(first).end});
   const auto arriving = arriving_.emplace(arriving_.end());
   const auto refused = [this, &log, names = std::move(entry.names)] {
-    services_.publish_names.revoke(log, names, loop().wall_clock());
+    services_.publish_names.revoke(log, names, services_.expiry_clock.now());
   };
   const Errc taken = entry.journal->append_shared(
       {.shard = log.shard(),
@@ -171,6 +172,7 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
        .targets = targets,
        .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
        .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
+       .arrived = services_.expiry_clock.now(),
        .durability = durability},
       guard([this, job, arriving, refused, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
         const Arriving arrived = std::move(*arriving);

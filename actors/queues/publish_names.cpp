@@ -48,6 +48,7 @@ void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
                                  .base_offset = end,
                                  .last_offset = end,
                                  .max_timestamp = now,
+                                 .arrived = now,
                                  .durability = Durability::os},
                                 [](Errc) {});
   if (taken != Errc::none) return;

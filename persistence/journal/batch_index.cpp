@@ -4,7 +4,7 @@
 // and for each: distance of its base offset from the offset expected next, last offset delta, timestamp's distance from
 // the batch before, length of the batch, and, unless it is lost, its position's distance from the end of the entry
 // before, in units of the alignment. A distance that is complemented (negative) belongs to a shared batch: the number
-// of its targets follows.
+// of its targets follows, with that of its groups from bit 9 on.
 #include "persistence/journal/batch_index.hpp"
 
 #include <algorithm>
@@ -14,6 +14,11 @@
 #include "persistence/journal/format.hpp"
 
 namespace braid::journal {
+namespace {
+
+constexpr unsigned kGroupsShift = 9;
+
+}  // namespace
 
 std::size_t find_batch(const BatchIndex& index, Offset offset) {
   const auto found = std::partition_point(index.begin(), index.end(),
@@ -29,16 +34,16 @@ void encode_section(std::span<const IndexEntry> index, ByteWriter& out) {
   std::uint32_t expected_position = 0;
   for (const IndexEntry& entry : index) {
     const std::int64_t distance = entry.base_offset.value - expected_offset;
-    const bool shared = entry.prefix != 0 && !entry.is_lost();
+    const bool shared = entry.sharing.targets != 0 && !entry.is_lost();
     out.varint(zigzag(shared ? ~distance : distance));
-    if (shared) out.varint((entry.prefix - targets_bytes(1)) / 16 + 1);
+    if (shared) out.varint(entry.sharing.targets | std::uint32_t{entry.sharing.groups} << kGroupsShift);
     out.varint(entry.last_offset_delta);
     out.varint(zigzag(static_cast<std::int64_t>(static_cast<std::uint64_t>(entry.max_timestamp.value) -
                                                 static_cast<std::uint64_t>(timestamp))));
     out.varint(entry.length);
     if (!entry.is_lost()) {
       out.varint((entry.position - expected_position) / kAlignment);
-      expected_position = entry.position + entry_bytes(entry.prefix + entry.length);
+      expected_position = entry.position + entry_bytes(entry.sharing.prefix_bytes() + entry.length);
     }
     expected_offset = entry.last_offset().value + 1;
     timestamp = entry.max_timestamp.value;
@@ -61,15 +66,15 @@ std::optional<BatchIndex> decode_section(const Bytes& section, std::uint32_t ent
     std::int64_t distance = in.zigzag64();
     if (distance < 0) {
       distance = ~distance;
-      const std::uint64_t targets = in.varint();
-      if (targets == 0 || targets > kMaxTargets) return std::nullopt;
-      entry.prefix = targets_bytes(static_cast<std::uint32_t>(targets));
+      const std::uint64_t both = in.varint(), groups = both >> kGroupsShift;
+      entry.sharing = {static_cast<std::uint16_t>(both % (1u << kGroupsShift)), static_cast<std::uint16_t>(groups)};
+      if (groups > kMaxTargets || !entry.sharing.is_possible()) return std::nullopt;
     }
     entry.last_offset_delta = in.varint32();
     const std::int64_t elapsed = in.zigzag64();
     entry.length = in.varint32();
     if (in.failed() || distance > std::numeric_limits<std::int64_t>::max() - expected_offset ||
-        entry.length > kMaxBodyBytes || (entry.prefix != 0 && entry.is_lost()))
+        entry.length > kMaxBodyBytes || (entry.sharing.targets != 0 && entry.is_lost()))
       return std::nullopt;
     entry.base_offset = Offset(expected_offset + distance);
     if (entry.base_offset.value > std::numeric_limits<std::int64_t>::max() - entry.last_offset_delta - 1)
@@ -80,10 +85,10 @@ std::optional<BatchIndex> decode_section(const Bytes& section, std::uint32_t ent
     if (!entry.is_lost()) {
       const std::uint64_t position = expected_position + std::uint64_t{in.varint32()} * kAlignment;
       if (in.failed() || position < kFileHeaderBytes ||
-          position + entry_bytes(entry.prefix + entry.length) > entries_end)
+          position + entry_bytes(entry.sharing.prefix_bytes() + entry.length) > entries_end)
         return std::nullopt;
       entry.position = static_cast<std::uint32_t>(position);
-      expected_position = position + entry_bytes(entry.prefix + entry.length);
+      expected_position = position + entry_bytes(entry.sharing.prefix_bytes() + entry.length);
     }
     index.push_back(entry);
   }

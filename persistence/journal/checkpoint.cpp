@@ -1,13 +1,13 @@
 // Braid, Apache-2.0.
 //
-//   magic u64 | version u32 | sequence u64 | position: file u32, offset u32
-//   files: count, then id, end, flags, chain, control entries
+//   magic u64 | version u32 | sequence u64 | position: file u32, offset u32 | shards
+//   files: count, then id, end, flags, chain, control entries; without a footer arrivals and shards
 //   partitions: each a 1 (3: something of it was erased), id, shard, log start, end, end on disk, segments, producers;
 //     then a 0
 //   CRC32C of all that
 //
 // Version 1 has the number of partitions before them instead of the ones and the zero; version 2 knows of no batches
-// that were moved or erased.
+// that were moved or erased, version 3 of no shards.
 #include "persistence/journal/checkpoint.hpp"
 
 #include <algorithm>
@@ -23,7 +23,7 @@ namespace braid::journal {
 namespace {
 
 constexpr std::uint64_t kMagic = 0x4252414944434b50ull;  // "BRAIDCKP"
-constexpr std::uint32_t kVersionWithCount = 1, kVersionOfFormat1 = 2;
+constexpr std::uint32_t kVersionWithCount = 1, kVersionOfFormat1 = 2, kVersionOfFormat2 = 3;
 constexpr std::uint8_t kSealedFile = 1;
 constexpr std::uint8_t kRow = 1, kRowErased = 2;
 constexpr std::uint8_t kListGapBefore = 1, kListMoved = 2;
@@ -68,6 +68,14 @@ void encode_file(const FileInfo& file, std::uint32_t end, ByteWriter& out) {
     if (control.kind == EntryKind::erase) out.varint(static_cast<std::uint64_t>(control.last.value));
   }
   encode_arrivals(file, out);
+  if (!file.sealed) encode_shards(file.shards_at_end, out);
+}
+
+bool decode_shards_of(std::uint32_t version, ByteReader& in, ShardPositions& to) {
+  if (version <= kVersionOfFormat2) return true;
+  auto shards = decode_shards(in);
+  if (shards) to = std::move(*shards);
+  return shards.has_value();
 }
 
 bool decode_file(ByteReader& in, Store& store, std::uint32_t version) {
@@ -97,7 +105,8 @@ bool decode_file(ByteReader& in, Store& store, std::uint32_t version) {
     control.last = Offset(static_cast<std::int64_t>(last));
     file.controls.push_back(control);
   }
-  return version <= kVersionOfFormat1 || decode_arrivals(in, file);
+  if (version > kVersionOfFormat1 && !decode_arrivals(in, file)) return false;
+  return file.sealed || decode_shards_of(version, in, file.shards_at_end);
 }
 
 Offset decode_offset(ByteReader& in) {
@@ -167,7 +176,7 @@ bool decode_head(ByteReader& in, CheckpointHead& head) {
   head.sequence = in.u64();
   head.position.file = in.u32();
   head.position.offset = in.u32();
-  return !in.failed() && head.position.file != 0;
+  return !in.failed() && head.position.file != 0 && decode_shards_of(head.version, in, head.shards);
 }
 
 bool checksum_holds(const Bytes& bytes) {
@@ -199,6 +208,7 @@ Bytes CheckpointEncoder::next() {
     out.u64(head_.sequence);
     out.u32(head_.position.file);
     out.u32(head_.position.offset);
+    encode_shards(head_.shards, out);
     out.varint(files_.size());
   }
   for (; next_file_ < files_.size() && out.size() < kSliceBytes; ++next_file_) {
@@ -271,6 +281,7 @@ bool decode_checkpoint(const Bytes& bytes, Store& store, CheckpointHead& head) {
   if (!checksum_holds(bytes)) return false;
   ByteReader in(bytes.slice(0, bytes.size() - 4));
   if (!decode_head(in, head)) return false;
+  store.shards.restore(head.shards);
   const std::uint64_t files = in.varint();
   if (in.failed() || files > in.remaining() / 6) return false;
   for (std::uint64_t i = 0; i < files; ++i)

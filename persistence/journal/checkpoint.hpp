@@ -19,12 +19,13 @@
 namespace braid::journal {
 
 /// Of the checkpoints that are written; older ones are read.
-inline constexpr std::uint32_t kCheckpointVersion = 3;
+inline constexpr std::uint32_t kCheckpointVersion = 4;
 
 struct CheckpointHead {
   std::uint32_t version = kCheckpointVersion;
   std::uint64_t sequence = 0;
   Writer::Position position;  ///< file 0 does not occur; offset 0: the file's beginning
+  ShardPositions shards{};    ///< at that position
 };
 
 class CheckpointEncoder {

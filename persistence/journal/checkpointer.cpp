@@ -4,6 +4,7 @@
 //   rename
 #include "persistence/journal/checkpointer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace braid::journal {
@@ -17,6 +18,7 @@ void Checkpointer::start(std::function<void(Errc)> done) {
   written_ = 0;
   hold_places([this] {
     current_.position = writer_.position();
+    current_.shards = store_.shards.positions();
     writer_.barrier([this](Errc error) { error == Errc::none ? create() : fail(error); });
   });
 }
@@ -33,6 +35,9 @@ void Checkpointer::create() {
   store_.disk.create(path_, while_alive(store_, [this](IoResult<std::shared_ptr<File>> file) {
                        if (!file) return then(nullptr)(Unexpected{file.error()});
                        file_ = std::move(*file);
+                       // Files that were closed since may be among those that it does not name.
+                       for (ShardPosition& at : current_.shards)
+                         at.first = std::min(store_.shards.position(at.shard).first, RaftIndex(at.last.value + 1));
                        encoder_.emplace(store_, current_);
                        write_slice();
                      }));

@@ -15,6 +15,7 @@
 #include "persistence/journal/batch_index.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/journal/partition_table.hpp"
+#include "persistence/journal/shard_table.hpp"
 
 namespace braid::journal {
 
@@ -58,6 +59,7 @@ struct FileInfo {
   Arrivals arrivals;             ///< of its entries; in a file of version 1 when it was changed last
   std::vector<IndexList> lists;
   std::vector<ControlEntry> controls;
+  ShardPositions shards_at_end;  ///< from when it is rolled until it is sealed
 
   /// More of it is dead than alive.
   bool is_sparse() const { return live_bytes * 2 < end; }

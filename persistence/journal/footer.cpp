@@ -129,11 +129,12 @@ bool FooterBuilder::step() {
   if (!std::exchange(joined_, true)) {
     end_piece(sections_writer_, footer_.pieces);
     end_piece(directory_writer_, directory_);
-    ByteWriter count(16);
-    count.varint(entries_);
-    directory_bytes_ = static_cast<std::uint32_t>(count.size());
+    ByteWriter head;
+    encode_shards(file_.shards_at_end, head);
+    head.varint(entries_);
+    directory_bytes_ = static_cast<std::uint32_t>(head.size());
     for (const Bytes& piece : directory_) directory_bytes_ += static_cast<std::uint32_t>(piece.size());
-    footer_.pieces.push_back(count.finish());
+    footer_.pieces.push_back(head.finish());
     std::move(directory_.begin(), directory_.end(), std::back_inserter(footer_.pieces));
   }
   for (std::size_t bytes = 0; next_checksum_ < footer_.pieces.size() && bytes < kChecksumBytes; ++next_checksum_) {
@@ -220,7 +221,14 @@ Footer FooterBuilder::finish() {
 }
 
 DirectoryReader::DirectoryReader(const FooterTrailer& trailer, Bytes directory)
-    : trailer_(trailer), in_(std::move(directory)), left_(in_.varint()) {
+    : trailer_(trailer), in_(std::move(directory)) {
+  if (trailer.version >= kFormatWithShards) {
+    if (auto shards = decode_shards(in_))
+      shards_ = std::move(*shards);
+    else
+      in_.fail();
+  }
+  left_ = in_.varint();
   if (left_ > in_.remaining() / 3) in_.fail();
 }
 
@@ -242,12 +250,12 @@ bool DirectoryReader::next(DirectoryEntry& entry) {
   return true;
 }
 
-std::optional<std::vector<DirectoryEntry>> decode_directory(const FooterTrailer& trailer, const Bytes& directory) {
+std::optional<FileDirectory> decode_directory(const FooterTrailer& trailer, const Bytes& directory) {
   DirectoryReader reader(trailer, directory);
   std::vector<DirectoryEntry> entries;
   for (DirectoryEntry entry; reader.next(entry);) entries.push_back(std::move(entry));
   if (reader.failed()) return std::nullopt;
-  return entries;
+  return FileDirectory{reader.shards(), std::move(entries)};
 }
 
 }  // namespace braid::journal

@@ -80,6 +80,8 @@ class DirectoryReader {
  public:
   DirectoryReader(const FooterTrailer&, Bytes directory);
 
+  /// Where the file left them.
+  const ShardPositions& shards() const { return shards_; }
   /// False at the end, and when there is something impossible.
   bool next(DirectoryEntry&);
   bool failed() const { return in_.failed(); }
@@ -87,10 +89,15 @@ class DirectoryReader {
  private:
   FooterTrailer trailer_;
   ByteReader in_;
-  std::uint64_t left_;
+  ShardPositions shards_;
+  std::uint64_t left_ = 0;
 };
-/// All of them, or nothing when one is impossible.
-std::optional<std::vector<DirectoryEntry>> decode_directory(const FooterTrailer&, const Bytes& directory);
+struct FileDirectory {
+  ShardPositions shards;
+  std::vector<DirectoryEntry> entries;
+};
+/// All of it, or nothing when something is impossible.
+std::optional<FileDirectory> decode_directory(const FooterTrailer&, const Bytes& directory);
 
 /// Segments are written the same way into directories and checkpoints.
 void encode_segment(const Segment&, ByteWriter& out);

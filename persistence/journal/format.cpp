@@ -20,7 +20,7 @@ constexpr std::uint64_t kTrailerMagic = 0x4252414944464f54ull;  // "BRAIDFOT"
 constexpr std::uint64_t kSyncedMagic = 0x425241494453594eull;   // "BRAIDSYN"
 
 constexpr std::uint64_t kGapBit = 1ull << 63;
-constexpr std::uint8_t kKnownFlags = EntryHeader::kGapBefore | EntryHeader::kMoved;
+constexpr std::uint8_t kKnownFlags = EntryHeader::kGapBefore | EntryHeader::kMoved | EntryHeader::kStaged;
 
 std::uint32_t header_checksum(const std::uint8_t* header, std::uint32_t seed, std::uint32_t position) {
   return crc32c(std::span(header + 4, kEntryHeaderBytes - 4), seed ^ position);
@@ -33,7 +33,12 @@ bool is_intact(std::span<const std::uint8_t> bytes, std::uint32_t seed, std::uin
 
 bool is_known(std::uint8_t kind, std::uint8_t flags) {
   return kind >= static_cast<std::uint8_t>(EntryKind::record_batch) &&
-         kind <= static_cast<std::uint8_t>(EntryKind::erase) && (flags & ~kKnownFlags) == 0;
+         kind <= static_cast<std::uint8_t>(EntryKind::log_starts) && (flags & ~kKnownFlags) == 0;
+}
+
+bool has_body(EntryKind kind) {
+  return kind == EntryKind::record_batch || kind == EntryKind::shared_batch || kind == EntryKind::shard_table ||
+         kind == EntryKind::log_starts;
 }
 
 bool is_version(std::uint32_t version) {
@@ -77,7 +82,8 @@ void encode(const EntryHeader& header, std::uint32_t seed, std::uint32_t positio
   store_big(to + 32, header.base_offset.value);
   store_big(to + 40, header.max_timestamp.value);
   store_big(to + 48, header.synced);
-  store_big(to + 52, header.targets);
+  store_big(to + 52, header.sharing.groups);
+  store_big(to + 54, header.sharing.targets);
   store_big(to + 56, static_cast<std::uint32_t>(header.term.value));
   store_big(to + 60, to_seconds(header.arrived));
   store_big(to + 64, header.index.value);
@@ -100,18 +106,19 @@ std::optional<EntryHeader> decode_entry_header(std::span<const std::uint8_t> byt
   header.base_offset = Offset(load_big<std::int64_t>(from + 32));
   header.max_timestamp = Timestamp(load_big<std::int64_t>(from + 40));
   header.synced = load_big<std::uint32_t>(from + 48);
-  header.targets = load_big<std::uint32_t>(from + 52);
+  header.sharing = {.targets = load_big<std::uint16_t>(from + 54), .groups = load_big<std::uint16_t>(from + 52)};
   header.term = Term(load_big<std::uint32_t>(from + 56));
   header.arrived = from_seconds(load_big<std::uint32_t>(from + 60));
   header.index = RaftIndex(load_big<std::uint64_t>(from + 64));
   // What a checksum vouches for was written by us, but fuzzers and hostile disks can make a checksum too.
   if (header.body_length > kMaxBodyBytes || header.base_offset.value < 0 || header.synced > position ||
       header.base_offset.value > std::numeric_limits<std::int64_t>::max() - header.last_offset_delta - 1 ||
-      (header.kind == EntryKind::record_batch || header.kind == EntryKind::shared_batch) != (header.body_length > 0))
+      has_body(header.kind) != (header.body_length > 0) ||
+      (header.index.value != 0 && !header.shard_entry().is_possible()))
     return std::nullopt;
   if (header.kind != EntryKind::shared_batch)
-    header.targets = 0;
-  else if (header.targets == 0 || header.targets > kMaxTargets || header.body_length <= targets_bytes(header.targets))
+    header.sharing = {};
+  else if (!header.sharing.is_possible() || header.body_length <= header.sharing.prefix_bytes())
     return std::nullopt;
   return header;
 }
@@ -120,31 +127,63 @@ bool is_from_later_version(std::span<const std::uint8_t> bytes, std::uint32_t se
   return is_intact(bytes, seed, position) && !is_known(bytes[12], bytes[13]);
 }
 
-void encode_targets(std::span<const SharedTarget> targets, std::uint8_t* to) {
+void encode_prefix(std::span<const SharedTarget> targets, std::span<const ShardEntry> groups, std::uint8_t* to) {
   std::uint8_t* at = to;
   for (const SharedTarget& target : targets) {
     store_big(at, target.partition.value);
     store_big(at + 8, static_cast<std::uint64_t>(target.base_offset.value) | (target.gap_before ? kGapBit : 0));
     at += 16;
   }
+  for (const ShardEntry& group : groups) {
+    store_big(at, group.shard.value);
+    store_big(at + 4, static_cast<std::uint32_t>(group.term.value));
+    store_big(at + 8, group.index.value);
+    at += 16;
+  }
   store_big(at, crc32c(std::span<const std::uint8_t>(to, at)));
   store_big(at + 4, std::uint32_t{0});
 }
 
-std::optional<std::vector<SharedTarget>> decode_targets(const EntryHeader& header, std::span<const std::uint8_t> body) {
-  const std::uint32_t length = targets_bytes(header.targets);
-  if (header.targets == 0 || body.size() < length) return std::nullopt;
+std::optional<SharedPrefix> decode_prefix(const EntryHeader& header, std::span<const std::uint8_t> body) {
+  const std::uint32_t length = header.sharing.prefix_bytes();
+  if (length == 0 || body.size() < length) return std::nullopt;
   if (load_big<std::uint32_t>(body.data() + length - 8) != crc32c(body.first(length - 8))) return std::nullopt;
-  std::vector<SharedTarget> targets(header.targets);
-  for (std::size_t i = 0; i < targets.size(); ++i) {
-    const std::uint8_t* at = body.data() + 16 * i;
+  SharedPrefix prefix{std::vector<SharedTarget>(header.sharing.targets),
+                      std::vector<ShardEntry>(header.sharing.groups)};
+  const std::uint8_t* at = body.data();
+  for (SharedTarget& target : prefix.targets) {
     const auto offset = load_big<std::uint64_t>(at + 8);
-    targets[i] = {PartitionId(load_big<std::uint64_t>(at)), Offset(static_cast<std::int64_t>(offset & ~kGapBit)),
-                  (offset & kGapBit) != 0};
-    if (targets[i].base_offset.value > std::numeric_limits<std::int64_t>::max() - header.last_offset_delta - 1)
+    target = {PartitionId(load_big<std::uint64_t>(at)), Offset(static_cast<std::int64_t>(offset & ~kGapBit)),
+              (offset & kGapBit) != 0};
+    if (target.base_offset.value > std::numeric_limits<std::int64_t>::max() - header.last_offset_delta - 1)
       return std::nullopt;
+    at += 16;
   }
-  return targets;
+  for (ShardEntry& group : prefix.groups) {
+    group = {ShardId(load_big<std::uint32_t>(at)), Term(load_big<std::uint32_t>(at + 4)),
+             RaftIndex(load_big<std::uint64_t>(at + 8))};
+    if (group.index.value != 0 && !group.is_possible()) return std::nullopt;
+    at += 16;
+  }
+  return prefix;
+}
+
+Bytes encode_log_starts(std::span<const LogStart> starts) {
+  ByteWriter out(16 * starts.size());
+  for (const LogStart& start : starts) {
+    out.u64(start.partition.value);
+    out.i64(start.offset.value);
+  }
+  return out.finish();
+}
+
+std::vector<LogStart> decode_log_starts(const Bytes& body) {
+  std::vector<LogStart> starts;
+  for (ByteReader in(body); in.remaining() > 0;) {
+    starts.push_back({PartitionId(in.u64()), Offset(in.i64())});
+    if (in.failed() || starts.back().offset.value < 0 || starts.back().offset.value == INT64_MAX) return {};
+  }
+  return starts;
 }
 
 void encode(const FileHeader& header, std::uint8_t* to) {
@@ -155,13 +194,15 @@ void encode(const FileHeader& header, std::uint8_t* to) {
   store_big(to + 24, header.previous);
   store_big(to + 32, header.previous_end);
   store_big(to + 36, header.previous_synced);
+  store_big(to + 40, header.owner.node);
+  store_big(to + 48, header.owner.cluster);
   store_big(to + 60, crc32c(std::span<const std::uint8_t>(to, 60)));
 }
 
 std::optional<FileHeader> decode_file_header(std::span<const std::uint8_t> bytes) {
   if (bytes.size() < kFileHeaderBytes) return std::nullopt;
   const std::uint8_t* from = bytes.data();
-  if (load_big<std::uint64_t>(from) != kFileMagic || !is_version(load_big<std::uint32_t>(from + 8)) ||
+  if (load_big<std::uint64_t>(from) != kFileMagic || load_big<std::uint32_t>(from + 8) < kOldestFormat ||
       load_big<std::uint32_t>(from + 60) != crc32c(std::span<const std::uint8_t>(from, 60)))
     return std::nullopt;
   FileHeader header;
@@ -170,6 +211,7 @@ std::optional<FileHeader> decode_file_header(std::span<const std::uint8_t> bytes
   header.previous = load_big<std::uint64_t>(from + 24);
   header.previous_end = load_big<std::uint32_t>(from + 32);
   header.previous_synced = load_big<std::uint32_t>(from + 36);
+  header.owner = {.cluster = load_big<std::uint32_t>(from + 48), .node = load_big<std::uint64_t>(from + 40)};
   if (header.previous >= header.id && header.previous != 0) return std::nullopt;
   if (header.previous_synced > header.previous_end) return std::nullopt;
   return header;

@@ -4,35 +4,40 @@
 //
 // A journal is a chain of files `0000000000000007.journal` (the id in hexadecimal, growing, never reused):
 //
-//     0   file header, 64 bytes       magic, version, id; which file came before, and where that one ends
+//     0   file header, 64 bytes       magic, version, id, owner; which file came before, and where that one ends
 //    64   entry | entry | entry ...   each a 72-byte header, a body, zeros up to a multiple of 8
 //     e   section | section ...       footer, once the file is sealed: per partition its batches, delta-encoded
-//     d   directory                   per partition what the file did to it, and where its section lies
+//     d   directory                   per shard where the file left its log; per partition what the file did to it, and
+//                                     where its section lies
 //   n-64  trailer                     where the entries end and the directory lies; the last bytes of the file
 //
-// Worked example: file 7 follows file 6, which ended at 1,048,000. Partition 5 (shard 1) appends a batch of 200 bytes
-// with offsets 40 to 44, the first entry of the file:
+// A file's first entry is the table of the journal's shards (kind 8, shard_table.hpp), and so is the first
+// behind a start, and one in every 16 MiB.
 //
-//    64  header checksum u32   CRC32C of bytes 68 to 135, seeded with (7, 64): the same bytes copied to another place
+// Worked example: file 7 follows file 6, which ended at 1,048,000. Partition 5 (shard 1) appends a batch of 200 bytes
+// with offsets 40 to 44, the shard's 913th entry; the table before it took 80 bytes:
+//
+//   144  header checksum u32   CRC32C of bytes 148 to 215, seeded with (7, 144): the same bytes copied elsewhere
 //                              or left over from another file are no entry
-//    68  body checksum u32     CRC32C of the 200 bytes
-//    72  body length u32       200
-//    76  kind u8               1, a record batch
-//    77  flags u8              0; bit 0: what came before offset 40 was never on disk (durability memory); bit 1: the
-//                              batch was in the log before, and this is its new place
-//    78  magic u16             0xB7A1
-//    80  partition u64         5
-//    88  shard u32             1
-//    92  last offset delta u32 4
-//    96  base offset i64       40
-//   104  maximum timestamp i64
-//   112  synced u32            how far this file was known to be on the disk when the entry was written; 0 here
-//   116  targets u32           0; how many partitions share the batch, see below
-//   120  raft term u32
-//   124  arrived u32           when the batch came, in seconds since 1970, rounded up; 0: unknown
-//   128  raft index u64
-//   136  body, 200 bytes
-//   336  the next entry (336 is a multiple of 8)
+//   148  body checksum u32     CRC32C of the 200 bytes
+//   152  body length u32       200
+//   156  kind u8               1, a record batch
+//   157  flags u8              0; bit 0: what came before offset 40 was never on disk (durability memory); bit 1: the
+//                              batch was in the log before, and this is its new place; bit 2: staged
+//   158  magic u16             0xB7A1
+//   160  partition u64         5
+//   168  shard u32             1
+//   172  last offset delta u32 4
+//   176  base offset i64       40
+//   184  maximum timestamp i64
+//   192  synced u32            how far this file was known to be on the disk when the entry was written; 0 here
+//   196  groups u16            0
+//   198  targets u16           0; how many partitions share the batch, see below
+//   200  raft term u32         of the node's start that wrote it
+//   204  arrived u32           when the batch came, in seconds since 1970, rounded up; 0: unknown
+//   208  raft index u64        913; 0 in what is no entry of a shard's log, but the node's own affair
+//   216  body, 200 bytes
+//   416  the next entry (416 is a multiple of 8)
 //
 // A batch that goes to several partitions at once (a message routed to many queues) is stored once, kind 6. Its body
 // begins with where it belongs; the batch's own bytes are the same for all and bear none of these offsets:
@@ -40,13 +45,15 @@
 //     0   partition u64, base offset i64      of the first target, as in the header; the offset's sign bit is the gap
 //    16   partition u64, base offset i64      flag of this target
 //   ...
-//  16 n   checksum u32                        of these n targets, so that a damaged batch still tells whose it was
-//         zero u32
-//  16n+8  the record batch
+//  16 n   shard u32, term u32, index u64      for each of g groups: the targets of one shard, whose entry this is
+//   ...
+//  16 (n+g)    checksum u32                   of all that, so that a damaged batch still tells whose it was
+//              zero u32
+//  16 (n+g)+8  the record batch
 //
-// The shard in the header is that of the first; queues of other shards have theirs in their ids (../queue/types.hpp).
-// The header's field at 116, zero in other kinds, holds n (1 to 256); last offset delta and timestamp are the batch's
-// and the same for all targets. The body checksum covers all of it. Each partition's index points at the entry.
+// A queue has its shard in its id (../queue/types.hpp), other targets have the header's. The header holds g and n (1 to
+// 256), and no index; last offset delta and timestamp are the batch's and the same for all targets. The body checksum
+// covers all of it. Each partition's index points at the entry.
 //
 // The `synced` field tells damage from a torn tail: unreadable bytes below a position that a later entry calls synced
 // were acknowledged and are damage; above it nobody was promised anything, and the tail is cut there.
@@ -60,9 +67,13 @@
 // was synced and how far. It outlives the process, so a last file that was cut short behind a kill is found out, though
 // nothing that is left in the journal knows how long it was.
 //
-// Place for what comes later: more kinds (Raft's hard state), files in an object tier (a directory entry needs only the
-// file's id). A reader that meets a kind or version it does not know refuses the file rather than guess. Files of
-// version 1 are read as they are: their terms were 0, and so are their times of arrival.
+// A staged entry is a piece of another replica's snapshot, which nobody sees until one entry puts all of it in force. A
+// single node writes neither, and passes over the pieces.
+//
+// Place for what comes later: more kinds, files in an object tier (a directory entry needs only the file's id). A
+// reader that meets a kind or version it does not know refuses the file rather than guess. Older files are read as they
+// are, and not appended to: version 2 has no owner, terms, indexes or tables of shards, version 1 no times of arrival
+// either.
 #pragma once
 
 #include <algorithm>
@@ -74,10 +85,11 @@
 #include <vector>
 
 #include "model/ids.hpp"
+#include "persistence/journal/journal.hpp"
 
 namespace braid::journal {
 
-inline constexpr std::uint32_t kFormatVersion = 2, kOldestFormat = 1;
+inline constexpr std::uint32_t kFormatVersion = 3, kFormatWithShards = 3, kOldestFormat = 1;
 inline constexpr std::uint32_t kFileHeaderBytes = 64;
 inline constexpr std::uint32_t kEntryHeaderBytes = 72;
 inline constexpr std::uint32_t kTrailerBytes = 64;
@@ -91,14 +103,18 @@ constexpr std::uint32_t align_up(std::uint32_t position) {
 }
 /// Targets of one shared batch.
 inline constexpr std::uint32_t kMaxTargets = 256;
-/// What lies between the header of a shared batch and the batch.
-constexpr std::uint32_t targets_bytes(std::uint32_t targets) {
-  return targets == 0 ? 0 : 16 * targets + 8;
-}
-/// The other way round.
-constexpr std::uint32_t targets_in(std::uint32_t prefix) {
-  return prefix == 0 ? 0 : (prefix - 8) / 16;
-}
+/// As many as a catalog may have.
+inline constexpr std::uint32_t kMaxShards = 4096;
+/// Among how many a batch is shared; zeros when it is one partition's.
+struct Sharing {
+  std::uint16_t targets = 0;
+  std::uint16_t groups = 0;  ///< none when it has moved
+
+  /// What lies between the entry's header and the batch.
+  constexpr std::uint32_t prefix_bytes() const { return targets == 0 ? 0 : 16u * (targets + groups) + 8; }
+  constexpr bool is_possible() const { return targets != 0 && targets <= kMaxTargets && groups <= targets; }
+  bool operator==(const Sharing&) const = default;
+};
 /// Bytes that an entry with a body of this length takes.
 constexpr std::uint32_t entry_bytes(std::uint32_t body_length) {
   return align_up(kEntryHeaderBytes + body_length);
@@ -112,10 +128,21 @@ enum class EntryKind : std::uint8_t {
   truncate = 5,      ///< base offset: the partition's new end; no body
   shared_batch = 6,  ///< a record batch of several partitions
   erase = 7,         ///< from the base offset to the last one there are no records any more; no body
+  shard_table = 8,   ///< where the shards' logs stand before the next entry
+  log_starts = 9,    ///< new log starts of several partitions of a shard: partition u64, offset i64 of each
+};
+
+/// An entry's place in the log of a shard.
+struct ShardEntry {
+  ShardId shard;
+  Term term{0};  ///< below 2^32
+  RaftIndex index{0};
+
+  bool is_possible() const { return shard.value < kMaxShards && index.value != 0 && index.value < INT64_MAX; }
 };
 
 struct EntryHeader {
-  static constexpr std::uint8_t kGapBefore = 1, kMoved = 2;
+  static constexpr std::uint8_t kGapBefore = 1, kMoved = 2, kStaged = 4;
 
   std::uint32_t body_checksum = 0;
   std::uint32_t body_length = 0;
@@ -127,13 +154,15 @@ struct EntryHeader {
   Offset base_offset;
   Timestamp max_timestamp{-1};
   std::uint32_t synced = 0;
-  std::uint32_t targets = 0;  ///< of a shared batch
-  Term term;                  ///< below 2^32
-  Timestamp arrived{-1};      ///< whole seconds; -1: unknown
+  Sharing sharing;
+  Term term;              ///< below 2^32
+  Timestamp arrived{-1};  ///< whole seconds; -1: unknown
   RaftIndex index;
 
   Offset last_offset() const { return Offset(base_offset.value + last_offset_delta); }
   bool is_moved() const { return flags & kMoved; }
+  bool is_staged() const { return flags & kStaged; }
+  ShardEntry shard_entry() const { return {shard, term, index}; }
 };
 
 /// Whose a shared batch is.
@@ -143,12 +172,19 @@ struct SharedTarget {
   bool gap_before = false;
 };
 
+/// What lies before a shared batch.
+struct SharedPrefix {
+  std::vector<SharedTarget> targets;
+  std::vector<ShardEntry> groups;
+};
+
 struct FileHeader {
   std::uint32_t version = kFormatVersion;
   std::uint64_t id = 0;
   std::uint64_t previous = 0;         ///< 0: the first file
   std::uint32_t previous_end = 0;     ///< what lies behind it in the previous file failed and never counted
   std::uint32_t previous_synced = 0;  ///< as much of it was known to be on the disk
+  JournalOwner owner;                 ///< nobody before version 3
 };
 
 struct FooterTrailer {
@@ -189,12 +225,17 @@ std::optional<EntryHeader> decode_entry_header(std::span<const std::uint8_t> byt
 /// Whether decode_entry_header refused only a kind or flag of a later version.
 bool is_from_later_version(std::span<const std::uint8_t> bytes, std::uint32_t seed, std::uint32_t position);
 
-/// Writes targets_bytes(targets.size()) bytes.
-void encode_targets(std::span<const SharedTarget> targets, std::uint8_t* to);
-/// The targets of a shared batch from the beginning of its body; nothing if they are damaged or impossible.
-std::optional<std::vector<SharedTarget>> decode_targets(const EntryHeader&, std::span<const std::uint8_t> body);
+/// Writes Sharing::prefix_bytes bytes.
+void encode_prefix(std::span<const SharedTarget> targets, std::span<const ShardEntry> groups, std::uint8_t* to);
+/// From the beginning of a shared batch's body; nothing if it is damaged or impossible.
+std::optional<SharedPrefix> decode_prefix(const EntryHeader&, std::span<const std::uint8_t> body);
+
+Bytes encode_log_starts(std::span<const LogStart>);
+/// None if one is impossible.
+std::vector<LogStart> decode_log_starts(const Bytes& body);
 
 void encode(const FileHeader&, std::uint8_t* to);
+/// Of any version: the header's layout stays.
 std::optional<FileHeader> decode_file_header(std::span<const std::uint8_t> bytes);
 void encode(const FooterTrailer&, std::uint8_t* to);
 std::optional<FooterTrailer> decode_trailer(std::span<const std::uint8_t> bytes);

@@ -37,6 +37,8 @@ class FileJournal final : public Journal {
     for (const std::uint32_t id : recovered.unsealed) seal(*store_.files.find(id));
   }
 
+  ShardPosition shard_position(ShardId shard) const override { return store_.shards.position(shard); }
+
   void create(PartitionId partition, ShardId shard) override { store_.partitions.find_or_insert(partition, shard); }
   bool knows(PartitionId partition) const override { return find(partition) != nullptr; }
 
@@ -87,27 +89,32 @@ class FileJournal final : public Journal {
     return row->max_timestamp_offset;
   }
 
-  Errc set_log_start(PartitionId partition, Offset offset, AppendDone done) override {
-    const std::uint32_t number = store_.partitions.find(partition);
-    if (number == PartitionTable::kNone) return Errc::unknown_partition;
-    Row& row = store_.partitions[number];
-    if (offset.value < 0 || offset > row.end) return Errc::offset_out_of_range;
-    if (offset > row.log_start) move_start(store_, row, offset);
-    if (!row.stored) {  // there is nothing on the disk that could come back
-      writer_.answer(std::move(done), Errc::none);
-      return Errc::none;
+  Errc set_log_starts(std::span<const LogStart> starts, AppendDone done) override {
+    for (const LogStart& start : starts) {
+      const Row* row = find(start.partition);
+      if (!row) return Errc::unknown_partition;
+      if (start.offset.value < 0 || start.offset > row->end) return Errc::offset_out_of_range;
     }
-    return writer_.control(number, {partition, row.shard, EntryKind::log_start, row.log_start}, std::move(done));
+    std::vector<std::uint32_t> stored;  // of the others nothing is on the disk that could come back
+    for (const LogStart& start : starts) {
+      const std::uint32_t number = store_.partitions.find(start.partition);
+      Row& row = store_.partitions[number];
+      if (start.offset > row.log_start) move_start(store_, row, start.offset);
+      if (row.stored) stored.push_back(number);
+    }
+    writer_.write_log_starts(stored, std::move(done));
+    return Errc::none;
   }
 
   Errc drop(PartitionId partition, AppendDone done) override {
     // Written even when the partition is not known any more: an earlier try may have failed on the disk.
-    ShardId shard;
+    std::optional<ShardId> shard;
     if (const std::uint32_t row = store_.partitions.find(partition); row != PartitionTable::kNone) {
-      shard = store_.partitions[row].shard;
+      if (store_.partitions[row].stored) shard = store_.partitions[row].shard;
       drop_partition(store_, row);
     }
-    return writer_.control(PartitionTable::kNone, {partition, shard, EntryKind::drop, Offset(0)}, std::move(done));
+    writer_.write_drop(partition, shard, std::move(done));
+    return Errc::none;
   }
 
   Offset retention_start(PartitionId partition, Timestamp now, std::int64_t retention_ms,
@@ -179,6 +186,7 @@ class FileJournal final : public Journal {
   }
 
   void seal(FileInfo& file) {
+    store_.shards.pass_file(file.id, file.shards_at_end);
     sealer_.add(file);
     schedule_sealing();
   }
@@ -212,6 +220,19 @@ Result<std::unique_ptr<Journal>, std::string> Journal::open(Disk& disk, JournalO
   auto recovered = recover(disk, options, report ? *report : unused);
   if (!recovered) return Unexpected{recovered.error()};
   return std::unique_ptr<Journal>(std::make_unique<FileJournal>(std::move(*recovered)));
+}
+
+std::optional<JournalOwner> Journal::find_owner(Disk& disk, const std::string& directory) {
+  auto names = disk.list(directory);
+  if (!names) return std::nullopt;
+  std::sort(names->rbegin(), names->rend());
+  for (const std::string& name : *names) {
+    if (!parse_file_name(name)) continue;
+    const auto file = disk.open(directory + "/" + name, Disk::Open::existing);
+    const auto header = file ? read_file_header(**file) : std::nullopt;
+    if (header && header->owner.node != 0) return header->owner;
+  }
+  return std::nullopt;
 }
 
 }  // namespace braid

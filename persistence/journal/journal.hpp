@@ -25,8 +25,18 @@
 
 namespace braid {
 
+/// Whose a journal is. Each file says so, and one of anybody else stops the start.
+struct JournalOwner {
+  std::uint32_t cluster = 0;  ///< CRC32C of the cluster's id
+  std::uint64_t node = 0;     ///< made by chance with the node's first file; 0: nobody
+
+  bool operator==(const JournalOwner&) const = default;
+};
+
 struct JournalOptions {
   std::string directory{};
+  JournalOwner owner{};
+  Term term{1};  ///< of the entries that are written from now on: in a quorum of one each start is an election
   std::uint64_t file_bytes = 256ull << 20;
   std::uint64_t tail_cache_bytes = 64ull << 20;
   std::uint64_t max_pending_bytes = 256ull << 20;  ///< appended and not yet written; past it appends are refused
@@ -44,6 +54,22 @@ struct LogState {
   std::uint64_t bytes = 0;  ///< live bytes, approximately: batches of dropped prefixes are gone from it
 };
 
+/// What the journal knows of one shard's log, whose entries count from 1. Its tail lies behind `committed`.
+struct ShardPosition {
+  ShardId shard;
+  Term term{0};            ///< of the last entry
+  RaftIndex first{1};      ///< from here on the log is whole; before it there is only state
+  RaftIndex committed{0};  ///< on the disk
+  RaftIndex last{0};
+
+  bool operator==(const ShardPosition&) const = default;
+};
+
+struct LogStart {
+  PartitionId partition;
+  Offset offset;
+};
+
 struct AppendRequest {
   PartitionId partition;
   ShardId shard{};
@@ -53,8 +79,6 @@ struct AppendRequest {
   Timestamp max_timestamp{-1};
   Timestamp arrived{-1};  ///< retention counts from here when the records' own time is earlier; -1: unknown
   Durability durability = Durability::sync;
-  Term term{0};  ///< of the Raft group, where there is one
-  RaftIndex index{0};
   /// Readers get it now, not when it is as durable as asked. So after a failure its offsets stay used, with nothing
   /// there, and in memory it is not among what goes past `memory_bytes`: the caller has to bound it.
   bool visible_at_once = false;
@@ -71,9 +95,8 @@ struct SharedAppendRequest {
   std::span<Target> targets;  ///< 1 to max_targets, without repetitions
   std::int32_t last_offset_delta = 0;
   Timestamp max_timestamp{-1};
+  Timestamp arrived{-1};
   Durability durability = Durability::sync;
-  Term term{0};
-  RaftIndex index{0};
   bool visible_at_once = false;  ///< as above
 
   static constexpr std::size_t max_targets = 256;
@@ -82,7 +105,7 @@ struct SharedAppendRequest {
 struct RewriteRequest {
   PartitionId partition;
   Offset first, last;  ///< from the beginning of a batch in the log to the end of one, less than 2^31 offsets
-  Bytes batch;  ///< a whole record batch that stands for all of them, as its header says; empty: nothing is left
+  Bytes batch;         ///< a whole record batch that stands for all of them, as its header says; empty: nothing is left
   Timestamp max_timestamp{-1};
 };
 /// Errc::none when the batch is as durable as asked; storage_failed when it was not written and is out of the log
@@ -114,12 +137,21 @@ struct DamagedRange {
   bool operator==(const DamagedRange&) const = default;
 };
 
+/// Entries of a shard that later ones prove to have been there.
+struct LostEntries {
+  ShardId shard;
+  RaftIndex first, last;
+
+  bool operator==(const LostEntries&) const = default;
+};
+
 struct RecoveryReport {
   std::uint64_t files = 0, entries_scanned = 0, bytes_scanned = 0, torn_bytes = 0;
   /// One sentence each: file, position, partitions fenced. Where it cannot be told whose records were there, this is
   /// all that will ever be said; the rest is in Journal::damaged_ranges too, as long as it is in the log.
   std::vector<std::string> damages;
-  std::uint64_t took_us = 0;  ///< filled in by who opens the journal and has a clock
+  std::vector<LostEntries> lost;  ///< with these damages
+  std::uint64_t took_us = 0;      ///< filled in by who opens the journal and has a clock
 };
 
 class Journal {
@@ -129,6 +161,10 @@ class Journal {
   /// Opens or creates; blocks while it recovers.
   static Result<std::unique_ptr<Journal>, std::string> open(Disk& disk, JournalOptions options,
                                                             RecoveryReport* report = nullptr);
+  /// What the newest file in this directory says that names one; blocks.
+  static std::optional<JournalOwner> find_owner(Disk& disk, const std::string& directory);
+
+  virtual ShardPosition shard_position(ShardId) const = 0;
 
   /// A partition is known from its first append or from `create`. Idle partitions cost a table row and no file.
   virtual void create(PartitionId, ShardId) = 0;
@@ -162,7 +198,12 @@ class Journal {
 
   /// Moves the log start forward (delete-records, retention), at record granularity. In force at once; durable when
   /// `done` says so, and after an error as soon as the disk takes it.
-  virtual Errc set_log_start(PartitionId, Offset, AppendDone done) = 0;
+  Errc set_log_start(PartitionId partition, Offset offset, AppendDone done) {
+    const LogStart start{partition, offset};
+    return set_log_starts({&start, 1}, std::move(done));
+  }
+  /// The same for partitions of one shard, in one entry; all of them, or none.
+  virtual Errc set_log_starts(std::span<const LogStart>, AppendDone done) = 0;
   /// Forgets a deleted topic's partition. In force at once; durable as above.
   virtual Errc drop(PartitionId, AppendDone done) = 0;
   /// What lies before it takes no more appends and can be written anew. With `soon` the open file ends, so that the

@@ -36,8 +36,8 @@ struct Weight {
   std::uint32_t bytes = 0, stored_bytes = 0;
 };
 Weight weight_of(const IndexEntry& batch) {
-  const std::uint32_t targets = std::max(targets_in(batch.prefix), 1u);
-  return {batch.length, batch.is_lost() ? 0 : entry_bytes(batch.prefix + batch.length) / targets};
+  const std::uint32_t targets = std::max<std::uint32_t>(batch.sharing.targets, 1);
+  return {batch.length, batch.is_lost() ? 0 : entry_bytes(batch.sharing.prefix_bytes() + batch.length) / targets};
 }
 Weight weight_of(const MemoryBatch& batch) {
   return {static_cast<std::uint32_t>(batch.bytes.size()), 0};

@@ -47,6 +47,10 @@ bool lies_in(const Row& row, Offset first, Offset last, std::uint32_t file) {
   return next > last;
 }
 
+Sharing sharing_among(const std::vector<SharedTarget>& targets) {
+  return {.targets = static_cast<std::uint16_t>(targets.size() == 1 ? 0 : targets.size())};
+}
+
 }  // namespace
 
 void Mover::move(Move move, AppendDone done) {
@@ -72,16 +76,16 @@ void Mover::move(Move move, AppendDone done) {
   const auto merge = move.is_merged ? merges_.insert(merges_.end(), move.targets.front().partition) : merges_.end();
   EntryHeader header = move.header;
   header.flags = EntryHeader::kMoved;
+  header.term = Term(0);
+  header.index = RaftIndex(0);
   for (SharedTarget& target : move.targets) target.gap_before = false;
   const std::uint32_t length = static_cast<std::uint32_t>(move.batch.size());
   write(
       header, move.targets, std::move(move.batch),
       [this, header, length, from = move.from, targets = move.targets](FileInfo& file, std::uint32_t position) {
-        const std::uint32_t prefix =
-            targets.size() == 1 ? 0 : targets_bytes(static_cast<std::uint32_t>(targets.size()));
         for (const SharedTarget& target : targets) {
-          const IndexEntry batch{
-              target.base_offset, header.max_timestamp, position, length, header.last_offset_delta, prefix};
+          const IndexEntry batch{target.base_offset,       header.max_timestamp,  position, length,
+                                 header.last_offset_delta, sharing_among(targets)};
           const std::uint32_t number = store_.partitions.find(target.partition);
           if (number == PartitionTable::kNone) continue;
           Row& row = store_.partitions[number];
@@ -182,19 +186,13 @@ void Mover::write(EntryHeader header, std::vector<SharedTarget> targets, Bytes b
   header.base_offset = targets.front().base_offset;
   if (header.kind != EntryKind::erase)
     header.kind = targets.size() == 1 ? EntryKind::record_batch : EntryKind::shared_batch;
-  if (targets.size() == 1) {
-    header.targets = 0;
-    header.body_checksum = crc32c(batch.span());
-    targets.clear();
-  } else {
-    header.targets = static_cast<std::uint32_t>(targets.size());
-    std::vector<std::uint8_t> list(targets_bytes(header.targets));
-    encode_targets(targets, list.data());
-    header.body_checksum = crc32c(batch.span(), crc32c(std::span<const std::uint8_t>(list)));
-  }
+  header.sharing = sharing_among(targets);
+  std::vector<std::uint8_t> prefix(header.sharing.prefix_bytes());
+  if (!prefix.empty()) encode_prefix(targets, {}, prefix.data());
+  header.body_checksum = crc32c(batch.span(), crc32c(std::span<const std::uint8_t>(prefix)));
   ++in_flight_;
   const auto place = std::make_shared<Writer::Position>();
-  *place = writer_.write_aside(header, targets, batch,
+  *place = writer_.write_aside(header, prefix, batch,
                                [this, place, adopt = std::move(adopt), done = std::move(done)](Errc error) {
                                  finish(place->file, place->offset, adopt, done, error);
                                });

@@ -116,8 +116,10 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         full = true;
         break;
       }
-      Wanted piece{entry, store_.tail.find(file_id, entry.position + kEntryHeaderBytes + entry.prefix, entry.length),
-                   0};
+      Wanted piece{
+          entry,
+          store_.tail.find(file_id, entry.position + kEntryHeaderBytes + entry.sharing.prefix_bytes(), entry.length),
+          0};
       if (piece.bytes.empty() && !plan(entry, extents)) {
         full = true;
         break;
@@ -148,7 +150,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   }
 
   bool plan(const IndexEntry& entry, std::vector<Extent>& extents) const {
-    const std::uint32_t end = entry.position + kEntryHeaderBytes + entry.prefix + entry.length;
+    const std::uint32_t end = entry.position + kEntryHeaderBytes + entry.sharing.prefix_bytes() + entry.length;
     const std::uint32_t block = entry.position - entry.position % SharedBlocks::kBlockBytes;
     const bool in_block = in_blocks_ && !one_by_one_ && end - block <= SharedBlocks::kBlockBytes;
     if (in_block && !extents.empty() && extents.back().is_block && extents.back().begin == block) {
@@ -231,18 +233,18 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   /// The batch, if what lies there is the entry that the index means, intact.
   Bytes check(const Bytes& read, std::uint32_t inside, const IndexEntry& entry) const {
     const auto header = decode_entry_header(read.span().subspan(inside), seed_, entry.position);
-    if (!header || header->body_length != entry.prefix + entry.length) return {};
+    if (!header || header->body_length != entry.sharing.prefix_bytes() + entry.length) return {};
     const Bytes body = read.slice(inside + kEntryHeaderBytes, header->body_length);
     if (crc32c(body.span()) != header->body_checksum || !is_meant(*header, body, entry)) return {};
-    return body.slice(entry.prefix);
+    return body.slice(entry.sharing.prefix_bytes());
   }
 
   bool is_meant(const EntryHeader& header, const Bytes& body, const IndexEntry& entry) const {
-    if (entry.prefix != targets_bytes(header.targets)) return false;
+    if (entry.sharing != header.sharing) return false;
     if (header.kind != EntryKind::shared_batch)
       return header.partition == request_.partition && header.base_offset == entry.base_offset;
-    const auto targets = decode_targets(header, body.span());
-    return targets && std::any_of(targets->begin(), targets->end(), [&](const SharedTarget& target) {
+    const auto prefix = decode_prefix(header, body.span());
+    return prefix && std::any_of(prefix->targets.begin(), prefix->targets.end(), [&](const SharedTarget& target) {
              return target.partition == request_.partition && target.base_offset == entry.base_offset;
            });
   }

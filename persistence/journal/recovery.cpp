@@ -14,6 +14,9 @@ namespace {
 std::string to_text(const IoError& error) {
   return error.what + (error.system_error ? ": error " + std::to_string(error.system_error) : std::string());
 }
+std::string later_version_text(const std::string& path) {
+  return path + " was written by a later version of this program: start that one, or restore the data directory";
+}
 std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end) {
   return file_name(id) + ": bytes " + std::to_string(begin) + " to " + std::to_string(end);
 }
@@ -21,12 +24,14 @@ std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end)
 /// Whose offsets an entry with a damaged body held, as far as it can be told.
 std::string damaged_text(const FileScan::Entry& entry, std::vector<DamagedRange>& ranges) {
   const EntryHeader& header = entry.header;
+  if (header.kind != EntryKind::record_batch && header.kind != EntryKind::shared_batch)
+    return "; no records were there";
   std::vector<SharedTarget> targets{{header.partition, header.base_offset}};
   bool all = true;
   if (header.kind == EntryKind::shared_batch) {
-    auto decoded = decode_targets(header, entry.body.span());
+    auto decoded = decode_prefix(header, entry.body.span());
     all = decoded.has_value();
-    if (decoded) targets = std::move(*decoded);
+    if (decoded) targets = std::move(decoded->targets);
   }
   std::string text;
   for (const SharedTarget& target : targets) {
@@ -35,7 +40,8 @@ std::string damaged_text(const FileScan::Entry& entry, std::vector<DamagedRange>
     text += "; partition " + std::to_string(target.partition.value) + ", offsets " +
             std::to_string(target.base_offset.value) + " to " + std::to_string(last.value);
   }
-  if (!all) text += "; and of " + std::to_string(header.targets - 1) + " partitions whose names are damaged too";
+  if (!all)
+    text += "; and of " + std::to_string(header.sharing.targets - 1) + " partitions whose names are damaged too";
   return text;
 }
 
@@ -46,6 +52,7 @@ class Recovery {
 
   Result<Recovered, std::string> run() {
     if (auto failed = list_directory()) return Unexpected{*failed};
+    if (auto failed = check_file_headers()) return Unexpected{*failed};
     read_synced_note();
     load_checkpoint();
     if (auto failed = open_known_files()) return Unexpected{*failed};
@@ -60,6 +67,7 @@ class Recovery {
     settle_missing_files();
     list_damaged_ranges();
     settle_chain();
+    settle_shards();
     remove_leftovers();
     report_.files = store().files.all().size();
     return std::move(result_);
@@ -81,6 +89,23 @@ class Recovery {
         checkpoints_.insert(*sequence);
       else if (name.starts_with("checkpoint-") && name.ends_with(".tmp"))
         leftovers_.push_back(options_.directory + "/" + name);
+    }
+    return std::nullopt;
+  }
+
+  /// Before anything is changed: what is not ours to read is not ours to cut or remove either.
+  std::optional<std::string> check_file_headers() {
+    for (const std::uint32_t id : files_) {
+      const std::string path = options_.directory + "/" + file_name(id);
+      const auto file = disk_.open(path, Disk::Open::existing);
+      const auto header = file ? read_file_header(**file) : std::nullopt;
+      if (!header) continue;
+      if (header->version > kFormatVersion) return later_version_text(path);
+      if (header->owner.node != 0 && header->owner != options_.owner)
+        return path + " was written by another " +
+               (header->owner.cluster == options_.owner.cluster ? "node than the files beside it"
+                                                                : "broker than the catalog") +
+               ": restore the whole data directory, catalog.db included";
     }
     return std::nullopt;
   }
@@ -182,7 +207,7 @@ class Recovery {
   }
 
   std::optional<std::string> replay() {
-    Replay replay(store(), report_.damages, from_checkpoint_);
+    Replay replay(store(), report_, from_checkpoint_);
     for (std::size_t k = 0; k < chain_.files.size(); ++k) {
       ChainFile& source = chain_.files[k];
       FileInfo* known = store().files.find(source.id);
@@ -198,7 +223,8 @@ class Recovery {
       check_header(source, k);
       const bool goes_on = replay_footer(replay, file, source) || replay_entries(replay, file, k);
       report_.bytes_scanned += source.scan->bytes_read();
-      if (source.scan->met_later_version()) return file.path + " was written by a later version of this program";
+      if (source.scan->met_later_version()) return later_version_text(file.path);
+      file.shards_at_end = store().shards.positions();
       file.written = file.synced = file.end;
       file.extent = std::max(file.end, source.size);
       if (goes_on) continue;
@@ -271,6 +297,7 @@ class Recovery {
       const std::uint32_t behind = next.value_or(limit);
       if (position >= *synced && !scan.has_unreadable(position, behind)) return cut(file, source, position);
       damaged_.insert(source.id);
+      replay.pass_damage();
       std::string text = range_text(source.id, position, behind) + " are damaged";
       if (entry) {
         replay.entry(file, position, *entry);
@@ -286,6 +313,7 @@ class Recovery {
     if (!synced) synced = known_synced(k, limit, limit);
     if (limit >= *synced) return cut(file, source, limit);
     damaged_.insert(source.id);
+    replay.pass_damage();
     report_.damages.push_back(range_text(source.id, limit, std::max(target, position)) + " are missing" +
                               (source.end ? "" : "; the newest records of any partition may have been there"));
     file.end = std::max(target, position);
@@ -368,6 +396,15 @@ class Recovery {
     result_.unsealed = std::move(unsealed_);
   }
 
+  void settle_shards() {
+    for (auto& [id, file] : store().files.all()) {
+      if (&file != result_.open) store().shards.pass_file(id, file.shards_at_end);
+      if (file.sealed) file.shards_at_end = ShardPositions();
+    }
+    if (!result_.open) store().shards.pass_file(result_.last_id, store().shards.positions());
+    store().shards.begin_term(options_.term);
+  }
+
   /// Not a file that lost its end: the footer would lie behind a hole as long as what is missing, and how long that is
   /// nothing on the disk says but a checkpoint. Its lists stay in memory instead.
   void seal_later(const FileInfo& file) {
@@ -378,8 +415,8 @@ class Recovery {
   /// that came back after another crash would claim to follow this file's old end.
   bool can_go_on(FileInfo& file, std::size_t k) {
     const ChainFile& source = chain_.files[k];
-    if (!names_durable_ || file.sealed || !source.header || damaged_.contains(file.id) || tail_discarded_ ||
-        source.end || file.end >= options_.file_bytes)
+    if (!names_durable_ || file.sealed || !source.header || source.header->version != kFormatVersion ||
+        damaged_.contains(file.id) || tail_discarded_ || source.end || file.end >= options_.file_bytes)
       return false;
     if (source.size > file.end) {
       if (!file.handle->truncate_now(file.end)) return false;

@@ -47,7 +47,7 @@ Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory,
     file.size = static_cast<std::uint32_t>(*size);
     if (auto changed = file.handle->changed_now()) file.changed = *changed;
     file.scan = std::make_unique<FileScan>(*file.handle, id, file.size);
-    if (auto bytes = file.handle->read_now(0, kFileHeaderBytes)) file.header = decode_file_header(bytes->span());
+    file.header = read_file_header(*file.handle);
     if (file.header && file.header->id != id) file.header.reset();
     file.trailer = find_trailer(file);
     candidates.push_back(std::move(file));

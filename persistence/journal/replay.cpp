@@ -25,6 +25,35 @@ void note_producer(Row& row, const EntryHeader& header, const Bytes& body) {
 
 }  // namespace
 
+void Replay::expect_index(ShardId shard, RaftIndex last) {
+  if (!behind_damage_) return;
+  if (const RaftIndex known = store_.shards.position(shard).last; known < last)
+    report_.lost.push_back({shard, RaftIndex(known.value + 1), last});
+}
+
+void Replay::count_entry(const ShardEntry& entry) {
+  if (entry.index.value == 0) return;
+  expect_index(entry.shard, RaftIndex(entry.index.value - 1));
+  store_.shards.restore(entry);
+}
+
+void Replay::shard_table(const FileScan::Entry& entry) {
+  ByteReader in(entry.body);
+  const auto positions = entry.body_intact ? decode_shards(in) : std::nullopt;
+  if (!positions) return;
+  for (const ShardPosition& position : *positions) expect_index(position.shard, position.last);
+  store_.shards.restore(*positions);
+  behind_damage_ = false;
+}
+
+void Replay::log_start(FileInfo& file, ShardId shard, const LogStart& start) {
+  Row& row = store_.partitions[store_.partitions.find_or_insert(start.partition, shard)];
+  if (const auto guessed = guessed_starts_.find(start.partition); guessed != guessed_starts_.end())
+    guessed->second = std::max(guessed->second, start.offset);
+  move_start(store_, row, start.offset);
+  file.controls.push_back({start.partition, shard, EntryKind::log_start, start.offset});
+}
+
 void Replay::expect(Row& row, FileInfo& file, Offset base_offset, bool gap_before) {
   if (base_offset <= row.end || gap_before || base_offset <= row.log_start) return;
   if (!from_checkpoint_ && row.end.value == 0) {
@@ -50,10 +79,10 @@ Row& Replay::add(FileInfo& file, const EntryHeader& header, const SharedTarget& 
   Row& row = store_.partitions[store_.partitions.find_or_insert(target.partition, header.shard)];
   expect(row, file, target.base_offset, target.gap_before);
   if (row.producers && target.base_offset < row.end) row.producers->truncate(target.base_offset);
-  const std::uint32_t prefix = targets_bytes(header.targets);
+  const std::uint32_t prefix = header.sharing.prefix_bytes();
   add_batch(store_, row, file,
             {target.base_offset, header.max_timestamp, position, header.body_length - prefix, header.last_offset_delta,
-             prefix},
+             header.sharing},
             target.gap_before);
   return row;
 }
@@ -66,8 +95,9 @@ void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry
 }
 
 void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {
-  if (const auto targets = decode_targets(entry.header, entry.body.span())) {
-    for (const SharedTarget& target : *targets) add(file, entry.header, target, position);
+  if (const auto prefix = decode_prefix(entry.header, entry.body.span())) {
+    for (const ShardEntry& group : prefix->groups) count_entry(group);
+    for (const SharedTarget& target : prefix->targets) add(file, entry.header, target, position);
     return;
   }
   // The list is damaged as well: only the first target is known, from the header. Whether something was before it does
@@ -108,14 +138,14 @@ void Replay::moved(FileInfo& file, std::uint32_t position, const FileScan::Entry
   const EntryHeader& header = entry.header;
   std::vector<SharedTarget> targets{{header.partition, header.base_offset}};
   if (header.kind == EntryKind::shared_batch) {
-    auto decoded = decode_targets(header, entry.body.span());
+    auto decoded = decode_prefix(header, entry.body.span());
     if (!decoded) return;  // the batches are where they were, or their reads will fail
-    targets = std::move(*decoded);
+    targets = std::move(decoded->targets);
   }
-  const std::uint32_t prefix = targets_bytes(header.targets);
+  const std::uint32_t prefix = header.sharing.prefix_bytes();
   for (const SharedTarget& target : targets) {
     const IndexEntry batch{target.base_offset,          header.max_timestamp,     position,
-                           header.body_length - prefix, header.last_offset_delta, prefix};
+                           header.body_length - prefix, header.last_offset_delta, header.sharing};
     Row* row = find_owner(target.partition, header.shard, batch.base_offset, batch.last_offset());
     if (row && (entry.body_intact || !has_batch(*row, batch.base_offset)))
       move_batches(store_, *row, file, {&batch, 1}, to_seconds(header.arrived));
@@ -129,7 +159,9 @@ void Replay::erased(FileInfo& file, PartitionId partition, ShardId shard, Offset
 
 void Replay::entry(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {
   const EntryHeader& header = entry.header;
+  if (header.is_staged()) return;
   if (header.is_moved()) return moved(file, position, entry);
+  count_entry(header.shard_entry());
   if (header.arrived.value >= 0) file.arrivals.add(position, header.arrived);
   switch (header.kind) {
     case EntryKind::record_batch:
@@ -138,14 +170,17 @@ void Replay::entry(FileInfo& file, std::uint32_t position, const FileScan::Entry
     case EntryKind::shared_batch:
       shared_batch(file, position, entry);
       break;
-    case EntryKind::log_start: {
-      Row& row = store_.partitions[store_.partitions.find_or_insert(header.partition, header.shard)];
-      if (const auto guessed = guessed_starts_.find(header.partition); guessed != guessed_starts_.end())
-        guessed->second = std::max(guessed->second, header.base_offset);
-      move_start(store_, row, header.base_offset);
-      file.controls.push_back({header.partition, header.shard, header.kind, header.base_offset});
+    case EntryKind::log_start:
+      log_start(file, header.shard, {header.partition, header.base_offset});
       break;
-    }
+    case EntryKind::log_starts:
+      if (entry.body_intact)
+        for (const LogStart& start : decode_log_starts(entry.body)) log_start(file, header.shard, start);
+      break;
+    case EntryKind::shard_table:
+      shard_table(entry);
+      if (position == kFileHeaderBytes) store_.shards.pass_file(file.id - 1, store_.shards.positions());
+      break;
     case EntryKind::drop:
       if (const std::uint32_t row = store_.partitions.find(header.partition); row != PartitionTable::kNone)
         drop_partition(store_, row);
@@ -165,9 +200,10 @@ void Replay::entry(FileInfo& file, std::uint32_t position, const FileScan::Entry
 }
 
 bool Replay::footer(FileInfo& file, const FooterTrailer& trailer, const Bytes& directory) {
-  const auto entries = decode_directory(trailer, directory);
-  if (!entries) return false;
-  for (const DirectoryEntry& entry : *entries) {
+  const auto decoded = decode_directory(trailer, directory);
+  if (!decoded) return false;
+  store_.shards.restore(decoded->shards);
+  for (const DirectoryEntry& entry : decoded->entries) {
     if (entry.dropped) {
       if (const std::uint32_t row = store_.partitions.find(entry.partition); row != PartitionTable::kNone)
         drop_partition(store_, row);
@@ -221,14 +257,18 @@ void Replay::finish() {
   for (const Gap& gap : gaps_) {
     const std::uint32_t row = store_.partitions.find(gap.partition);
     if (row == PartitionTable::kNone || !is_missing(store_.partitions[row], gap.first)) continue;
-    damages_.push_back("partition " + std::to_string(gap.partition.value) + ": offsets " +
-                       std::to_string(gap.first.value) + " to " + std::to_string(gap.last.value) +
-                       " are lost; reading them fails");
+    report_.damages.push_back("partition " + std::to_string(gap.partition.value) + ": offsets " +
+                              std::to_string(gap.first.value) + " to " + std::to_string(gap.last.value) +
+                              " are lost; reading them fails");
   }
   for (std::uint32_t number = 0; number < store_.partitions.row_limit(); ++number) {
     Row& row = store_.partitions[number];
     if (!row.used) continue;
     if (row.producers) row.producers->truncate(row.end);
+    // What was written before entries had indexes stands for the first: no replica can be made from the entries alone.
+    if (const ShardEntry first{row.shard, Term(0), RaftIndex(1)};
+        !row.segments.empty() && first.is_possible() && store_.shards.position(row.shard).last.value == 0)
+      store_.shards.restore(first);
     // Batches with durability memory are gone, and what lies before the first that is left with them. What was erased
     // leaves the start where it was.
     if (row.segments.empty())

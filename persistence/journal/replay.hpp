@@ -17,16 +17,23 @@ class Replay {
  public:
   /// `from_checkpoint`: the tables hold the state before the first file that is replayed. Without it, a partition may
   /// begin anywhere.
-  Replay(Store& store, std::vector<std::string>& damages, bool from_checkpoint)
-      : store_(store), damages_(damages), from_checkpoint_(from_checkpoint) {}
+  Replay(Store& store, RecoveryReport& report, bool from_checkpoint)
+      : store_(store), report_(report), from_checkpoint_(from_checkpoint) {}
 
   void entry(FileInfo&, std::uint32_t position, const FileScan::Entry&);
   /// False when the directory is impossible; nothing was applied then.
   bool footer(FileInfo&, const FooterTrailer&, const Bytes& directory);
+  /// Entries are missing here; what follows tells whose they were.
+  void pass_damage() { behind_damage_ = true; }
   /// When everything is applied.
   void finish();
 
  private:
+  /// The shard's log is known to reach so far.
+  void expect_index(ShardId, RaftIndex last);
+  void count_entry(const ShardEntry&);
+  void shard_table(const FileScan::Entry&);
+  void log_start(FileInfo&, ShardId, const LogStart&);
   /// Fences the offsets between a log's end and where its next batch begins.
   void expect(Row&, FileInfo&, Offset base_offset, bool gap_before);
   /// Whether the fence around this offset still stands.
@@ -44,8 +51,9 @@ class Replay {
   Row& add(FileInfo&, const EntryHeader&, const SharedTarget&, std::uint32_t position);
 
   Store& store_;
-  std::vector<std::string>& damages_;
+  RecoveryReport& report_;
   bool from_checkpoint_;
+  bool behind_damage_ = false;  ///< since the last table of shards
   struct Gap {
     PartitionId partition;
     Offset first, last;

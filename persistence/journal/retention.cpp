@@ -2,6 +2,7 @@
 #include "persistence/journal/retention.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 #include "persistence/journal/log_index.hpp"
 
@@ -71,6 +72,7 @@ bool remove_dead_files(Store& store, const Checkpointer& checkpointer, const Sea
       more = true;
   }
   for (const std::uint32_t id : removed) {
+    assert(store.shards.has_passed(id));
     store.disk.remove_later(store.files.find(id)->path, [](Outcome<IoError>) {});
     store.files.erase(id);
   }

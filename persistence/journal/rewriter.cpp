@@ -2,6 +2,7 @@
 #include "persistence/journal/rewriter.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "model/crc32c.hpp"
@@ -38,6 +39,7 @@ void Rewriter::next_file() {
       sparsest = &file;
   if (!sparsest) return give_up();
   id_ = sparsest->id;
+  assert(store_.shards.has_passed(id_));
   read_trailer();
 }
 
@@ -106,8 +108,9 @@ void Rewriter::collect(const DirectoryEntry& entry) {
       }
       const std::size_t buckets = std::clamp<std::size_t>(trailer_->entries_end / kBucketBytes, 1, buckets_.size());
       const std::size_t bucket = std::uint64_t{batch.position} * buckets / trailer_->entries_end;
-      buckets_[bucket].push_back(
-          {batch.position, kEntryHeaderBytes + batch.prefix + batch.length, {row.partition, batch.base_offset}});
+      buckets_[bucket].push_back({batch.position,
+                                  kEntryHeaderBytes + batch.sharing.prefix_bytes() + batch.length,
+                                  {row.partition, batch.base_offset}});
     }
   }
 }
@@ -159,7 +162,7 @@ void Rewriter::move(const Extent& extent, const Bytes& bytes) {
   for (std::size_t i = extent.first; i < extent.behind;) {
     const std::uint32_t position = live[i].position;
     const auto header = decode_entry_header(bytes.span().subspan(position - extent.begin), file().seed, position);
-    const std::uint32_t prefix = header ? targets_bytes(header->targets) : 0;
+    const std::uint32_t prefix = header ? header->sharing.prefix_bytes() : 0;
     const bool is_whole = header && kEntryHeaderBytes + header->body_length == live[i].length;
     const Bytes body =
         is_whole ? bytes.slice(position - extent.begin + kEntryHeaderBytes, header->body_length) : Bytes();

@@ -15,6 +15,11 @@ constexpr std::uint32_t kPageBytes = 4096;
 
 }  // namespace
 
+std::optional<FileHeader> read_file_header(File& file) {
+  const auto bytes = file.read_now(0, kFileHeaderBytes);
+  return bytes ? decode_file_header(bytes->span()) : std::nullopt;
+}
+
 FileScan::FileScan(File& file, std::uint32_t id, std::uint32_t size) : file_(file), seed_(file_seed(id)), size_(size) {}
 
 std::span<const std::uint8_t> FileScan::view(std::uint32_t position, std::uint32_t length) {

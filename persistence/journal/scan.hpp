@@ -15,6 +15,9 @@
 
 namespace braid::journal {
 
+/// Nothing if it cannot be read, or is none.
+std::optional<FileHeader> read_file_header(File&);
+
 class FileScan {
  public:
   FileScan(File& file, std::uint32_t id, std::uint32_t size);

@@ -100,8 +100,9 @@ void Sealer::adopt_places() {
   }
   if (adopted_ < footer_.sections.size())
     return store_.disk.in_next_turn(while_alive(store_, [this] { adopt_places(); }));
-  sealed.lists = {};
-  sealed.controls = {};
+  sealed.lists = std::vector<IndexList>();  // `= {}` would keep their room
+  sealed.controls = std::vector<ControlEntry>();
+  sealed.shards_at_end = ShardPositions();
   sealed.index_size = 0;
   sealed.arrivals.forget_details();
   sealed.sealed = true;

@@ -33,6 +33,9 @@ class SoleReplica final : public ShardLog {
   Errc set_log_start(PartitionId partition, Offset offset, AppendDone done) override {
     return journal_.set_log_start(partition, offset, std::move(done));
   }
+  Errc set_log_starts(std::span<const LogStart> starts, AppendDone done) override {
+    return journal_.set_log_starts(starts, std::move(done));
+  }
   Errc drop(PartitionId partition, AppendDone done) override { return journal_.drop(partition, std::move(done)); }
   ProducerStates& producers(PartitionId partition) override { return journal_.producers(partition); }
 

@@ -38,6 +38,7 @@ class ShardLog {
                                    std::function<void(Errc, std::optional<Offset>)> done) = 0;
   virtual std::optional<Offset> batch_of_max_timestamp(PartitionId) const = 0;
   virtual Errc set_log_start(PartitionId, Offset, AppendDone done) = 0;
+  virtual Errc set_log_starts(std::span<const LogStart>, AppendDone done) = 0;
   virtual Errc drop(PartitionId, AppendDone done) = 0;
   virtual ProducerStates& producers(PartitionId) = 0;
 };

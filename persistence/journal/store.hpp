@@ -13,6 +13,7 @@
 #include "persistence/journal/memory_log.hpp"
 #include "persistence/journal/partition_table.hpp"
 #include "persistence/journal/section_cache.hpp"
+#include "persistence/journal/shard_table.hpp"
 #include "persistence/journal/tail_cache.hpp"
 
 namespace braid::journal {
@@ -29,6 +30,7 @@ struct Store {
   Disk& disk;
   JournalOptions options;
   PartitionTable partitions;
+  ShardTable shards;
   FileTable files;
   MemoryLog memory;
   TailCache tail;

@@ -108,8 +108,6 @@ Errc Writer::append(std::uint32_t row_number, AppendRequest request, AppendDone 
   header.last_offset_delta = static_cast<std::uint32_t>(delta);
   header.max_timestamp = request.max_timestamp;
   header.arrived = request.arrived;
-  header.term = request.term;
-  header.index = request.index;
   header.body_checksum = crc32c(request.batch.span());
   Pending& pending = place(row_number, header, request.batch, std::move(done));
   expect_answer(row, pending);
@@ -136,20 +134,55 @@ Writer::Pending& Writer::wait_in_memory(std::uint32_t row_number, Offset base_of
   return pending;
 }
 
-Errc Writer::control(std::uint32_t row, ControlEntry entry, AppendDone done) {
+void Writer::write_log_starts(std::span<const std::uint32_t> rows, AppendDone done) {
+  if (rows.empty()) return answer(std::move(done), Errc::none);
+  const Row& first = store_.partitions[rows.front()];
   EntryHeader header;
-  header.kind = entry.kind;
-  header.partition = entry.partition;
-  header.shard = entry.shard;
-  header.base_offset = entry.offset;
-  Pending& pending = place(row, header, {}, std::move(done));
-  if (row != PartitionTable::kNone) expect_answer(store_.partitions[row], pending);
-  pending.kind = Kind::control;
-  pending.entry_kind = entry.kind;
-  open_->controls.push_back(entry);
-  ++open_->index_size;
+  header.kind = EntryKind::log_start;
+  header.partition = first.partition;
+  header.shard = first.shard;
+  header.base_offset = first.log_start;
+  Bytes body;
+  if (rows.size() > 1) {
+    std::vector<LogStart> starts;
+    for (const std::uint32_t row : rows)
+      starts.push_back({store_.partitions[row].partition, store_.partitions[row].log_start});
+    body = encode_log_starts(starts);
+    header.kind = EntryKind::log_starts;
+    header.body_checksum = crc32c(body.span());
+  }
+  place(rows.front(), header, body, nullptr);
+  // Each of the partitions has its turn among its own appends, and its own fate should the disk refuse.
+  std::vector<Pending>& entries = groups_.back().entries;
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    Row& row = store_.partitions[rows[i]];
+    Pending& pending = i == 0 ? entries.back() : entries.emplace_back();
+    pending.partition = row.partition;
+    pending.shard = row.shard;
+    pending.base_offset = row.log_start;
+    pending.row = rows[i];
+    pending.file = open_->id;
+    expect_answer(row, pending);
+    note_control(pending, EntryKind::log_start);
+  }
+  entries.back().done = std::move(done);
   schedule_flush();
-  return Errc::none;
+}
+
+void Writer::write_drop(PartitionId partition, std::optional<ShardId> shard, AppendDone done) {
+  EntryHeader header;
+  header.kind = EntryKind::drop;
+  header.partition = partition;
+  header.shard = shard.value_or(ShardId());
+  note_control(place(PartitionTable::kNone, header, {}, std::move(done), shard.has_value()), header.kind);
+  schedule_flush();
+}
+
+void Writer::note_control(Pending& pending, EntryKind kind) {
+  pending.kind = Kind::control;
+  pending.entry_kind = kind;
+  open_->controls.push_back({pending.partition, pending.shard, kind, pending.base_offset});
+  ++open_->index_size;
 }
 
 void Writer::barrier(AppendDone done) {
@@ -160,12 +193,12 @@ void Writer::barrier(AppendDone done) {
   schedule_flush();
 }
 
-Writer::Position Writer::write_aside(EntryHeader header, std::span<const SharedTarget> targets, const Bytes& batch,
+Writer::Position Writer::write_aside(EntryHeader header, std::span<const std::uint8_t> prefix, const Bytes& batch,
                                      AppendDone done) {
-  header.body_length = targets_bytes(header.targets) + static_cast<std::uint32_t>(batch.size());
+  header.body_length = static_cast<std::uint32_t>(prefix.size() + batch.size());
   FileInfo& file = file_with_room(entry_bytes(header.body_length));
   header.synced = file.synced;
-  const std::uint32_t position = lay_out(file, header, targets, batch);
+  const std::uint32_t position = lay_out(file, header, prefix, batch);
   // In the group that has its bytes, so that it is answered with the sync of these.
   Pending& pending = groups_.back().entries.emplace_back();
   pending.done = std::move(done);
@@ -190,12 +223,18 @@ void Writer::answer(AppendDone done, Errc error) {
   schedule_flush();
 }
 
-Writer::Pending& Writer::place(std::uint32_t row_number, EntryHeader header, const Bytes& body, AppendDone done) {
+Writer::Pending& Writer::place(std::uint32_t row_number, EntryHeader header, const Bytes& body, AppendDone done,
+                               bool is_of_shard) {
   header.body_length = static_cast<std::uint32_t>(body.size());
   const std::uint32_t size = entry_bytes(header.body_length);
   FileInfo& file = file_with_room(size);
   const std::uint32_t position = file.end;
   header.synced = file.synced;
+  if (is_of_shard) {
+    const ShardEntry entry = store_.shards.next_entry(header.shard);
+    header.term = entry.term;
+    header.index = entry.index;
+  }
   Row* row = row_number == PartitionTable::kNone ? nullptr : &store_.partitions[row_number];
   if (header.kind == EntryKind::record_batch && row->disk_end < header.base_offset)
     header.flags |= EntryHeader::kGapBefore;
@@ -206,8 +245,10 @@ Writer::Pending& Writer::place(std::uint32_t row_number, EntryHeader header, con
               {header.base_offset, header.max_timestamp, position, header.body_length, header.last_offset_delta},
               header.flags & EntryHeader::kGapBefore);
 
-  Pending& pending = gathering().entries.emplace_back();
+  Pending& pending = groups_.back().entries.emplace_back();
   pending.done = std::move(done);
+  pending.shard = header.shard;
+  pending.index = header.index;
   pending.partition = header.partition;
   pending.base_offset = header.base_offset;
   pending.row = row_number;
@@ -217,17 +258,17 @@ Writer::Pending& Writer::place(std::uint32_t row_number, EntryHeader header, con
   return pending;
 }
 
-std::uint32_t Writer::lay_out(FileInfo& file, const EntryHeader& header, std::span<const SharedTarget> targets,
+std::uint32_t Writer::lay_out(FileInfo& file, const EntryHeader& header, std::span<const std::uint8_t> prefix,
                               const Bytes& body) {
   Group& group = gathering();
   const std::uint32_t position = file.end, size = entry_bytes(header.body_length);
-  const std::uint32_t head = kEntryHeaderBytes + targets_bytes(static_cast<std::uint32_t>(targets.size()));
+  const std::uint32_t head = kEntryHeaderBytes + static_cast<std::uint32_t>(prefix.size());
   const std::uint32_t body_end = kEntryHeaderBytes + header.body_length;
   // A large batch is written from where it lies, unless it keeps much more memory alive than it shows.
   const bool copied = body.size() < kReferBytes || body.pinned() > 2 * body.size() + 64;
   std::uint8_t* to = store_.tail.copy_in(file.id, position, copied ? size : head);
   encode(header, file.seed, position, to);
-  if (!targets.empty()) encode_targets(targets, to + kEntryHeaderBytes);
+  if (!prefix.empty()) std::memcpy(to + kEntryHeaderBytes, prefix.data(), prefix.size());
   if (copied) {
     if (!body.empty()) std::memcpy(to + head, body.data(), body.size());
     std::memset(to + body_end, 0, size - body_end);
@@ -405,6 +446,7 @@ void Writer::synced(std::uint32_t id, std::uint32_t position, std::size_t covere
   for (std::size_t i = 0; i < covered; ++i) {
     Pending& pending = written_.front();
     unsynced_bytes_ -= std::min<std::uint64_t>(unsynced_bytes_, pending.bytes);
+    store_.shards.commit(pending.shard, pending.index);
     Row* row = row_of(pending);
     if (!pending.acknowledged) {
       --sync_waiters_;

@@ -39,8 +39,10 @@ class Writer {
 
   Errc append(std::uint32_t row, AppendRequest, AppendDone);
   Errc append_shared(const SharedAppendRequest&, AppendDone);
-  /// A log start or drop. `row` may be kNone.
-  Errc control(std::uint32_t row, ControlEntry, AppendDone);
+  /// The log starts that these rows of one shard have now.
+  void write_log_starts(std::span<const std::uint32_t> rows, AppendDone);
+  /// Without a shard if none has an entry of the partition: then this is not one either.
+  void write_drop(PartitionId, std::optional<ShardId>, AppendDone);
   /// Done when everything that was appended so far is on the disk.
   void barrier(AppendDone);
   struct Position {
@@ -48,8 +50,8 @@ class Writer {
     std::uint32_t offset = 0;
   };
   /// An entry on which nothing in the tables depends yet: a new place for batches. `done` when it is on the disk. Says
-  /// where it lies. With the body's checksum; `header.targets` says how many there are.
-  Position write_aside(EntryHeader, std::span<const SharedTarget> targets, const Bytes& batch, AppendDone done);
+  /// where it lies. With the body's checksum; `prefix`: of a shared batch, encoded.
+  Position write_aside(EntryHeader, std::span<const std::uint8_t> prefix, const Bytes& batch, AppendDone done);
   /// A file that is open takes no more entries, so that what lives there can move on or be written anew.
   void end_file(std::uint32_t file);
   /// The same if most of it is dead.
@@ -71,6 +73,8 @@ class Writer {
     AppendDone done;
     PartitionId partition;
     Offset base_offset;
+    RaftIndex index;  ///< of the entry in its shard; 0 if it has none, or has it with a partition before this one
+    ShardId shard;
     std::uint32_t row = PartitionTable::kNone;
     std::uint32_t number = 0;  ///< among the appends of its row: answers come in this order
     std::uint32_t file = 0;
@@ -96,6 +100,7 @@ class Writer {
     std::uint32_t row;
     EntryHeader header;
     Bytes body;
+    bool is_of_shard = true;
   };
 
   Row* row_of(const Pending&) const;
@@ -104,15 +109,19 @@ class Writer {
   /// An append is settled: from now on its row waits for the next one.
   static void count_answer(Row&, const Pending&);
   FileInfo& file_with_room(std::uint32_t bytes);
-  FileInfo& begin_file();
+  void begin_file();
+  void write_shard_table();
   void roll();
   void prepare_spare();
   void create(std::uint32_t id);
   void created(std::uint32_t id, IoResult<std::shared_ptr<File>> result);
   Group& gathering();
-  Pending& place(std::uint32_t row, EntryHeader, const Bytes& body, AppendDone);
-  /// Puts an entry at the end of the file's tail; header.body_length counts the targets.
-  std::uint32_t lay_out(FileInfo&, const EntryHeader&, std::span<const SharedTarget>, const Bytes& body);
+  /// An entry about one partition, with its shard's next index if it `is_of_shard`.
+  Pending& place(std::uint32_t row, EntryHeader, const Bytes& body, AppendDone, bool is_of_shard = true);
+  /// What was placed last is no batch: the file's footer has to tell of it.
+  void note_control(Pending&, EntryKind);
+  /// Puts an entry at the end of the file's tail, and so of the last group; header.body_length counts the prefix.
+  std::uint32_t lay_out(FileInfo&, const EntryHeader&, std::span<const std::uint8_t> prefix, const Bytes& body);
   Errc append_shared_in_memory(const SharedAppendRequest&, std::span<const std::uint32_t> rows, AppendDone);
   /// For a batch in memory that has others before it on their way to the disk: it is answered after them.
   Pending& wait_in_memory(std::uint32_t row, Offset base_offset, bool visible_at_once);
@@ -150,7 +159,8 @@ class Writer {
   Store& store_;
   std::function<void(FileInfo&)> sealable_;
 
-  FileInfo* open_ = nullptr;  ///< takes entries
+  FileInfo* open_ = nullptr;           ///< takes entries
+  std::uint32_t shard_table_due_ = 0;  ///< from this position of it on
   std::uint32_t next_id_ = 1;
   std::uint32_t last_id_ = 0;  ///< the file that a new one follows
   std::uint32_t last_end_ = 0;
@@ -160,6 +170,7 @@ class Writer {
   } spare_;  ///< created ahead of its use
 
   std::shared_ptr<File> synced_note_;
+  SharedPrefix shared_;  ///< of the batch that is being appended; here for its room
 
   std::deque<Group> groups_;  ///< the first may be on its way to the disk, the last takes entries
   std::uint64_t pending_bytes_ = 0;

@@ -64,13 +64,10 @@ void Writer::give_up(std::uint32_t file, std::uint32_t end, std::vector<Failed> 
     EntryHeader header = entry.header;
     if (header.kind == EntryKind::log_start) header.base_offset = std::min(row->log_start, row->end);
     if (header.kind == EntryKind::truncate && header.base_offset > row->end) header.base_offset = row->end;
-    Pending& pending = place(entry.row, header, entry.body, nullptr);
+    Pending& pending = place(entry.row, header, entry.body, nullptr, entry.is_of_shard);
     pending.durability = Durability::os;
     pending.acknowledged = true;
-    if (header.kind == EntryKind::record_batch) continue;
-    pending.kind = Kind::control;
-    pending.entry_kind = header.kind;
-    open_->controls.push_back({header.partition, header.shard, header.kind, header.base_offset});
+    if (header.kind != EntryKind::record_batch) note_control(pending, header.kind);
   }
   salvaging_ = false;
   // Of a log whose readers were ahead of the disk the offsets stay used: what comes next is not taken for what failed.
@@ -110,11 +107,13 @@ std::optional<Writer::Salvage> Writer::salvage_of(const Pending& pending) {
   Salvage salvage{pending.row, {}, {}};
   EntryHeader& header = salvage.header;
   header.partition = pending.partition;
+  header.shard = pending.shard;
   const Row* row = row_of(pending);
   if (!row) {
     // The drop itself, or something of a partition that was dropped since, so that it does not come back with a part of
     // what it had.
     salvage.row = PartitionTable::kNone;
+    salvage.is_of_shard = pending.index.value != 0;
     header.kind = EntryKind::drop;
     return salvage;
   }
@@ -147,13 +146,14 @@ std::optional<Writer::Salvage> Writer::find_batch_of(const Pending& pending, con
   const Bytes head = store_.tail.find(pending.file, pending.position, kEntryHeaderBytes);
   const auto header = decode_entry_header(head.span(), store_.files.find(pending.file)->seed, pending.position);
   assert(header && "what is not synced stays in the tail cache");
-  const std::uint32_t prefix = targets_bytes(header->targets);
+  const std::uint32_t prefix = header->sharing.prefix_bytes();
   Salvage salvage{
       pending.row, *header,
       store_.tail.find(pending.file, pending.position + kEntryHeaderBytes + prefix, header->body_length - prefix)};
   if (header->kind == EntryKind::shared_batch) {  // written again for each of its partitions
     salvage.header.kind = EntryKind::record_batch;
-    salvage.header.targets = 0;
+    salvage.header.sharing = {};
+    salvage.header.shard = row.shard;
     salvage.header.partition = pending.partition;
     salvage.header.base_offset = pending.base_offset;
     salvage.header.body_checksum = crc32c(salvage.body.span());
@@ -164,6 +164,7 @@ std::optional<Writer::Salvage> Writer::find_batch_of(const Pending& pending, con
 void Writer::roll_back(const std::vector<Failed>& failed) {
   std::unordered_map<std::uint32_t, Offset> ends;
   for (const Failed& entry : failed) {
+    store_.shards.take_back(entry.pending.shard, entry.pending.index);
     if (entry.pending.kind != Kind::batch && entry.pending.kind != Kind::memory) continue;
     Row* row = row_of(entry.pending);
     if (!row) continue;
@@ -186,6 +187,7 @@ void Writer::end_files(std::uint32_t id, std::uint32_t end) {
   if (FileInfo* file = store_.files.find(id)) {
     if (end > kFileHeaderBytes) {
       file->rolled = true;
+      file->shards_at_end = store_.shards.positions();
       file->end = end;
       file->written = std::min(file->written, end);
       last_id_ = id;

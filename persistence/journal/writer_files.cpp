@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/crc32c.hpp"
 #include "persistence/journal/writer.hpp"
 
 namespace braid::journal {
@@ -12,6 +13,7 @@ namespace {
 /// A file with many small batches is full before its bytes are: what a footer or checkpoint says of one partition is
 /// encoded in one turn.
 constexpr std::uint32_t kFileIndexSize = 200'000;
+constexpr std::uint32_t kShardTableEveryBytes = 16u << 20;
 
 }  // namespace
 
@@ -25,11 +27,26 @@ FileInfo& Writer::file_with_room(std::uint32_t bytes) {
   if (open_ && !salvaging_ && open_->end > kFileHeaderBytes &&
       (open_->end + std::uint64_t{bytes} > store_.options.file_bytes || open_->index_size >= kFileIndexSize))
     roll();
-  return open_ ? *open_ : begin_file();
+  if (!open_) begin_file();
+  if (open_->end >= shard_table_due_) write_shard_table();
+  return *open_;
+}
+
+void Writer::write_shard_table() {
+  ByteWriter out;
+  encode_shards(store_.shards.positions(), out);
+  const Bytes body = out.finish();
+  EntryHeader header;
+  header.kind = EntryKind::shard_table;
+  header.body_length = static_cast<std::uint32_t>(body.size());
+  header.body_checksum = crc32c(body.span());
+  header.synced = open_->synced;
+  shard_table_due_ = lay_out(*open_, header, {}, body) + kShardTableEveryBytes;
 }
 
 void Writer::roll() {
   open_->rolled = true;
+  open_->shards_at_end = store_.shards.positions();
   last_id_ = open_->id;
   last_end_ = open_->end;
   if (open_->synced == open_->end) sealable_(*open_);
@@ -37,7 +54,7 @@ void Writer::roll() {
   open_ = nullptr;
 }
 
-FileInfo& Writer::begin_file() {
+void Writer::begin_file() {
   const std::uint32_t id = spare_.id != 0 ? spare_.id : next_id_++;
   FileInfo& file = store_.files.insert(id, store_.options.directory);
   if (spare_.id == id) {
@@ -47,6 +64,7 @@ FileInfo& Writer::begin_file() {
   }
   FileHeader header;
   header.id = id;
+  header.owner = store_.options.owner;
   header.previous = file.previous = last_id_;
   header.previous_end = file.previous_end = last_end_;
   if (const FileInfo* previous = store_.files.find(last_id_))
@@ -58,7 +76,7 @@ FileInfo& Writer::begin_file() {
   encode(header, store_.tail.copy_in(id, 0, kFileHeaderBytes));
   file.end = group.end = kFileHeaderBytes;
   pending_bytes_ += kFileHeaderBytes;
-  return file;
+  shard_table_due_ = 0;
 }
 
 void Writer::prepare_spare() {

@@ -19,8 +19,8 @@ namespace braid {
 namespace {
 
 constexpr int kBacklog = 4096;  ///< the system may allow fewer
-/// Connections whose peers have gone that end in one turn. Ten thousand may go at once, with a network or a machine, and
-/// the end of each takes some microseconds that others of the loop would wait for.
+/// Connections whose peers have gone that end in one turn. Ten thousand may go at once, with a network or a machine,
+/// and the end of each takes some microseconds that others of the loop would wait for.
 constexpr std::size_t kEndsPerTurn = 100;
 
 bool parse_address(const std::string& text, std::uint16_t port, sockaddr_storage& to) {

@@ -185,3 +185,17 @@ TEST_CASE("a data directory that was put together from several copies is refused
   broker.start();
   CHECK(read_all(broker.bootstrap(), "t").size() == 2);
 }
+
+TEST_CASE("the journals of another broker are refused, though its topics are the same") {
+  Broker one({"node.loops=1"}), other({"node.loops=1"});
+  for (Broker* broker : {&one, &other}) {
+    broker->create_topic("t", 1);
+    KafkaProducer producer(broker->bootstrap());
+    producer.send("t", std::nullopt, "value", {}, 0);
+    REQUIRE(producer.flush());
+    REQUIRE(broker->stop() == 0);
+  }
+  std::filesystem::remove_all(one.directory() + "/data/journal");
+  std::filesystem::rename(other.directory() + "/data/journal", one.directory() + "/data/journal");
+  CHECK_THROWS_WITH(one.start(), Catch::Contains("written by another broker"));
+}

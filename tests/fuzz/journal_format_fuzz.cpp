@@ -38,7 +38,7 @@ void section(const Bytes& input) {
     require((*second)[i].base_offset == (*index)[i].base_offset);
     require((*second)[i].position == (*index)[i].position);
     require((*second)[i].length == (*index)[i].length);
-    require((*second)[i].prefix == (*index)[i].prefix);
+    require((*second)[i].sharing == (*index)[i].sharing);
     require((*second)[i].max_timestamp == (*index)[i].max_timestamp);
     if (i > 0) require((*index)[i].base_offset > (*index)[i - 1].last_offset());
   }
@@ -97,19 +97,32 @@ void producers(const Bytes& input) {
 /// What follows the header of a shared batch, with the right checksum.
 void targets(const EntryHeader& header, const Bytes& input) {
   if (header.kind != EntryKind::shared_batch) return;
-  const std::uint32_t length = targets_bytes(header.targets);
+  const std::uint32_t length = header.sharing.prefix_bytes();
   std::string body(input.view());
   body.resize(length);
   auto* at = reinterpret_cast<std::uint8_t*>(body.data());
   store_big(at + length - 8, crc32c(std::span<const std::uint8_t>(at, length - 8)));
   const std::span<const std::uint8_t> bytes(at, length);
-  const auto decoded = decode_targets(header, bytes);
-  require(!decode_targets(header, bytes.first(length - 1)));
+  const auto decoded = decode_prefix(header, bytes);
+  require(!decode_prefix(header, bytes.first(length - 1)));
   if (!decoded) return;
-  require(decoded->size() == header.targets);
+  require(decoded->targets.size() == header.sharing.targets);
   std::string again(length, '\0');
-  encode_targets(*decoded, reinterpret_cast<std::uint8_t*>(again.data()));
+  encode_prefix(decoded->targets, decoded->groups, reinterpret_cast<std::uint8_t*>(again.data()));
   require(again.substr(0, length - 4) == body.substr(0, length - 4));
+}
+
+/// The bodies of entries that are no batches.
+void bodies(const Bytes& input) {
+  if (const auto starts = decode_log_starts(input); !starts.empty())
+    require(encode_log_starts(starts).view() == input.view());
+  ByteReader in(input);
+  const auto shards = decode_shards(in);
+  if (!shards) return;
+  ByteWriter out;
+  encode_shards(*shards, out);
+  ByteReader again(out.finish());
+  require(decode_shards(again) == shards);
 }
 
 void headers(const Bytes& input) {
@@ -147,6 +160,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 1:
       directory(input);
+      bodies(input);
       break;
     case 2:
       checkpoint(input);

@@ -80,10 +80,15 @@ Work live(std::uint64_t seed, const Mix& mix) {
             if (replaced.base >= partition.log_start) model.append(id, replaced.base, 1, 100, Durability::sync);
           }
           break;
-        case 13:
-          if (partition.end > 0)
-            model.set_log_start(id, static_cast<std::int64_t>(below(static_cast<std::uint64_t>(partition.end) + 1)));
+        case 13: {
+          std::vector<LogStart> starts;
+          for (const auto& [other, log] : model.partitions())
+            if (!log.dropping && log.end > 0 && (other == id || below(4) == 0))
+              starts.push_back({PartitionId(other),
+                                Offset(static_cast<std::int64_t>(below(static_cast<std::uint64_t>(log.end) + 1)))});
+          model.set_log_starts(starts);
           break;
+        }
         case 14:
           if (below(10) == 0) model.drop(id);
           break;

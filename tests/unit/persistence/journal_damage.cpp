@@ -23,7 +23,7 @@ std::unique_ptr<JournalFixture> ten_batches() {
 }
 constexpr std::uint32_t kEntry = 192;  // 72 + 120, a multiple of 8
 constexpr std::uint32_t position_of(std::uint32_t number) {
-  return kFileHeaderBytes + number * kEntry;
+  return kFirstBatchAt + number * kEntry;
 }
 
 }  // namespace
@@ -37,7 +37,7 @@ TEST_CASE("A torn last entry is cut, and its offsets are used again") {
   const RecoveryReport report = fixture->open();
   CHECK(report.damages.empty());
   CHECK(report.torn_bytes == kEntry - 50);
-  CHECK(report.entries_scanned == 10);
+  CHECK(report.entries_scanned == 11);
   CHECK(fixture->journal->state(kFirst).end == Offset(5));
   CHECK(fixture->journal->state(kSecond).end == Offset(5));
   REQUIRE(fixture->append(kSecond, plain_batch(99)) == Errc::none);
@@ -264,9 +264,9 @@ TEST_CASE("A damaged section of a footer fails the reads that need it and no oth
 TEST_CASE("A region that cannot be read is reported and never taken for a torn tail") {
   auto fixture = ten_batches();
   fixture->kill();
-  // The scan reads the note of the last sync, the header, the trailer's place, and then everything in one piece, which
-  // fails, and so in pages.
-  fixture->disk.fail(SimDisk::Operation::read, 6, 2);
+  // The scan reads the header, the note of the last sync, the header again, the trailer's place, and then everything in
+  // one piece, which fails, and so in pages.
+  fixture->disk.fail(SimDisk::Operation::read, 7, 2);
   const RecoveryReport report = fixture->open();
   CHECK_FALSE(report.damages.empty());
   CHECK(report.torn_bytes == 0);

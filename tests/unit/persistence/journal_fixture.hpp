@@ -13,6 +13,7 @@
 
 #include "model/byte_io.hpp"
 #include "model/crc32c.hpp"
+#include "persistence/journal/format.hpp"
 #include "persistence/journal/journal.hpp"
 #include "persistence/testing/manual_loop.hpp"
 #include "persistence/testing/sim_disk.hpp"
@@ -20,6 +21,8 @@
 namespace braid {
 
 inline constexpr PartitionId kFirst(1), kSecond(2), kThird(3);
+/// Where the first batch of a new journal lies: behind the file's header, and a table without shards.
+inline constexpr std::uint32_t kFirstBatchAt = journal::kFileHeaderBytes + journal::entry_bytes(1);
 
 /// Something of the right size, at least 24 bytes, that says what it is. The journal does not look inside, but for
 /// producer ids.

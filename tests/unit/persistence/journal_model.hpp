@@ -117,18 +117,22 @@ class JournalModel {
     return true;
   }
 
-  void set_log_start(std::uint64_t id, std::int64_t offset) {
-    Partition& partition = partitions_[id];
-    const Errc refused =
-        fixture_.journal->set_log_start(PartitionId(id), Offset(offset), [this, id, offset](Errc error) {
-          Partition& now = partitions_[id];
-          --now.callbacks_due;
-          if (error == Errc::none) now.promised_start = std::max(now.promised_start, offset);
-        });
+  void set_log_start(std::uint64_t id, std::int64_t offset) { set_log_starts({{PartitionId(id), Offset(offset)}}); }
+  void set_log_starts(const std::vector<LogStart>& starts) {
+    const Errc refused = fixture_.journal->set_log_starts(starts, [this, starts](Errc error) {
+      for (const auto& [id, offset] : starts) {
+        Partition& now = partitions_[id.value];
+        --now.callbacks_due;
+        if (error == Errc::none) now.promised_start = std::max(now.promised_start, offset.value);
+      }
+    });
     REQUIRE(refused == Errc::none);
-    ++partition.callbacks_due;
-    partition.log_start = std::max(partition.log_start, offset);
-    partition.highest_start = std::max(partition.highest_start, offset);
+    for (const auto& [id, offset] : starts) {
+      Partition& partition = partitions_[id.value];
+      ++partition.callbacks_due;
+      partition.log_start = std::max(partition.log_start, offset.value);
+      partition.highest_start = std::max(partition.highest_start, offset.value);
+    }
   }
 
   void drop(std::uint64_t id) {

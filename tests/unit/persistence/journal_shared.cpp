@@ -29,7 +29,8 @@ TEST_CASE("A batch of several partitions is stored once and read in each under i
   const std::uint64_t before = fixture.disk.used_bytes();
   const std::size_t size = GENERATE(100u, 20000u);
   REQUIRE(fixture.append_shared({kFirst, kSecond, kThird}, plain_batch(1, size), 3) == Errc::none);
-  CHECK(fixture.disk.used_bytes() - before == entry_bytes(static_cast<std::uint32_t>(size) + targets_bytes(3)));
+  CHECK(fixture.disk.used_bytes() - before ==
+        entry_bytes(static_cast<std::uint32_t>(size) + Sharing{3, 1}.prefix_bytes()));
   REQUIRE(fixture.append_shared({kThird, kFirst}, plain_batch(2), 2) == Errc::none);
   for (int round = 0; round < 3; ++round) {
     CAPTURE(round);
@@ -112,9 +113,9 @@ TEST_CASE("A damaged shared batch is fenced in every partition that has it, the 
   REQUIRE(fixture.append_shared({kFirst, kSecond}, plain_batch(1, 120)) == Errc::none);
   REQUIRE(fixture.append_shared({kFirst, kSecond}, plain_batch(2, 120)) == Errc::none);
   fixture.kill();
-  const std::uint32_t entry = entry_bytes(120 + targets_bytes(2)), second = kFileHeaderBytes + entry;
+  const std::uint32_t entry = entry_bytes(120 + Sharing{2, 1}.prefix_bytes()), second = kFirstBatchAt + entry;
   SECTION("in the batch") {
-    fixture.disk.flip_bit(only_file(), second + kEntryHeaderBytes + targets_bytes(2) + 10, 2);
+    fixture.disk.flip_bit(only_file(), second + kEntryHeaderBytes + Sharing{2, 1}.prefix_bytes() + 10, 2);
     const RecoveryReport report = fixture.open();
     REQUIRE(report.damages.size() == 1);
     CHECK(report.damages[0].find("partition 1, offsets 1 to 1; partition 2, offsets 1 to 1") != std::string::npos);

@@ -1,0 +1,65 @@
+// Braid, Apache-2.0.
+//
+// The journal is the Raft log of each of its shards. Whatever changes a shard's logs is an entry with the shard's next
+// index, on a single node too, so that it can grow into a cluster; and a start can tell whose entries a hole has taken.
+//
+//       only state      |       whole, entry by entry
+//   ... ... ... ... ... | first ... ... committed | tail ... last
+//
+// In a quorum of one nobody asks for old entries, so the first index follows the files as they are closed.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "model/byte_io.hpp"
+#include "persistence/journal/format.hpp"
+#include "persistence/journal/journal.hpp"
+
+namespace braid::journal {
+
+/// Of the shards that have had an entry, ascending: as files begin with it, and as footers and checkpoints have it.
+using ShardPositions = std::vector<ShardPosition>;
+
+void encode_shards(const ShardPositions&, ByteWriter& out);
+/// Nothing if they are impossible.
+std::optional<ShardPositions> decode_shards(ByteReader& in);
+
+class ShardTable {
+ public:
+  ShardPosition position(ShardId) const;
+  ShardPositions positions() const;
+
+  /// Recovery has met these, or an entry.
+  void restore(const ShardPositions&);
+  void restore(const ShardEntry&);
+  /// All that recovery found is committed. From now on entries have this term, unless there has been a higher one.
+  void begin_term(Term);
+
+  /// Gives out a shard's next index.
+  ShardEntry next_entry(ShardId);
+  /// The entry is on the disk, and so are all before it. Index 0 is none.
+  void commit(ShardId, RaftIndex);
+  /// The disk has refused the entry: its index and those behind it are given out again. Index 0 is none.
+  void take_back(ShardId, RaftIndex);
+
+  /// A file is complete and on the disk: the first indexes move behind `at_end`, where it left the shards.
+  void pass_file(std::uint32_t file, const ShardPositions& at_end);
+  /// Whether it lies before the first index of all its shards. No other is rewritten or removed.
+  bool has_passed(std::uint32_t file) const { return file <= passed_file_; }
+
+ private:
+  struct Slot {
+    RaftIndex first{1}, committed, last;
+    ShardEntry recovered;  ///< the last of an earlier term
+  };
+  Slot& slot_of(ShardId);
+
+  std::vector<Slot> slots_;  ///< by shard
+  Term term_;
+  std::uint32_t passed_file_ = 0;
+};
+
+}  // namespace braid::journal
