@@ -16,3 +16,5 @@ foreach(source ${targets})
     add_test(NAME "fuzz: ${name}" COMMAND ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   endif()
 endforeach()
+find_package(OpenSSL REQUIRED)
+target_link_libraries(tls_fuzz PRIVATE OpenSSL::SSL)  # it has a client
