@@ -47,6 +47,11 @@ struct CloseReason {
   std::string text() const;
 };
 
+/// What the handshake of an encrypted connection has found out.
+struct TlsFacts {
+  std::string server_name;  ///< that the peer dialled (SNI); empty unless a certificate of ours has it
+};
+
 class StreamHandler {
  public:
   /// Bytes arrived. Take what is whole; what is left stays for the next time.
@@ -95,6 +100,8 @@ class Stream {
   /// The other end, and the address on our side that it dialled.
   virtual const Address& peer() const = 0;
   virtual const Address& local_address() const = 0;
+  /// Null unless the connection is encrypted.
+  virtual const TlsFacts* tls() const { return nullptr; }
 };
 
 /// Accepts connections until it is destroyed.

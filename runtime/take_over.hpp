@@ -9,8 +9,16 @@
 
 namespace braid {
 
-/// The same connection as a new stream, not started yet; what was received and not taken is offered to its handler.
-/// `stream` is dead from here on. On a loop of a NodeRuntime, inside on_read.
-std::unique_ptr<Stream> take_over(Stream& stream);
+/// The TCP connections of a NodeRuntime are such, and TLS in front of them.
+class TransferableStream : public Stream {
+ public:
+  /// The same connection as a new stream, not started yet, and paused if this one is; what was received and not taken
+  /// is offered to its handler. This one is dead from here on. Inside on_read, or while reading is paused.
+  virtual std::unique_ptr<Stream> take_over() = 0;
+};
+
+inline std::unique_ptr<Stream> take_over(Stream& stream) {
+  return dynamic_cast<TransferableStream&>(stream).take_over();
+}
 
 }  // namespace braid

@@ -216,6 +216,7 @@ class WebSocketStream final : public Stream {
   void abort() override { socket_->abort(); }
   const Address& peer() const override { return peer_; }
   const Address& local_address() const override { return local_; }
+  const TlsFacts* tls() const override { return tcp().tls(); }
 
  private:
   Stream& tcp() const { return *socket_->tcp(); }

@@ -8,7 +8,6 @@
 #include <cassert>
 
 #include "runtime/log.hpp"
-#include "runtime/take_over.hpp"
 #include "runtime/uv/uv_loop.hpp"
 #include "runtime/uv/uv_network.hpp"
 
@@ -371,10 +370,6 @@ std::unique_ptr<Stream> UvStream::take_over() {
   auto next = std::make_unique<UvStream>(*connection, peer_);
   connection->facade_ = next.get();
   return next;
-}
-
-std::unique_ptr<Stream> take_over(Stream& stream) {
-  return static_cast<UvStream&>(stream).take_over();
 }
 
 void UvStream::write(Bytes bytes) {

@@ -14,6 +14,7 @@
 #include "runtime/backlog.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/stream.hpp"
+#include "runtime/take_over.hpp"
 
 namespace braid {
 
@@ -123,14 +124,14 @@ class UvConnection final : public UvHandleOwner {
   bool dead_ = false;           ///< closed by libuv, but still in the list of what is to be flushed
 };
 
-class UvStream final : public Stream {
+class UvStream final : public TransferableStream {
  public:
   UvStream(UvConnection& connection, Address peer);
   ~UvStream() override;
 
   void start(StreamHandler& handler) override;
   /// Lets go of the connection for another stream.
-  std::unique_ptr<Stream> take_over();
+  std::unique_ptr<Stream> take_over() override;
   void write(Bytes bytes) override;
   void write(std::vector<Bytes> chunks) override;
   std::size_t unsent_bytes() const override;
