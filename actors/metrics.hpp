@@ -62,6 +62,12 @@ struct LoopMetrics {
   DurationHistogram append;    ///< from a batch's arrival at its partition until it is as durable as the topic promises
   DurationHistogram delivery;  ///< from there until subscribers of MQTT are sent it
 
+  std::uint64_t tls_connections = 0;  ///< behind their handshake
+  std::uint64_t tls_handshaking = 0;
+  std::uint64_t tls_handshakes_done = 0, tls_handshakes_failed = 0, tls_handshakes_late = 0;
+  std::uint64_t tls_reloads_done = 0, tls_reloads_failed = 0;  ///< these three on the first loop
+  std::uint64_t tls_expiry_s = 0;
+
   LoopMetrics& operator+=(const LoopMetrics& other);
 };
 

@@ -25,8 +25,10 @@
 #include "actors/routing/retained.hpp"
 #include "actors/routing/router.hpp"
 #include "actors/spill/partition_pool.hpp"
+#include "actors/tls/acceptor.hpp"
 #include "cluster/catalog_service.hpp"
 #include "config/address.hpp"
+#include "config/ports.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -100,6 +102,7 @@ Outcome<std::string> Node::open() {
   }
   health->damage.restore_accepted(
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
+  if (auto opened = open_tls(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = open_journals(); !opened) return opened;
   if (auto forgotten = forget_deleted_partitions(); !forgotten) return forgotten;
@@ -108,6 +111,25 @@ Outcome<std::string> Node::open() {
   spawn_actors();
   open_admin_ports();
   return ok;
+}
+
+Outcome<std::string> Node::open_tls() {
+  if (settings_.tls.certificate.empty()) return ok;
+  auto files = tls::load_files(settings_.tls);
+  if (!files) return Unexpected{files.error()};
+  certificates_ = std::make_unique<tls::CertificateWatch>(*loops_.front(), settings_.tls, services_.front()->metrics,
+                                                          std::move(*files));
+  for (auto& services : services_)
+    acceptors_.push_back(std::make_unique<tls::Acceptor>(services->loop, *certificates_, budget_, services->metrics,
+                                                         settings_.limits.handshake_timeout_ms));
+  return ok;
+}
+
+SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {
+  return [this, loop, start = std::move(start)](std::unique_ptr<Stream> tcp, Admission admission) {
+    tcp->limit_backlog(budget_, settings_.limits.send_timeout_ms);
+    acceptors_[loop]->shake_hands(std::move(tcp), std::move(admission), start);
+  };
 }
 
 Outcome<std::string> Node::open_catalog() {
@@ -278,33 +300,37 @@ Result<NodeAddresses, std::string> Node::listen(
        }},
   };
   NodeAddresses addresses;
-  for (const auto& protocol : protocols) {
-    if (!protocol.settings.enabled) continue;
-    std::uint16_t port = protocol.settings.port;
+  const auto open_port = [&](const Protocol& protocol, ListenerPort port) -> Outcome<std::string> {
+    const std::string name = protocol.name + (port.encrypted ? "_tls" : "");
     for (std::size_t i = 0; i < loops_.size(); ++i) {
       Result<Address, std::string> bound = Unexpected{std::string("the loop has stopped")};
       run_on(i, [&] {
-        auto actor = spawn_on<ProtocolListener>(
-            *loops_[i], protocol.name, protocol.gate,
-            [&services = *services_[i], start = protocol.start, is_admin = &protocol.gate == &admin_gate_](
-                std::unique_ptr<Stream> stream, Admission admission) {
-              stream->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
-              if (is_admin) return start(services, std::move(stream), std::move(admission));
-              let_in(services, start, std::move(stream), std::move(admission));
-            });
+        SessionFactory factory = [&services = *services_[i], start = protocol.start,
+                                  is_admin = &protocol.gate == &admin_gate_](std::unique_ptr<Stream> stream,
+                                                                             Admission admission) {
+          stream->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
+          if (is_admin) return start(services, std::move(stream), std::move(admission));
+          let_in(services, start, std::move(stream), std::move(admission));
+        };
+        if (port.encrypted) factory = behind_tls(i, std::move(factory));
+        auto actor = spawn_on<ProtocolListener>(*loops_[i], protocol.name, protocol.gate, std::move(factory));
         bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))
-                    ->bind(protocol.settings.bind, port);
+                    ->bind(protocol.settings.bind, port.number);
         if (bound)
           listeners_[i].push_back(actor);
         else
           caf::anon_send(actor, StopListening{});
       });
-      if (!bound) return Unexpected{protocol.name + ": " + bound.error()};
+      if (!bound) return Unexpected{name + ": " + bound.error()};
       // With port 0 the first loop chooses and the others join it.
-      port = bound->port;
-      if (i == 0) addresses.listeners.emplace_back(protocol.name, *bound);
+      port.number = bound->port;
+      if (i == 0) addresses.listeners.emplace_back(name, *bound);
     }
-  }
+    return ok;
+  };
+  for (const auto& protocol : protocols)
+    for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
+      if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
   services_.front()->health->listens();
   return addresses;
 }
@@ -359,6 +385,7 @@ void Node::stop(std::function<void(bool)> done) {
   terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
                      for (auto& listener : listeners_[services.loop.index().value])
                        caf::anon_send(listener, StopListening{});
+                     if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
                      services.clients_may_come.clear();
                      finished();
                    }));

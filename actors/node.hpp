@@ -24,6 +24,11 @@
 
 namespace braid {
 
+namespace tls {
+class Acceptor;
+class CertificateWatch;
+}  // namespace tls
+
 /// Where each protocol is listening.
 struct NodeAddresses {
   std::vector<std::pair<std::string, Address>> listeners;
@@ -55,6 +60,9 @@ class Node {
   std::size_t loops() const { return loops_.size(); }
 
  private:
+  Outcome<std::string> open_tls();
+  /// Puts a handshake on that loop in front of `start`.
+  SessionFactory behind_tls(std::size_t loop, SessionFactory start);
   Outcome<std::string> open_catalog();
   Outcome<std::string> open_journals();
   /// One for each loop, and those of loops that were there at an earlier start.
@@ -78,13 +86,15 @@ class Node {
   std::unique_ptr<CatalogStore> catalog_;  ///< until the catalog service has it
   RouteTable routes_;
   MemoryBudget budget_;
-  ConnectionGate gate_, admin_gate_;                   ///< who steers the broker gets in when it is full of clients
-  std::vector<std::unique_ptr<Journal>> journals_;     ///< number i is on loop i modulo the number of loops
-  std::vector<std::unique_ptr<Services>> services_;    ///< by loop
-  std::vector<std::unique_ptr<AdminApi>> admins_;      ///< by loop
-  std::vector<AdminPort> admin_ports_;                 ///< by loop
-  std::vector<std::vector<ListenerActor>> listeners_;  ///< by loop
-  std::vector<Definition> definitions_;                ///< until the actor that keeps them has them
+  ConnectionGate gate_, admin_gate_;                       ///< who steers the broker gets in when it is full of clients
+  std::vector<std::unique_ptr<Journal>> journals_;         ///< number i is on loop i modulo the number of loops
+  std::vector<std::unique_ptr<Services>> services_;        ///< by loop
+  std::vector<std::unique_ptr<AdminApi>> admins_;          ///< by loop
+  std::vector<AdminPort> admin_ports_;                     ///< by loop
+  std::vector<std::vector<ListenerActor>> listeners_;      ///< by loop
+  std::vector<Definition> definitions_;                    ///< until the actor that keeps them has them
+  std::unique_ptr<tls::CertificateWatch> certificates_;    ///< null without TLS
+  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;  ///< by loop, with TLS
   bool first_start_ = false;
   std::size_t shards_ = 0;
   PartitionId next_partition_{0};  ///< the first id that the catalog has never given out

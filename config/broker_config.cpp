@@ -5,6 +5,7 @@
 #include <array>
 #include <limits>
 
+#include "config/ports.hpp"
 #include "config/table.hpp"
 
 namespace braid {
@@ -20,20 +21,26 @@ std::string number(Number value) {
 std::string clamped(std::uint64_t value) {
   return std::to_string(std::min<std::uint64_t>(value, std::numeric_limits<std::int32_t>::max()));
 }
-std::string listener(const ListenerSettings& settings) {
-  return settings.enabled ? "PLAINTEXT://" + settings.bind + ":" + std::to_string(settings.port) : std::string();
+void append_listener(std::string& list, bool encrypted, const std::string& address) {
+  if (!address.empty())
+    list.append(list.empty() ? "" : ",").append(encrypted ? "SSL://" : "PLAINTEXT://").append(address);
+}
+std::string bound_listeners(const Settings& settings) {
+  std::string list;
+  for (const ListenerPort port : ports_of(settings.kafka, settings.tls))
+    append_listener(list, port.encrypted, settings.kafka.bind + ":" + std::to_string(port.number));
+  return list;
+}
+std::string advertised_listeners(const Settings& settings) {
+  std::string list;
+  append_listener(list, false, settings.kafka_protocol.advertised);
+  append_listener(list, true, settings.kafka_protocol.advertised_tls);
+  return list;
 }
 
 // By name.
 constexpr std::array broker_configs{
-    BrokerConfigInfo{"advertised.listeners",
-                     ConfigType::text,
-                     "kafka.advertised",
-                     {},
-                     [](const Settings& s) {
-                       return s.kafka_protocol.advertised.empty() ? std::string()
-                                                                  : "PLAINTEXT://" + s.kafka_protocol.advertised;
-                     }},
+    BrokerConfigInfo{"advertised.listeners", ConfigType::text, "kafka.advertised", {}, advertised_listeners},
     BrokerConfigInfo{
         "auto.create.topics.enable",
         ConfigType::boolean,
@@ -82,8 +89,7 @@ constexpr std::array broker_configs{
                      "kafka.group_min_session_timeout",
                      {},
                      [](const Settings& s) { return number(s.kafka_protocol.group_min_session_timeout_ms); }},
-    BrokerConfigInfo{
-        "listeners", ConfigType::list, "listeners.kafka.port", {}, [](const Settings& s) { return listener(s.kafka); }},
+    BrokerConfigInfo{"listeners", ConfigType::list, "listeners.kafka.port", {}, bound_listeners},
     BrokerConfigInfo{
         "log.dirs", ConfigType::text, "storage.path", {}, [](const Settings& s) { return s.storage.path; }},
     BrokerConfigInfo{"log.retention.check.interval.ms",

@@ -5,6 +5,8 @@
 #include <set>
 
 #include "config/address.hpp"
+#include "config/config_list.hpp"
+#include "config/ports.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
 #include "model/utf8.hpp"
@@ -41,17 +43,58 @@ void check_exposure(const Settings& settings, std::vector<SettingsConflict>& con
 }
 
 void check_ports(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
-  const auto listeners = listeners_of(settings);
-  for (std::size_t i = 0; i < listeners.size(); ++i) {
-    for (std::size_t j = 0; j < i; ++j) {
-      const auto& [later_name, later] = listeners[i];
-      const auto& [earlier_name, earlier] = listeners[j];
-      if (!later.enabled || !earlier.enabled || later.port == 0 || later.port != earlier.port) continue;
-      if (later.bind != earlier.bind && !is_wildcard(later.bind) && !is_wildcard(earlier.bind)) continue;
-      conflicts.push_back({setting_name(later_name, "port"), "port " + std::to_string(later.port) + " is taken by " +
-                                                                 setting_name(earlier_name, "port")});
+  struct Taken {
+    std::string setting, bind;
+    std::uint16_t number;
+  };
+  std::vector<Taken> taken;
+  for (const auto& [name, listener] : listeners_of(settings)) {
+    const auto ports = ports_of(listener, settings.tls);
+    if (listener.enabled && ports.empty())
+      conflicts.push_back({setting_name(name, "port"),
+                           "the listener has no TLS port either; give it one, with tls.certificate, or set " +
+                               setting_name(name, "enabled") + " to false"});
+    for (const ListenerPort port : ports) {
+      const auto setting = setting_name(name, port.encrypted ? "tls_port" : "port");
+      for (const Taken& earlier : taken) {
+        if (port.number == 0 || port.number != earlier.number) continue;
+        if (listener.bind != earlier.bind && !is_wildcard(listener.bind) && !is_wildcard(earlier.bind)) continue;
+        conflicts.push_back({setting, "port " + std::to_string(port.number) + " is taken by " + earlier.setting});
+      }
+      taken.push_back({setting, listener.bind, port.number});
     }
   }
+}
+
+/// Half of TLS must not look like all of it to whoever has set it.
+void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
+  const TlsSettings& tls = settings.tls;
+  const auto needs = [&](std::string name, bool is_set, std::string_view other_name, const std::string& other) {
+    if (is_set && other.empty()) conflicts.push_back({std::move(name), "it needs " + std::string(other_name)});
+  };
+  needs("tls.certificate", !tls.certificate.empty(), "tls.key", tls.key);
+  needs("tls.key", !tls.key.empty(), "tls.certificate", tls.certificate);
+  needs("tls.client_ca", !tls.client_ca.empty(), "tls.certificate", tls.certificate);
+  needs("tls.client_certificates", tls.client_certificates != ClientCertificates::automatic, "tls.client_ca",
+        tls.client_ca);
+  needs("tls.crl", !tls.crl.empty(), "tls.client_ca", tls.client_ca);
+  needs("kafka.advertised_tls", !settings.kafka_protocol.advertised_tls.empty(), "tls.certificate", tls.certificate);
+  const Settings defaults;
+  const auto listeners = listeners_of(settings), usual = listeners_of(defaults);
+  for (std::size_t i = 0; i < listeners.size(); ++i) {
+    const std::int32_t port = listeners[i].listener.tls_port;
+    needs(setting_name(listeners[i].name, "tls_port"), port > 0 && port != usual[i].listener.tls_port,
+          "tls.certificate", tls.certificate);
+  }
+
+  // The name of a file that is not there is logged, and a key must never be.
+  for (const auto& [name, value] : {std::pair{"tls.certificate", &tls.certificate}, std::pair{"tls.key", &tls.key}})
+    if (value->find("-----BEGIN") != std::string::npos)
+      conflicts.push_back({name, "expected the name of a file, not what is in it"});
+  const auto certificates = split_config_list(tls.certificate).size(), keys = split_config_list(tls.key).size();
+  if (!tls.certificate.empty() && !tls.key.empty() && certificates != keys)
+    conflicts.push_back(
+        {"tls.key", "expected as many files as tls.certificate has, which is " + std::to_string(certificates)});
 }
 
 void check_sizes(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -111,6 +154,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   std::vector<SettingsConflict> conflicts;
   check_exposure(settings, conflicts);
   check_ports(settings, conflicts);
+  check_tls(settings, conflicts);
   check_sizes(settings, conflicts);
   check_response_information(settings, conflicts);
   check_routes(settings, conflicts);

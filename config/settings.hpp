@@ -12,14 +12,18 @@
 
 namespace braid {
 
+inline constexpr std::int32_t kPortOff = -1;
+
 struct ListenerSettings {
   std::string bind = "127.0.0.1";
-  std::uint16_t port = 0;  ///< 0: any free port
+  std::int32_t port = 0;      ///< 0: any free port; or kPortOff
+  std::int32_t tls_port = 0;  ///< likewise; open only with a certificate
   bool enabled = true;
 };
 
 struct KafkaSettings {
-  std::string advertised;  ///< "host:port"; empty: the address that the client dialled
+  std::string advertised;      ///< "host:port"; empty: the address that the client dialled
+  std::string advertised_tls;  ///< the same for who came over TLS
   bool auto_create_topics = true;
   std::int32_t default_partitions = 1;
   std::uint64_t max_request_bytes = 100ull << 20;  ///< Kafka's socket.request.max.bytes
@@ -94,6 +98,19 @@ struct SecuritySettings {
   bool allow_unauthenticated = false;  ///< listeners may bind addresses that other machines reach
 };
 
+enum class ClientCertificates : std::uint8_t { automatic, wanted, required };
+
+/// Names of files, not what is in them.
+struct TlsSettings {
+  std::string certificate;  ///< comma between several; empty: no TLS
+  std::string key;          ///< one for each certificate
+  std::string client_ca;    ///< empty: no client is asked for a certificate
+  ClientCertificates client_certificates = ClientCertificates::automatic;
+  std::string crl;
+  std::int64_t reload_interval_ms = 10000;
+  std::int64_t expiry_warning_ms = 21ll * 24 * 3600 * 1000;
+};
+
 struct StorageSettings {
   std::string path;                         ///< one directory holds everything; load_settings() never leaves it empty
   std::uint64_t file_bytes = 256ull << 20;  ///< size of a journal file
@@ -124,16 +141,17 @@ struct Settings {
   std::string cluster_id;  ///< empty: made at the first start and kept
   std::int32_t node_id = 1;
   std::uint16_t loops = 0;  ///< 0: one per core
-  ListenerSettings mqtt{.port = 1883};
-  ListenerSettings mqtt_websocket{.port = 8083, .enabled = false};
-  ListenerSettings kafka{.port = 9092};
-  ListenerSettings amqp{.port = 5672};
-  ListenerSettings http{.port = 8080};
+  ListenerSettings mqtt{.port = 1883, .tls_port = 8883};
+  ListenerSettings mqtt_websocket{.port = 8083, .tls_port = 8084, .enabled = false};
+  ListenerSettings kafka{.port = 9092, .tls_port = 9093};
+  ListenerSettings amqp{.port = 5672, .tls_port = 5671};
+  ListenerSettings http{.port = 8080, .tls_port = 8443};
   KafkaSettings kafka_protocol;
   MqttSettings mqtt_protocol;
   AmqpSettings amqp_protocol;
   LimitSettings limits;
   SecuritySettings security;
+  TlsSettings tls;
   StorageSettings storage;
   TopicDefaults topic_defaults;
   std::vector<RouteSetting> routes;

@@ -99,7 +99,7 @@ Setting enumeration(std::string_view name, Field field, std::vector<std::string_
 }
 
 template <class Field>
-void add_listener(std::vector<Setting>& table, std::array<std::string_view, 3> names, Field field,
+void add_listener(std::vector<Setting>& table, std::array<std::string_view, 4> names, Field field,
                   std::string_view port_text) {
   table.push_back(boolean(
       names[0], [field](auto& s) -> auto& { return field(s).enabled; }, "Whether this listener is started."));
@@ -107,8 +107,13 @@ void add_listener(std::vector<Setting>& table, std::array<std::string_view, 3> n
       names[1], SettingKind::ip_address, [field](auto& s) -> auto& { return field(s).bind; },
       "The address of this machine to listen on; `0.0.0.0` or `::` for all of them. An address that other machines "
       "reach needs `security.allow_unauthenticated`."));
-  table.push_back(integer(
-      names[2], [field](auto& s) -> auto& { return field(s).port; }, 0, 65535, port_text));
+  table.push_back(with_special(integer(
+                                   names[2], [field](auto& s) -> auto& { return field(s).port; }, 0, 65535, port_text),
+                               "off", kPortOff));
+  table.push_back(with_special(integer(
+                                   names[3], [field](auto& s) -> auto& { return field(s).tls_port; }, 0, 65535,
+                                   "The same over TLS; open when `tls.certificate` is set."),
+                               "off", kPortOff));
 }
 
 // Names a field of Settings once, for reading and for writing.
@@ -130,18 +135,22 @@ void add_node(std::vector<Setting>& t) {
 }
 
 void add_listeners(std::vector<Setting>& t) {
-  add_listener(t, {"listeners.mqtt.enabled", "listeners.mqtt.bind", "listeners.mqtt.port"}, BRAID_FIELD(mqtt),
-               "The port for MQTT clients; 0 takes any free one and logs it.");
+  add_listener(t, {"listeners.mqtt.enabled", "listeners.mqtt.bind", "listeners.mqtt.port", "listeners.mqtt.tls_port"},
+               BRAID_FIELD(mqtt), "The port for MQTT clients; 0 takes any free one and logs it.");
   add_listener(
-      t, {"listeners.mqtt_websocket.enabled", "listeners.mqtt_websocket.bind", "listeners.mqtt_websocket.port"},
+      t,
+      {"listeners.mqtt_websocket.enabled", "listeners.mqtt_websocket.bind", "listeners.mqtt_websocket.port",
+       "listeners.mqtt_websocket.tls_port"},
       BRAID_FIELD(mqtt_websocket),
       "A port of its own for MQTT over WebSocket, path `/mqtt` or `/`; 0 takes any free one and logs it. The HTTP "
       "port has it at `/mqtt` anyway, as long as `listeners.mqtt` is enabled.");
-  add_listener(t, {"listeners.kafka.enabled", "listeners.kafka.bind", "listeners.kafka.port"}, BRAID_FIELD(kafka),
-               "The port for Kafka clients; 0 takes any free one and logs it.");
-  add_listener(t, {"listeners.amqp.enabled", "listeners.amqp.bind", "listeners.amqp.port"}, BRAID_FIELD(amqp),
-               "The port for AMQP 0-9-1 clients; 0 takes any free one and logs it.");
-  add_listener(t, {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port"}, BRAID_FIELD(http),
+  add_listener(t,
+               {"listeners.kafka.enabled", "listeners.kafka.bind", "listeners.kafka.port", "listeners.kafka.tls_port"},
+               BRAID_FIELD(kafka), "The port for Kafka clients; 0 takes any free one and logs it.");
+  add_listener(t, {"listeners.amqp.enabled", "listeners.amqp.bind", "listeners.amqp.port", "listeners.amqp.tls_port"},
+               BRAID_FIELD(amqp), "The port for AMQP 0-9-1 clients; 0 takes any free one and logs it.");
+  add_listener(t, {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port", "listeners.http.tls_port"},
+               BRAID_FIELD(http),
                "The port of the admin API, which `braid topic` uses; 0 takes any free one and logs it.");
 }
 
@@ -149,6 +158,32 @@ void add_security(std::vector<Setting>& t) {
   t.push_back(boolean("security.allow_unauthenticated", BRAID_FIELD(security.allow_unauthenticated),
                       "Lets listeners bind addresses that other machines reach although no client is asked who it is. "
                       "Without it such an address stops the start."));
+}
+
+void add_tls(std::vector<Setting>& t) {
+  const auto file = [&t](std::string_view name, auto field, std::string_view text) {
+    t.push_back(with_default_text(row<std::string>(name, SettingKind::text, field, text), "none"));
+  };
+  file("tls.certificate", BRAID_FIELD(tls.certificate),
+       "A PEM file with the broker's certificate and, behind it, those of intermediate authorities; it opens the TLS "
+       "ports ([security.md](security.md)). Of several files, with commas between them, a client gets the first that "
+       "has the name it dialled (SNI), else the first.");
+  file("tls.key", BRAID_FIELD(tls.key),
+       "A PEM file with the certificate's private key, without a password; as many as `tls.certificate` has, in their "
+       "order.");
+  file("tls.client_ca", BRAID_FIELD(tls.client_ca),
+       "A PEM file with the authorities that sign the certificates of clients. Without it no client is asked for one.");
+  t.push_back(
+      enumeration("tls.client_certificates", BRAID_FIELD(tls.client_certificates), {"auto", "wanted", "required"},
+                  "`required`: no client gets through a TLS port without a good certificate. `wanted`: one that shows "
+                  "none does, one that shows a bad one does not. `auto`: required when `tls.client_ca` is set."));
+  file("tls.crl", BRAID_FIELD(tls.crl),
+       "A PEM file with revocation lists: one of each authority above a client's certificate.");
+  t.push_back(duration(
+      "tls.reload_interval", BRAID_FIELD(tls.reload_interval_ms), 10, day,
+      "How often these files are looked at. What has changed in them holds for new connections, without a restart."));
+  t.push_back(duration("tls.expiry_warning", BRAID_FIELD(tls.expiry_warning_ms), 0, 365 * day,
+                       "How long before a certificate runs out the log begins to say so, once a day."));
 }
 
 void add_storage(std::vector<Setting>& t) {
@@ -196,6 +231,10 @@ void add_kafka(std::vector<Setting>& t) {
       row<std::string>("kafka.advertised", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised),
                        "The `host:port` that metadata gives to Kafka clients, for those behind a proxy or NAT."),
       "the address that the client dialled"));
+  t.push_back(with_default_text(
+      row<std::string>("kafka.advertised_tls", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised_tls),
+                       "The same for clients of `listeners.kafka.tls_port`; the certificate has to have this host."),
+      "the name (SNI) or else the address that the client dialled"));
   t.push_back(boolean("kafka.auto_create_topics", BRAID_FIELD(kafka_protocol.auto_create_topics),
                       "Whether a topic that a Kafka client asks for is created when the client allows it."));
   t.push_back(integer("kafka.default_partitions", BRAID_FIELD(kafka_protocol.default_partitions), 1, 100000,
@@ -350,7 +389,8 @@ void add_limits(std::vector<Setting>& t) {
                            100000000, "Connections from one address."),
                    "unlimited", 0));
   t.push_back(duration("limits.handshake_timeout", BRAID_FIELD(limits.handshake_timeout_ms), 100, hour,
-                       "How long a new connection may take until its first valid request or CONNECT."));
+                       "How long a new connection may take until its first valid request or CONNECT. A TLS handshake "
+                       "before that has as long again."));
   t.push_back(duration("limits.idle_timeout", BRAID_FIELD(limits.idle_timeout_ms), second, 7 * day,
                        "How long a Kafka connection may be without a request."));
   t.push_back(size("limits.max_inflight_bytes", BRAID_FIELD(limits.max_inflight_bytes), 64 * kib, tib,
@@ -388,7 +428,7 @@ void add_rest(std::vector<Setting>& t) {
 
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
-  for (auto add : {add_node, add_listeners, add_security, add_storage, add_topic_defaults, add_kafka, add_mqtt,
+  for (auto add : {add_node, add_listeners, add_security, add_tls, add_storage, add_topic_defaults, add_kafka, add_mqtt,
                    add_amqp, add_limits, add_rest})
     add(table);
   return table;

@@ -16,9 +16,13 @@ namespace braid::kafka {
 
 namespace {
 
-Endpoint endpoint_for(const KafkaSettings& settings, const Address& dialled) {
-  if (const auto advertised = parse_host_port(settings.advertised)) return {advertised->host, advertised->port};
-  return {dialled.ip, dialled.port};
+/// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it.
+Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
+  const TlsFacts* const tls = stream.tls();
+  if (const auto advertised = parse_host_port(tls ? settings.advertised_tls : settings.advertised))
+    return {advertised->host, advertised->port};
+  const Address& dialled = stream.local_address();
+  return {tls && !tls->server_name.empty() ? tls->server_name : dialled.ip, dialled.port};
 }
 
 /// What a request takes while it is worked on. Payloads are slices of the received block; but an element of an array,
@@ -64,7 +68,7 @@ void spawn_session(Services& services, std::unique_ptr<Stream> stream, Admission
 Session::behavior_type Session::make_behavior() {
   peer_ = stream().peer().text();
   peer_ip_ = stream().peer().ip;
-  endpoint_ = endpoint_for(settings(), stream().local_address());
+  endpoint_ = endpoint_for(settings(), stream());
   services_.sessions.add(id(), DrainTarget(SessionActor(this)));
   registered_ = true;
   ++services_.metrics.connections;

@@ -68,6 +68,25 @@ const Metric kTable[] = {
     {"protocol_errors", kNone, kCounter, "", "Connections that were ended because a client broke its protocol",
      &LoopMetrics::protocol_errors, "connections/protocol errors"},
 
+    {"tls_connections", kNone, kGauge, "", "Encrypted connections, those of the admin port included",
+     &LoopMetrics::tls_connections},
+    {"tls_open_handshakes", kNone, kGauge, "", "Connections to a TLS port whose handshake is not over",
+     &LoopMetrics::tls_handshaking},
+    {"tls_handshakes", kNone, kCounter, "outcome=\"done\"",
+     "Handshakes that are over. failed: one side refused the other, or went away; timeout: after "
+     "`limits.handshake_timeout`",
+     &LoopMetrics::tls_handshakes_done},
+    {"tls_handshakes", kNone, kCounter, "outcome=\"failed\"", "", &LoopMetrics::tls_handshakes_failed},
+    {"tls_handshakes", kNone, kCounter, "outcome=\"timeout\"", "", &LoopMetrics::tls_handshakes_late},
+    {"tls_reloads", kNone, kCounter, "outcome=\"done\"",
+     "Looks that found other TLS files than those in use. failed: they are unfit, and the old ones stay; it grows "
+     "until they are mended",
+     &LoopMetrics::tls_reloads_done},
+    {"tls_reloads", kNone, kCounter, "outcome=\"failed\"", "", &LoopMetrics::tls_reloads_failed},
+    {"tls_expiry_timestamp", kSeconds, kGauge, "",
+     "When the first of the certificates and revocation lists in use runs out, since 1970; 0 without TLS",
+     &LoopMetrics::tls_expiry_s},
+
     {"messages_received", kNone, kCounter, kMqtt, "Messages that clients published", &LoopMetrics::mqtt_published,
      "publish/messages/received", "publish/received"},
     {"messages_received", kNone, kCounter, kKafka, "", &LoopMetrics::kafka_produced, "kafka/messages/received"},

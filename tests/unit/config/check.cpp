@@ -119,3 +119,34 @@ TEST_CASE("topic filters are judged as MQTT does") {
   CHECK(topic_filter_problem(std::string(65536, 'a')) == "it is longer than 65535 bytes");
   CHECK(topic_filter_problem(std::string_view("a\0b", 3)) == "it holds a zero byte");
 }
+
+TEST_CASE("a TLS port is in the way of another only when there is a certificate") {
+  Settings settings;
+  settings.kafka.port = 8883;
+  CHECK(conflicts_of(settings).empty());
+  settings.tls.certificate = settings.tls.key = "both.pem";
+  CHECK(conflicts_of(settings) == "listeners.kafka.port: port 8883 is taken by listeners.mqtt.tls_port\n");
+  settings.mqtt.tls_port = kPortOff;
+  CHECK(conflicts_of(settings).empty());
+  settings.mqtt.port = kPortOff;
+  CHECK(conflicts_of(settings).starts_with("listeners.mqtt.port: the listener has no TLS port either"));
+}
+
+TEST_CASE("no setting of TLS is taken without those that it needs") {
+  const auto mistake_of = [](std::vector<std::string> flags) {
+    SettingsSources sources;
+    sources.flags = std::move(flags);
+    const auto loaded = load_settings(sources);
+    return loaded ? std::string() : loaded.error().front().text;
+  };
+  CHECK(mistake_of({"tls.certificate=a"}) == "tls.certificate: it needs tls.key");
+  CHECK(mistake_of({"tls.key=a"}) == "tls.key: it needs tls.certificate");
+  CHECK(mistake_of({"tls.client_ca=a"}) == "tls.client_ca: it needs tls.certificate");
+  CHECK(mistake_of({"tls.crl=a"}) == "tls.crl: it needs tls.client_ca");
+  CHECK(mistake_of({"tls.client_certificates=required"}) == "tls.client_certificates: it needs tls.client_ca");
+  CHECK(mistake_of({"kafka.advertised_tls=a:1"}) == "kafka.advertised_tls: it needs tls.certificate");
+  CHECK(mistake_of({"listeners.amqp.tls_port=1"}) == "listeners.amqp.tls_port: it needs tls.certificate");
+  CHECK(mistake_of({"tls.certificate=a,b", "tls.key=a"}) ==
+        "tls.key: expected as many files as tls.certificate has, which is 2");
+  CHECK(mistake_of({"tls.certificate=a, b", "tls.key=c, d"}).empty());
+}

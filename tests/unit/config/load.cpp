@@ -134,11 +134,11 @@ TEST_CASE("an unknown key in the file is shown where it stands, with what was me
 
 TEST_CASE("a value of the wrong type or out of range says what was expected") {
   CHECK(mistakes_of(from_file("listeners:\n  mqtt:\n    port: http\n")) ==
-        "braid.yaml:3:11: listeners.mqtt.port: expected a number from 0 to 65535, not 'http'\n"
+        "braid.yaml:3:11: listeners.mqtt.port: expected a number from 0 to 65535, or 'off', not 'http'\n"
         "  3 |     port: http\n"
         "    |           ^\n");
   CHECK(mistakes_of(from_flags({"listeners.mqtt.port=70000"})) ==
-        "--set listeners.mqtt.port: expected a number from 0 to 65535, not '70000'\n");
+        "--set listeners.mqtt.port: expected a number from 0 to 65535, or 'off', not '70000'\n");
   CHECK(mistakes_of(from_flags({"limits.handshake_timeout=30"})) ==
         "--set limits.handshake_timeout: expected a duration (such as 250ms, 30s, 5m) from "
         "100ms to 1h, not '30'\n");
@@ -284,7 +284,7 @@ TEST_CASE("a reference that leads nowhere is a mistake, and what it stands for i
   auto sources = from_flags({"listeners.mqtt.port=${env:PORT}"});
   sources.environment = {{"PORT", "hunter2"}};
   CHECK(mistakes_of(sources) ==
-        "--set listeners.mqtt.port: expected a number from 0 to 65535, which ${env:PORT} does not "
+        "--set listeners.mqtt.port: expected a number from 0 to 65535, or 'off', which ${env:PORT} does not "
         "hold\n");
 }
 

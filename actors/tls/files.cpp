@@ -1,0 +1,62 @@
+// Braid, Apache-2.0.
+#include "actors/tls/files.hpp"
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+
+#include "config/config_list.hpp"
+
+namespace braid::tls {
+namespace {
+
+constexpr std::uintmax_t kMaxPemBytes = 16 << 20;
+
+Result<PemFile, std::string> read_pem(const std::string& setting, const std::string& path) {
+  PemFile file{setting + " '" + path + "'", {}};
+  const auto unreadable = [&](const std::string& why) { return Unexpected{file.name + " cannot be read: " + why}; };
+  // This refuses a pipe as well, at which the thread would wait for ever.
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (error) return unreadable(error.message());
+  if (size > kMaxPemBytes) return unreadable("it is larger than 16MiB");
+  std::ifstream in(path, std::ios::binary);
+  if (!in) return unreadable(std::generic_category().message(errno));
+  file.text.resize(size);
+  if (!in.read(file.text.data(), static_cast<std::streamsize>(size))) return unreadable("it ends early");
+  return file;
+}
+
+Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
+  std::string first_error;
+  const auto read = [&](const std::string& setting, const std::string& path) {
+    auto file = read_pem(setting, path);
+    if (!file && first_error.empty()) first_error = file.error();
+    return file ? std::move(*file) : PemFile{};
+  };
+  Credentials credentials;
+  const auto certificates = split_config_list(settings.certificate), keys = split_config_list(settings.key);
+  for (std::size_t i = 0; i < certificates.size(); ++i)
+    credentials.identities.push_back({read("tls.certificate", certificates[i]), read("tls.key", keys.at(i))});
+  if (!settings.client_ca.empty()) credentials.client_ca = read("tls.client_ca", settings.client_ca);
+  if (!settings.crl.empty()) credentials.crl = read("tls.crl", settings.crl);
+  credentials.client_certificate_required = settings.client_certificates != ClientCertificates::wanted;
+  if (!first_error.empty()) return Unexpected{first_error};
+  return credentials;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const LoadedFiles>, std::string> load_files(const TlsSettings& settings,
+                                                                   std::shared_ptr<const LoadedFiles> known) try {
+  auto credentials = read_credentials(settings);
+  if (!credentials) return Unexpected{credentials.error()};
+  if (known && known->credentials == *credentials) return known;
+  auto context = Context::make(*credentials);
+  if (!context) return Unexpected{context.error()};
+  return std::make_shared<const LoadedFiles>(LoadedFiles{std::move(*credentials), std::move(*context)});
+} catch (const std::bad_alloc&) {
+  return Unexpected{"no memory"};
+}
+
+}  // namespace braid::tls
