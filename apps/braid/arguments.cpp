@@ -68,7 +68,13 @@ class Parser {
   }
   void add_broker(CLI::App* sub) {
     sub->add_option("--broker", arguments_.broker, "The broker's admin address (default " + arguments_.broker + ")")
-        ->type_name("HOST:PORT");
+        ->type_name("[https://]HOST:PORT");
+    const auto file = [sub](const char* name, std::string& path, const char* text) {
+      return sub->add_option(name, path, text)->check(CLI::ExistingFile.description(""))->type_name("FILE");
+    };
+    file("--ca", arguments_.tls.ca, "Who signed the broker's certificate (default: the system's authorities)");
+    auto* certificate = file("--certificate", arguments_.tls.certificate, "For a broker that asks clients for one");
+    certificate->needs(file("--key", arguments_.tls.key, "The key of that certificate")->needs(certificate));
   }
   void add_topic_name(CLI::App* sub) {
     sub->add_option("NAME", arguments_.topic, "The topic's name")->required()->type_name("");

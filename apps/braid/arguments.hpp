@@ -33,10 +33,17 @@ enum class Command {
 
 enum class OutputForm { table, json, yaml };
 
+/// For a broker at an https address.
+struct ClientTlsFiles {
+  std::string ca;                ///< empty: the system's authorities
+  std::string certificate, key;  ///< of this client; empty: it has none
+};
+
 struct Arguments {
   Command command = Command::version;
   OutputForm output = OutputForm::table;
   std::string broker = "127.0.0.1:8080";  ///< its admin port
+  ClientTlsFiles tls;
 
   std::string settings_file;  ///< empty: none
   std::vector<std::string> settings;

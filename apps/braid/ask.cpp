@@ -30,7 +30,7 @@ std::string pairs_of(const Json& object, std::string_view name) {
 
 int ask_and_print(const Arguments& arguments, const std::string& method, const std::string& path,
                   const std::string& body, std::ostream& out, std::ostream& err, const PrintTable& print) {
-  const auto client = AdminClient::to(arguments.broker);
+  const auto client = AdminClient::to(arguments.broker, arguments.tls);
   if (!client) return complain(err, client.error());
   const auto answer = client->request(method, path, body);
   if (!answer) return complain(err, answer.error());

@@ -5,6 +5,8 @@
 
 #include <httplib.h>
 
+#include <csignal>
+
 #include "apps/braid/exit_codes.hpp"
 #include "config/address.hpp"
 
@@ -41,23 +43,49 @@ ClientError refused(int status, const std::string& body) {
           std::move(message)};
 }
 
+std::unique_ptr<httplib::ClientImpl> https_client(const std::string& host, int port, const ClientTlsFiles& files) {
+  // A broker that refuses our certificate has closed while OpenSSL still writes.
+  std::signal(SIGPIPE, SIG_IGN);
+  auto client = std::make_unique<httplib::SSLClient>(host, port, files.certificate, files.key);
+  client->enable_server_certificate_verification(true);
+  if (!files.ca.empty()) client->set_ca_cert_path(files.ca);
+  return client;
+}
+
+/// Somebody listens there, and no answer came.
+ClientError tls_failed(const std::string& place, httplib::Error error) {
+  if (error == httplib::Error::SSLLoadingCerts) return {exit_code::usage, "--ca: expected certificates in PEM form"};
+  if (error == httplib::Error::SSLServerVerification)
+    return {exit_code::error,
+            "the certificate of " + place +
+                " is not for that host, has run out, or is signed by an unknown authority; --ca names one"};
+  return {exit_code::unhealthy, "no answer over TLS from " + place +
+                                    ": is it a TLS port, and does it ask for a --certificate? The broker's log says"};
+}
+
 }  // namespace
 
-Result<AdminClient, ClientError> AdminClient::to(const std::string& broker) {
-  constexpr std::string_view scheme = "http://";
+Result<AdminClient, ClientError> AdminClient::to(const std::string& broker, const ClientTlsFiles& tls) {
+  const bool encrypted = broker.starts_with("https://");
+  if (!encrypted && !(tls.ca.empty() && tls.certificate.empty()))
+    return Unexpected{ClientError{exit_code::usage, "--ca and --certificate need --broker https://HOST:PORT"}};
+  const std::string_view scheme = encrypted ? "https://" : "http://";
   const auto place = broker.starts_with(scheme) ? broker.substr(scheme.size()) : broker;
   const auto address = parse_host_port(place);
   if (!address)
     return Unexpected{
         ClientError{exit_code::usage, "--broker: expected host:port, such as 127.0.0.1:8080, not '" + broker + "'"}};
-  return AdminClient(address->host, address->port);
+  return AdminClient(address->host, address->port, encrypted ? std::optional(tls) : std::nullopt);
 }
 
 Result<Json, ClientError> AdminClient::request(const std::string& method, const std::string& path,
                                                const std::string& body) const {
-  httplib::Client client(host_, port_);
-  client.set_connection_timeout(connect_timeout_s);
-  client.set_read_timeout(answer_timeout_s);
+  const auto client = tls_ ? https_client(host_, port_, *tls_) : std::make_unique<httplib::ClientImpl>(host_, port_);
+  if (!client->is_valid())
+    return Unexpected{
+        ClientError{exit_code::usage, "--certificate and --key: expected a certificate and its key in PEM form"}};
+  client->set_connection_timeout(connect_timeout_s);
+  client->set_read_timeout(answer_timeout_s);
   httplib::Request request;
   request.method = method;
   request.path = path;
@@ -66,7 +94,9 @@ Result<Json, ClientError> AdminClient::request(const std::string& method, const 
     request.set_header("Content-Type", "application/json");
   }
   const auto place = host_ + ":" + std::to_string(port_);
-  const auto result = client.send(request);
+  const auto result = client->send(request);
+  if (!result && tls_ && result.error() != httplib::Error::Connection)
+    return Unexpected{tls_failed(place, result.error())};
   if (!result)
     return Unexpected{ClientError{exit_code::unhealthy, "no broker answers at " + place + " (" +
                                                             httplib::to_string(result.error()) +

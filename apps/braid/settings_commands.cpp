@@ -9,6 +9,7 @@
 #include <iterator>
 
 #include "actors/broker.hpp"
+#include "actors/tls/files.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/exit_codes.hpp"
 #include "apps/braid/output.hpp"
@@ -71,6 +72,12 @@ int serve(const Arguments& arguments, std::ostream& out, std::ostream& err) {
   const auto loaded = load(arguments, err);
   if (!loaded) return exit_code::error;
   if (arguments.check_only) {
+    if (const TlsSettings& files = loaded->settings.tls; !files.certificate.empty()) {
+      if (const auto fit = tls::load_files(files); !fit) {
+        err << "braid: " << fit.error() << '\n';
+        return exit_code::error;
+      }
+    }
     out << "the settings are valid\n";
     return exit_code::ok;
   }

@@ -45,7 +45,7 @@ int topic_create(const Arguments& arguments, std::ostream& out, std::ostream& er
 }
 
 int topic_list(const Arguments& arguments, std::ostream& out, std::ostream& err) {
-  const auto client = AdminClient::to(arguments.broker);
+  const auto client = AdminClient::to(arguments.broker, arguments.tls);
   if (!client) return complain(err, client.error());
   Json::Array topics;
   std::string after;
