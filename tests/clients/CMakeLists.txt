@@ -11,12 +11,15 @@ foreach(kind node java python)
     FIXTURES_SETUP clients_${kind} LABELS clients TIMEOUT 1800)
 endforeach()
 
-# braid_client_suite(name [KIND kind] [SETTINGS a.b=c...] [ENVIRONMENT A=b...] COMMAND command...)
+# braid_client_suite(name [TLS] [KIND kind] [SETTINGS a.b=c...] [ENVIRONMENT A=b...] COMMAND command...)
 function(braid_client_suite name)
-  cmake_parse_arguments(SUITE "" "KIND" "SETTINGS;ENVIRONMENT;COMMAND" ${ARGN})
+  cmake_parse_arguments(SUITE "TLS" "KIND" "SETTINGS;ENVIRONMENT;COMMAND" ${ARGN})
   list(TRANSFORM SUITE_SETTINGS PREPEND "--set=")
+  if(SUITE_TLS)
+    list(APPEND SUITE_SETTINGS --tls)
+  endif()
   add_test(NAME "clients: ${name}"
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/launch.py --braid $<TARGET_FILE:braid> ${SUITE_SETTINGS}
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/launch.py --braid $<TARGET_FILE:braid> ${SUITE_SETTINGS}
       -- ${SUITE_COMMAND})
   set_tests_properties("clients: ${name}" PROPERTIES LABELS clients TIMEOUT 300 ENVIRONMENT "${SUITE_ENVIRONMENT}")
   if(SUITE_KIND)
@@ -25,10 +28,14 @@ function(braid_client_suite name)
 endfunction()
 
 # A suite of JavaScript is a folder of *.test.js; the modules lie in the cache.
-foreach(suite kafkajs confluent mqttjs amqplib)
+foreach(suite kafkajs confluent mqttjs amqplib tls)
   file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/node/${suite}/*.test.js)
+  set(ports)
+  if(suite STREQUAL "tls")
+    set(ports TLS)
+  endif()
   if(files)
-    braid_client_suite("node ${suite}" KIND node
+    braid_client_suite("node ${suite}" ${ports} KIND node
       ENVIRONMENT "NODE_PATH=${BRAID_CLIENTS_CACHE}/node/node_modules:${CMAKE_CURRENT_SOURCE_DIR}/node"
       COMMAND node --test --test-concurrency=1 --test-reporter=spec ${files})
   endif()
@@ -36,7 +43,7 @@ endforeach()
 
 # Java is compiled at test time, against the jars of the cache. A topic that a test calls unknown stays so, and what
 # compaction takes goes at once.
-braid_client_suite(java KIND java SETTINGS kafka.auto_create_topics=false storage.retention_check_interval=100ms
+braid_client_suite(java TLS KIND java SETTINGS kafka.auto_create_topics=false storage.retention_check_interval=100ms
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java/run.sh ${BRAID_CLIENTS_CACHE}/java --exclude-tag=framework)
 # Frameworks on top of the client, each in a process of its own that is killed on its way, as the broker is.
 braid_client_suite("java frameworks" KIND java SETTINGS storage.retention_check_interval=100ms
@@ -79,6 +86,11 @@ braid_python_suite("amqp churn" MODULES amqp_churn_test)
 braid_python_suite("greedy clients" MODULES greedy_clients_test SETTINGS limits.memory_budget_bytes=256MiB
   ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 set_tests_properties("clients: python greedy clients" PROPERTIES LABELS "clients;long" RUN_SERIAL ON)
+# TLS: these start brokers of their own, with launch.py as a module.
+foreach(part clients certificates stream)
+  braid_python_suite("tls ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES tls_${part}_test
+    ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+endforeach()
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
 # The matrix of docs/protocol-mapping.md.

@@ -6,10 +6,11 @@
 # in its environment, and ends the broker by its process id. It fails if the command fails, or if the broker does not end
 # with exit code 0; what the broker logged is shown then.
 #
-#   launch.py --braid BINARY [--set a.b=c]... -- COMMAND [ARGUMENTS]
+#   launch.py --braid BINARY [--tls] [--set a.b=c]... -- COMMAND [ARGUMENTS]
 #
 # The command finds in its environment
 #   BRAID_HOST, BRAID_KAFKA, BRAID_MQTT, BRAID_AMQP, BRAID_HTTP   the address, and the port of each protocol
+#   BRAID_KAFKA_TLS and so on, BRAID_CA               with --tls: the TLS ports, and who signed for `localhost`
 #   BRAID_BINARY                                      the binary, for its commands (`braid topic create`)
 #   BRAID_CONTROL                                     a port that takes one line, `restart` (in order) or `crash` (kill -9
 #                                                     and start), and answers `ok` when the broker is ready again; or
@@ -64,7 +65,7 @@ class Ports:
 class Broker:
     """One broker process; every start after the first uses the same ports, so that clients find it again."""
 
-    def __init__(self, binary, settings):
+    def __init__(self, binary, settings, tls=False):
         self.binary = binary
         self.settings = settings
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="braid-clients-"))
@@ -72,6 +73,18 @@ class Broker:
         self.held = Ports()
         self.ports = dict(zip(("mqtt", "kafka", "amqp", "http"), self.held.numbers))
         self.process = None
+        self.tls_ports = {}
+        if tls:
+            self.add_tls()
+
+    def add_tls(self):
+        from authority import Authority  # slow to load, and most suites do without
+
+        self.authority = Authority(self.directory, "tests")
+        identity = self.authority.issue("localhost", address="127.0.0.1")
+        self.held_for_tls = Ports()
+        self.tls_ports = dict(zip(self.ports, self.held_for_tls.numbers))
+        self.settings = [f"tls.certificate={identity.certificate}", f"tls.key={identity.key}", *self.settings]
 
     def text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
@@ -79,6 +92,7 @@ class Broker:
     def start(self):
         settings = [f"storage.path={self.directory}/data", "kafka.group_initial_rebalance_delay=0ms"]
         settings += [f"listeners.{name}.port={port}" for name, port in self.ports.items()]
+        settings += [f"listeners.{name}.tls_port={port}" for name, port in self.tls_ports.items()]
         arguments = [self.binary, "serve"]
         for setting in settings + self.settings:
             arguments += ["--set", setting]
@@ -140,6 +154,10 @@ def run(broker, command):
                        BRAID_CONTROL=str(server.server_address[1]))
     for name, port in broker.ports.items():
         environment[f"BRAID_{name.upper()}"] = str(port)
+    for name, port in broker.tls_ports.items():
+        environment[f"BRAID_{name.upper()}_TLS"] = str(port)
+    if broker.tls_ports:
+        environment["BRAID_CA"] = broker.authority.certificate
     code = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL).returncode
     if broker.process.poll() is not None:
         raise RuntimeError(f"the broker ended by itself with exit code {broker.process.returncode}")
@@ -152,13 +170,14 @@ def run(broker, command):
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--braid", required=True)
+    parser.add_argument("--tls", action="store_true")
     parser.add_argument("--set", action="append", default=[], dest="settings")
     parser.add_argument("command", nargs="+")
     options = parser.parse_args()
     # A signal ends this script as an exception does, so that the broker is ended as well (ctest's time-out).
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
-    broker = Broker(options.braid, options.settings)
+    broker = Broker(options.braid, options.settings, options.tls)
     code = 1
     try:
         code = run(broker, options.command)
