@@ -82,7 +82,7 @@ class TlsCertificatesTest(TlsCase):
             refused = self.metrics()[NOT_RELOADED]
             self.await_metric(NOT_RELOADED, lambda count: count > refused)
             self.assertEqual(self.shown(), old.serial)
-        self.assertEqual(self.broker.text().count("the old files stay in use"), 3)
+        self.assertEqual(self.broker.text().count("the old files stay in use"), 3, self.broker.text())
         replace(old.certificate, content_of(new.certificate))
         replace(old.key, content_of(new.key))
         self.await_metric(RELOADED, lambda count: count == 1)
