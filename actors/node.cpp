@@ -92,7 +92,7 @@ Outcome<std::string> Node::open() {
   const auto disk_space = std::make_shared<DiskSpace>();
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<kafka::QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
-  const auto lasting_sessions = std::make_shared<std::atomic<std::uint64_t>>(0);
+  const auto lasting_sessions = std::make_shared<LastingSessions>();
   for (auto* loop : loops_) {
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), settings_, routes_, budget_));
     services_.back()->quota_buckets = quota_buckets;

@@ -50,6 +50,12 @@ struct ShardHome {
   Journal* journal = nullptr;
 };
 
+/// MQTT sessions that outlive their connection, of all loops: they live with their shards, however those are spread.
+struct LastingSessions {
+  std::atomic<std::uint64_t> all = 0;  ///< while there is none nobody waits for them
+  std::atomic<std::uint64_t> away = 0;
+};
+
 struct Services {
   Services(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, const RouteTable& route_table,
            MemoryBudget& memory_budget);
@@ -76,8 +82,7 @@ struct Services {
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
-  /// MQTT sessions that outlive their connection, of all loops. While there is none nobody waits for them.
-  std::shared_ptr<std::atomic<std::uint64_t>> lasting_sessions = std::make_shared<std::atomic<std::uint64_t>>(0);
+  std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
   PublishNames publish_names;
   /// Open when the subscriptions of such sessions are in force again: connections wait for it, since what is published
   /// before would pass them by.
@@ -122,7 +127,7 @@ struct Services {
 
   /// Whether a publisher has its answer only when sessions have stored the message.
   bool waits_for_sessions() const {
-    return lasting_sessions->load(std::memory_order_relaxed) != 0 &&
+    return lasting_sessions->all.load(std::memory_order_relaxed) != 0 &&
            settings.mqtt_protocol.session_durability != Durability::memory;
   }
 

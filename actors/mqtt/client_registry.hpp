@@ -135,6 +135,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void opened(Entry& entry);
   void depart(Entry& entry, const Departure* departure);
   void undo(Entry& entry);
+  /// Says how many sessions of the whole node are without their client now.
+  std::uint64_t count_away(int more);
   void go_away(Entry& entry);
   void rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound);
   void change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise);

@@ -32,12 +32,12 @@ void Registry::open(Entry& entry, Claim claim) {
     Lasting& session = *client.session;
     *presence.before = {true, session.expiry_s, session.away_since_ms, session.away_since_us, session.will};
     unschedule(entry);
-    if (std::exchange(session.is_away, false)) --services_.metrics.mqtt_away;
+    if (std::exchange(session.is_away, false)) count_away(-1);
   } else {
     Shard& shard = *shard_of_client(entry.first);
     client.session = std::make_unique<Lasting>(services_.budget);
     client.session->number = lasting_session(session_queue(shard.id, shard.next_number++));
-    ++*services_.lasting_sessions;
+    ++services_.lasting_sessions->all;
     ++services_.metrics.mqtt_sessions;
   }
   Lasting& session = *client.session;
@@ -110,13 +110,16 @@ void Registry::depart(Entry& entry, const Departure* departure) {
   go_away(entry);
 }
 
+std::uint64_t Registry::count_away(int more) {
+  services_.metrics.mqtt_away += static_cast<std::uint64_t>(more);
+  return services_.lasting_sessions->away += static_cast<std::uint64_t>(more);
+}
+
 void Registry::go_away(Entry& entry) {
   Lasting& session = *entry.second.session;
   session.is_away = true;
-  ++services_.metrics.mqtt_away;
   rebind(session, SubscriberActor(), [] {});
-  const auto limit = (services_.settings.mqtt_protocol.max_offline_sessions + services_.loops - 1) / services_.loops;
-  if (services_.metrics.mqtt_away > limit && !entry.second.waits()) {
+  if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !entry.second.waits()) {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                       "a session ends with its connection: mqtt.max_offline_sessions is reached");
     ++services_.metrics.mqtt_sessions_ended;
@@ -284,8 +287,8 @@ void Registry::end(Entry& entry) {
   unschedule(entry);
   const std::shared_ptr<Lasting> session = std::move(entry.second.session);
   if (entry.second.presence) entry.second.presence->before.reset();
-  if (session->is_away) --services_.metrics.mqtt_away;
-  --*services_.lasting_sessions;
+  if (session->is_away) count_away(-1);
+  --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
   if (session->will && session->is_away) publish(*session->will);
   session->kept.set(this, 0, [] {});

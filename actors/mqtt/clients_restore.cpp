@@ -214,6 +214,7 @@ void Registry::loaded(Shard& shard) {
                shard.strange_records);
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
+  if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
   adopt_some(shard);
 }
 
@@ -226,6 +227,7 @@ void Registry::adopt_some(Shard& shard) {
     adopt(shard, std::move(loading.mapped()));
   }
   kept.last = shard.loading.empty();
+  if (kept.last) shard.loading.rehash(0);
   ask(
       this, services_.queues[loop().index().value], std::move(kept),
       [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
@@ -248,10 +250,10 @@ void Registry::adopt(Shard& shard, Loading loading) {
     if (at->second.session->number > loading.session->number) return replaced_.push_back(std::move(loading.session));
     std::erase(restoring_, &*at);
     unschedule(*at);
-    --services_.metrics.mqtt_away;
+    count_away(-1);
     replaced_.push_back(std::move(at->second.session));
   } else {
-    ++*services_.lasting_sessions;
+    ++services_.lasting_sessions->all;
     ++services_.metrics.mqtt_sessions;
   }
   at->second.session = std::move(loading.session);
@@ -259,7 +261,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   session.expiry_s = record.expiry_s;
   session.will = record.will;
   session.is_away = true;
-  ++services_.metrics.mqtt_away;
+  count_away(1);
   // A client that was connected went when the broker did; nobody knows when that was, so its time begins now.
   const std::int64_t now_ms = loop().wall_clock().value;
   session.away_since_ms = record.away_since_ms != 0 ? std::min(record.away_since_ms, now_ms) : now_ms;
@@ -314,9 +316,9 @@ void Registry::subscribe_again(const Entry& entry) {
 void Registry::subscribed_one() {
   if (--missing_ != 0) return;
   if (!restoring_.empty()) return loop().post(guard([this] { subscribe_some(); }));
-  restoring_ = {};
-  for (const auto& registry : services_.clients) send(registry, SessionsRestored{names_});
-  names_ = {};
+  restoring_.shrink_to_fit();
+  const SessionsRestored restored{std::exchange(names_, {})};
+  for (const auto& registry : services_.clients) send(registry, restored);
 }
 
 void Registry::restored(const SessionsRestored& told) {

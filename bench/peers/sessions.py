@@ -120,8 +120,8 @@ def main():
         if options.only not in (None, kind.name):
             continue
         broker = kind()
-        # Loops share the limit out among them. What the journal keeps in memory of its newest part is not the sessions'.
-        broker.more = ("node.loops=2", f"mqtt.max_offline_sessions={2 * (options.sessions + options.group)}",
+        # What the journal keeps in memory of its newest part is not the sessions'.
+        broker.more = ("node.loops=2", f"mqtt.max_offline_sessions={options.sessions + options.group}",
                        "storage.tail_cache_bytes=4MiB")
         print(f"{kind.name}: {broker.prepare()}", flush=True)
         directory = pathlib.Path(tempfile.mkdtemp(prefix=f"braid-sessions-{kind.name}-"))

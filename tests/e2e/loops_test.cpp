@@ -11,6 +11,7 @@
 #include "e2e/support/amqp.hpp"
 #include "e2e/support/broker.hpp"
 #include "e2e/support/kafka.hpp"
+#include "e2e/support/metrics.hpp"
 #include "e2e/support/mqtt.hpp"
 
 using namespace braid::e2e;
@@ -198,4 +199,14 @@ TEST_CASE("the journals of another broker are refused, though its topics are the
   std::filesystem::remove_all(one.directory() + "/data/journal");
   std::filesystem::rename(other.directory() + "/data/journal", one.directory() + "/data/journal");
   CHECK_THROWS_WITH(one.start(), Catch::Contains("written by another broker"));
+}
+
+TEST_CASE("as many sessions are kept without their client as the limit says, whichever loops they are on") {
+  constexpr int kLimit = 10;
+  Broker broker({"node.loops=10", "mqtt.max_offline_sessions=" + std::to_string(kLimit)});
+  for (int i = 0; i < kLimit; ++i) MqttClient(broker.mqtt(), session(i)).disconnect();
+  REQUIRE(eventually([&] { return metric(broker, "braid_mqtt_sessions_away") == kLimit; }));
+  MqttClient(broker.mqtt(), session(kLimit)).disconnect();
+  REQUIRE(eventually([&] { return metric(broker, "braid_mqtt_sessions_dropped_total") == 1; }));
+  for (int i = 0; i <= kLimit; ++i) CHECK(MqttClient(broker.mqtt(), session(i)).session_present() == (i < kLimit));
 }
