@@ -116,7 +116,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     phase_ = Phase::open;
     frames_.emplace();
     frames_->feed(std::string_view(head_).substr(answer.bytes), payload_);
-    head_ = {};
+    std::string().swap(head_);
     deliver();
   }
 

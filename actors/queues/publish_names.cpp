@@ -79,7 +79,7 @@ void PublishNames::trim(Timestamp now) {
     }
     if (start.value > 0) noted.log->set_log_start(names_partition(shard), start, [](Errc) {});
   }
-  if (now.value - known_since_.value > kKeptMs) known_ = {};
+  if (now.value - known_since_.value > kKeptMs) known_ = std::vector<std::uint64_t>();
 }
 
 void PublishNames::load(ShardLog& log, Timestamp now, std::function<void(std::vector<std::uint64_t>)> finished) {

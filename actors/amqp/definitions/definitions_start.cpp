@@ -105,8 +105,8 @@ void DefinitionsKeeper::finish_restore() {
   restore_stored(true);
   if (!stored_.empty() || !found_.empty())
     log::info("amqp", "{} definitions and {} queues restored", stored_.size() - next_.edits.size(), found_.size());
-  stored_ = {};
-  found_ = {};
+  stored_ = std::vector<Definition>();
+  found_ = std::vector<QueueDescription>();
   services_.amqp.for_each([this](VhostView& view) { watch(view); });
   start_bridge();
 }
