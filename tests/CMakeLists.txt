@@ -2,7 +2,7 @@
 # Fuzz targets: tests/fuzz/<name>.cpp, corpus in tests/fuzz/corpus/<name>/.
 
 # What tests run is in the rooms; their own code need not be fast, and most of a build is the compiling of tests.
-add_compile_options($<$<CONFIG:Release>:-O1> $<$<CONFIG:Debug>:-O0>)
+add_compile_options($<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0> $<$<CONFIG:Debug>:-O0>)
 
 if(NOT BRAID_FUZZ)
   find_package(Catch2 2 REQUIRED)

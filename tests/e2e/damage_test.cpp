@@ -148,6 +148,41 @@ TEST_CASE("a flipped bit in the broker's own state takes what was there, and no 
   CHECK(status(broker, "/healthz") == 200);
 }
 
+TEST_CASE("a session's log that is damaged loses what is damaged, says so, and keeps the rest") {
+  const auto lasting = [](const char* id) {
+    return MqttOptions{.client_id = id, .clean = false, .session_expiry_s = UINT32_MAX};
+  };
+  Broker broker({"node.loops=1"});
+  for (const char* id : {"the-lucky-one", "the-unlucky-one"}) {
+    MqttClient client(broker.mqtt(), lasting(id));
+    client.subscribe("news/#", 1);
+    if (id == std::string("the-lucky-one")) client.subscribe("lost-filter/#", 1);
+    client.disconnect();
+  }
+  {
+    MqttClient sender(broker.mqtt());
+    for (int i = 0; i < 3; ++i) REQUIRE(sender.publish_and_wait("news/x", "number " + std::to_string(i)));
+  }
+  // Behind an end in order the start does not read the entries: the damage is met by who needs them.
+  GENERATE(true, false) ? broker.kill() : static_cast<void>(broker.stop());
+  for (const char* text : {"the-unlucky-one", "lost-filter", "number 1"}) flip_bit_at(broker, text);
+  broker.start();
+
+  MqttClient sender(broker.mqtt());
+  REQUIRE(sender.publish_and_wait("lost-filter/x", "for nobody"));
+  REQUIRE(sender.publish_and_wait("news/x", "number 3"));
+  MqttClient lucky(broker.mqtt(), lasting("the-lucky-one"));
+  CHECK(lucky.session_present());
+  REQUIRE(lucky.wait_received(3));
+  std::vector<std::string> payloads;
+  for (const auto& message : lucky.received()) payloads.push_back(message.payload);
+  CHECK(payloads == std::vector<std::string>{"number 0", "number 2", "number 3"});
+  CHECK_FALSE(MqttClient(broker.mqtt(), lasting("the-unlucky-one")).session_present());
+  CHECK(eventually([&] { return status(broker, "/healthz") == 503; }));
+  CHECK_THAT(braid_command(broker, "health").err, Catch::Contains("sessions"));
+  CHECK(status(broker, "/readyz") == 200);
+}
+
 TEST_CASE("a journal file that is missing takes the retained messages in it, and no more") {
   Broker broker({"storage.file_bytes=1MiB", "topic_defaults.max_message_bytes=500KiB", "node.loops=1"});
   const std::string filling(30'000, 'x');

@@ -62,8 +62,14 @@ def ordinary_clients():
     queue = channel.queue_declare("", exclusive=True).method.queue
     channel.confirm_delivery()
     topic = unique("ordinary")
+
+    def publish():
+        sent = device.publish("ordinary/device", "21.5", qos=1)
+        sent.wait_for_publish(60)  # which says nothing when the time is over
+        assert sent.is_published(), "no PUBACK"
+
     return [
-        Ordinary("MQTT", lambda: device.publish("ordinary/device", "21.5", qos=1).wait_for_publish(60)),
+        Ordinary("MQTT", publish),
         Ordinary("Kafka", lambda: producer.send(topic, b"21.5").get(60)),
         Ordinary("AMQP", lambda: (channel.basic_publish("", queue, b"21.5"), channel.basic_get(queue, auto_ack=True))),
         Ordinary("HTTP", lambda: urllib.request.urlopen(f"http://{HOST}:{HTTP}/healthz", timeout=60).read()),

@@ -2,6 +2,7 @@
 //
 // MQTT sessions with an expiry over restarts of the broker: what is there afterwards, what is not, and when it ends.
 #include "mqtt_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -299,4 +300,37 @@ TEST_CASE("sessions that neither publish nor receive write nothing when their cl
     world.run_for(3000);
   }
   CHECK(appended() == before);
+}
+
+TEST_CASE("a PUBACK waits for as much of the disk as mqtt.session_durability says, and that much holds") {
+  const Durability durability = GENERATE(Durability::sync, Durability::os, Durability::memory);
+  CAPTURE(durability);
+  MqttWorld world(test_seed(), [&](Settings& settings) { settings.mqtt_protocol.session_durability = durability; });
+  auto& away = world.client(kept("away"));
+  away.subscribe("t", 1);
+  away.drop();
+  auto& publisher = world.client({.client_id = "p"});
+  world.run_for(1000);
+  const auto syncs = [&] {
+    std::uint64_t sum = 0;
+    for (std::size_t i = 0; i < world.node().loops(); ++i)
+      sum += world.node().services(i).journals.front()->statistics().syncs;
+    return sum;
+  };
+  const auto before = syncs();
+  for (int i = 0; i < 50; ++i) publisher.publish_and_wait("t", std::to_string(i));
+  CHECK((syncs() - before >= 50) == (durability == Durability::sync));
+  if (durability == Durability::memory) {
+    world.run_for(100);
+    world.machine().disk().limit_bytes(0);
+    publisher.publish_and_wait("t", "acknowledged, and never written");
+    CHECK(publisher.acks.back().reason == 0);
+    world.run_for(100);
+    world.machine().disk().heal();
+  }
+  world.restart(durability == Durability::sync);
+  away.connect(kept("away"));
+  REQUIRE(away.wait_received(50));
+  world.run_for(1000);
+  CHECK(away.payloads() == count_up(0, 50));
 }
