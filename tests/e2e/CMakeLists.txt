@@ -16,7 +16,7 @@ foreach(source ${tests})
   get_filename_component(name ${source} NAME_WE)
   add_executable(e2e_${name} ${source})
   target_link_libraries(e2e_${name} PRIVATE braid_e2e Catch2::Catch2WithMain)
-  target_precompile_headers(e2e_${name} REUSE_FROM braid_test_headers)
+  braid_use_test_headers(e2e_${name} braid_plain_test_headers)
   if(name MATCHES "^mqtt_conformance_")
     # Many small tests against one broker: one process for all of them.
     add_test(NAME "e2e: ${name}" COMMAND e2e_${name})
