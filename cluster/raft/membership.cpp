@@ -1,0 +1,41 @@
+// Braid, Apache-2.0.
+//
+// Which memberships there can be, and the steps between them.
+#include "cluster/raft/membership.hpp"
+
+#include <set>
+
+namespace braid::raft {
+
+std::vector<ReplicaId> Membership::everybody() const {
+  auto all = voters;
+  for (const auto id : learners) all.push_back(id);
+  return all;
+}
+
+bool Membership::is_valid() const {
+  std::set<NodeId> nodes;
+  for (const auto id : everybody())
+    if (!nodes.insert(id.node).second) return false;
+  return !voters.empty();
+}
+
+std::optional<Membership> Membership::changed_by(MemberChange change, ReplicaId id) const {
+  Membership changed = *this;
+  switch (change) {
+    case MemberChange::add_learner:
+      changed.learners.push_back(id);
+      break;
+    case MemberChange::promote:
+      if (std::erase(changed.learners, id) > 0) changed.voters.push_back(id);
+      break;
+    case MemberChange::remove:
+      std::erase(changed.learners, id);
+      std::erase(changed.voters, id);
+      break;
+  }
+  if (changed == *this || !changed.is_valid()) return std::nullopt;
+  return changed;
+}
+
+}  // namespace braid::raft
