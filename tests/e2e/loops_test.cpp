@@ -10,6 +10,7 @@
 
 #include "e2e/support/amqp.hpp"
 #include "e2e/support/broker.hpp"
+#include "e2e/support/command.hpp"
 #include "e2e/support/kafka.hpp"
 #include "e2e/support/metrics.hpp"
 #include "e2e/support/mqtt.hpp"
