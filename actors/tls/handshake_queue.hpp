@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // A step of a handshake signs or verifies: half a millisecond with ECDSA, ten with a long RSA key, and thousands
-// come at once when a fleet reconnects. So none is done on a loop. Nor may they fill the pool, which syncs the
+// come at once when a fleet reconnects. So none is done on a loop. Nor may they fill the pool, which reads the
 // journals: each loop has one of its threads at most, and the steps wait here.
 #pragma once
 

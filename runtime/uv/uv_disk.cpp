@@ -126,15 +126,15 @@ class UvFile final : public File {
   }
 
   void write(std::uint64_t position, std::vector<Bytes> chunks, IoDone done) override {
-    later<Outcome<IoError>>(
+    on_disk_thread(
         [position, chunks = std::move(chunks)](const Descriptor& file) { return file.write(position, chunks); },
         std::move(done), &LoopTimes::writes);
   }
   void sync(IoDone done) override {
-    later<Outcome<IoError>>([](const Descriptor& file) { return file.sync(); }, std::move(done), &LoopTimes::syncs);
+    on_disk_thread([](const Descriptor& file) { return file.sync(); }, std::move(done), &LoopTimes::syncs);
   }
   void sync(std::shared_ptr<File> into, Bytes note, IoDone done) override {
-    later<Outcome<IoError>>(
+    on_disk_thread(
         [into = static_cast<UvFile&>(*into).descriptor_, note = std::move(note)](const Descriptor& file) {
           auto synced = file.sync();
           if (synced) (void)into->write(0, {note});
@@ -143,14 +143,14 @@ class UvFile final : public File {
         std::move(done), &LoopTimes::syncs);
   }
   void read(std::uint64_t position, std::size_t length, std::function<void(IoResult<Bytes>)> done) override {
-    later<IoResult<Bytes>>(
-        [position, length](const Descriptor& file) -> IoResult<Bytes> {
-          auto bytes = file.read(position, length);
-          if (bytes && bytes->size() < length)
-            return Unexpected{IoError{IoErrc::too_short, 0, "reading " + file.path + ": the file ends before"}};
-          return bytes;
+    auto answer = std::make_shared<IoResult<Bytes>>(Bytes());
+    loop_.offload(
+        [file = descriptor_, answer, position, length] {
+          *answer = file->read(position, length);
+          if (*answer && (*answer)->size() < length)
+            *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
         },
-        std::move(done));
+        [answer, done = std::move(done)] { done(std::move(*answer)); });
   }
 
   IoResult<std::uint64_t> size_now() override {
@@ -180,22 +180,22 @@ class UvFile final : public File {
   Outcome<IoError> sync_now() override { return descriptor_->sync(); }
 
  private:
-  template <class Answer, class Work, class Done>
-  void later(Work work, Done done, DurationHistogram LoopTimes::*measured = nullptr) {
+  template <class Work>
+  void on_disk_thread(Work work, IoDone done, DurationHistogram LoopTimes::*measured) {
     struct Call {
-      std::optional<Answer> answer;
+      Outcome<IoError> answer = ok;
       std::uint64_t took_ns = 0;
     };
     auto call = std::make_shared<Call>();
-    loop_.offload(
+    loop_.disk_threads().offload(
         [file = descriptor_, call, work = std::move(work)] {
           const std::uint64_t began_ns = uv_hrtime();
-          call->answer.emplace(work(*file));
+          call->answer = work(*file);
           call->took_ns = uv_hrtime() - began_ns;
         },
         [call, done = std::move(done), measured, &loop = loop_] {
-          if (measured) (loop.times().*measured).add_ns(call->took_ns);
-          done(std::move(*call->answer));
+          (loop.times().*measured).add_ns(call->took_ns);
+          done(std::move(call->answer));
         });
   }
   UvLoop& loop_;

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Real files. What must not block a loop runs on libuv's pool, and the answer comes back to the loop that asked.
+// Real files. What must not block a loop runs on other threads (disk_threads.hpp, libuv's pool), and the answer comes
+// back to the loop that asked.
 #pragma once
 
 #include "persistence/disk.hpp"

@@ -17,6 +17,7 @@
 #include "runtime/random.hpp"
 #include "runtime/remote_queue.hpp"
 #include "runtime/timer_wheel.hpp"
+#include "runtime/uv/disk_threads.hpp"
 #include "runtime/uv/listen_table.hpp"
 #include "runtime/uv/turn_clock.hpp"
 
@@ -51,6 +52,9 @@ class UvLoop final : public Loop {
 
   // For the bodies of network and disk.
   uv_loop_t* uv() { return &uv_; }
+  DiskThreads& disk_threads() { return disk_threads_; }
+  /// From any thread.
+  void push_remote(std::unique_ptr<RemoteQueue::Item> item);
   /// Is this the thread that what belongs to the loop may be touched on? Before the start and after the end it is the
   /// owner's.
   bool may_touch() const { return is_current() || !started_ || stopped(); }
@@ -77,7 +81,6 @@ class UvLoop final : public Loop {
   void poll();
   void arm_timer();
   void shut_down();
-  void push_remote(std::unique_ptr<RemoteQueue::Item> item);
 
   const LoopIndex index_;
   Random random_;
@@ -99,6 +102,7 @@ class UvLoop final : public Loop {
   std::unique_ptr<char[]> scratch_;
   std::unique_ptr<UvNetwork> network_;
   std::unique_ptr<UvDisk> disk_;
+  DiskThreads disk_threads_{*this};
   std::thread thread_;
 };
 

@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 
 #include "unit/runtime/support.hpp"
 
@@ -177,4 +178,27 @@ TEST_CASE_METHOD(DiskTest, "Work that is under way when the runtime stops is fin
   });
   runtime.stop();
   if (!answered) CHECK((*file)->read_now(0, 100)->view() == "written");
+}
+
+TEST_CASE_METHOD(DiskTest, "Writes and syncs do not wait behind other work that is done beside the loop") {
+  const auto file = disk().open(root + "/file", Disk::Open::create_new);
+  REQUIRE(file);
+  std::promise<void> over;  // when it is destroyed
+  runtime.run_on(0, [&, until = over.get_future().share()] {
+    for (int i = 0; i < 2000; ++i) runtime.loop(0).offload([until] { until.wait(); }, nullptr);
+  });
+  CHECK(write(**file, 0, {Bytes::copy("kept")}));
+  CHECK(wait<Outcome<IoError>>([&](auto done) { (*file)->sync(done); }));
+}
+
+TEST_CASE_METHOD(DiskTest, "More writes at once than a loop has threads for are all done") {
+  const auto file = disk().open(root + "/file", Disk::Open::create_new);
+  REQUIRE(file);
+  Inbox<bool> answers;
+  runtime.run_on(0, [&] {
+    for (std::uint64_t i = 0; i < 50; ++i)
+      (*file)->write(i, {Bytes::copy("x")}, [&](Outcome<IoError> written) { answers.put(written.has_value()); });
+  });
+  for (int i = 0; i < 50; ++i) REQUIRE(answers.take() == true);
+  CHECK((*file)->read_now(0, 100)->str() == std::string(50, 'x'));
 }
