@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -57,8 +58,9 @@ struct FileInfo {
   std::uint32_t index_size = 0;  ///< batches and control entries that were put into its lists
   std::uint64_t disk_bytes = 0;  ///< footer included
   Arrivals arrivals;             ///< of its entries; in a file of version 1 when it was changed last
-  std::vector<IndexList> lists;
-  std::vector<ControlEntry> controls;
+  /// Hundreds of thousands: a vector that grows would move them all in one turn.
+  std::deque<IndexList> lists;
+  std::deque<ControlEntry> controls;
   ShardPositions shards_at_end;  ///< from when it is rolled until it is sealed
 
   /// More of it is dead than alive.

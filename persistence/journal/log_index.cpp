@@ -326,7 +326,7 @@ std::vector<Segment> cut_out(Store& store, Row& row, std::size_t number, Offset 
     if (behind < end) rest.push_back(part_of(segment, behind, end));
     release(store, row, segment);
   } else {
-    std::vector<IndexList>& lists = store.files.find(segment.file)->lists;
+    auto& lists = store.files.find(segment.file)->lists;
     const IndexList list = std::move(lists[segment.place]);
     release(store, row, segment);
     const auto add = [&](BatchIndex batches, bool gap_before) {

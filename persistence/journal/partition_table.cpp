@@ -47,7 +47,8 @@ std::uint32_t PartitionTable::find_or_insert(PartitionId partition, ShardId shar
   rows_[row].shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : shard;
   rows_[row].used = true;
   const std::uint64_t part = mix(partition.value) >> kPartBits;
-  if ((++used_slots_[part]) * 4ull > slots_[part].size() * 3ull) grow(slots_[part]);
+  // Between a half and three quarters full: the parts fill alike, and would all grow in the same turn.
+  if (++used_slots_[part] * 4ull * kParts > slots_[part].size() * (2 * kParts + part)) grow(slots_[part]);
   insert(slots_[part], row);
   ++count_;
   return row;

@@ -4,13 +4,26 @@
 #include "persistence/journal/sealer.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 #include "persistence/journal/log_index.hpp"
 
 namespace braid::journal {
 namespace {
 
-constexpr std::size_t kSliceLists = 4000;
+constexpr std::size_t kSliceLists = 2000;
+
+/// The allocator puts what was freed in order when it is next asked for a large block, and 200,000 small ones took it
+/// 20 ms. So each slice goes by way of such a block.
+template <class Element>
+void free_in_slices(Store& store, std::shared_ptr<std::deque<Element>> spent) {
+  if (spent->size() <= kSliceLists) return;
+  const auto from = spent->end() - kSliceLists;
+  const std::vector<Element> slice(std::make_move_iterator(from), std::make_move_iterator(spent->end()));
+  spent->erase(from, spent->end());
+  store.disk.in_next_turn(while_alive(store, [&store, spent] { free_in_slices(store, spent); }));
+}
 
 }  // namespace
 
@@ -82,7 +95,7 @@ void Sealer::adopt_places() {
   const std::size_t end = std::min(adopted_ + kSliceLists, footer_.sections.size());
   for (; adopted_ < end; ++adopted_) {
     const SectionPlace& place = footer_.sections[adopted_];
-    IndexList& list = sealed.lists[adopted_];
+    const IndexList& list = sealed.lists[adopted_];
     const std::uint32_t number = store_.partitions.find(list.partition);
     if (place.length != 0 && number != PartitionTable::kNone) {
       auto& segments = store_.partitions[number].segments;
@@ -96,12 +109,11 @@ void Sealer::adopt_places() {
         segment->section_length = place.length;
       }
     }
-    BatchIndex().swap(list.batches);
   }
   if (adopted_ < footer_.sections.size())
     return store_.disk.in_next_turn(while_alive(store_, [this] { adopt_places(); }));
-  sealed.lists = std::vector<IndexList>();  // `= {}` would keep their room
-  sealed.controls = std::vector<ControlEntry>();
+  free_in_slices(store_, std::make_shared<std::deque<IndexList>>(std::exchange(sealed.lists, {})));
+  free_in_slices(store_, std::make_shared<std::deque<ControlEntry>>(std::exchange(sealed.controls, {})));
   sealed.shards_at_end = ShardPositions();
   sealed.index_size = 0;
   sealed.arrivals.forget_details();

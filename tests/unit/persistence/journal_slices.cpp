@@ -12,10 +12,9 @@ using namespace braid;
 
 namespace {
 
-constexpr std::uint64_t kPartitions = 500'000;
-/// The house's limit is 10 ms, and not kept yet: with so many partitions 18 to 24 ms were measured.
+constexpr std::uint64_t kPartitions = 1'000'000;
 #if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-constexpr double kLongestMs = 60;
+constexpr double kLongestMs = 10;
 #else
 constexpr double kLongestMs = 300;
 #endif
