@@ -146,8 +146,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// The session of `entry` is over. Whoever calls this goes on with the entry.
   void end(Entry& entry);
   void store_end(Entry& entry, StateChange change);
-  /// It is no more: its subscriptions and its queue go.
-  void forget(const LastingRef& session);
+  /// It is no more: its subscriptions go, from there on, and then its queue.
+  void forget(const LastingRef& session, FilterSet::Walk from = {});
   /// Messages that wait for a member of shared subscriptions, on their way to others.
   struct Draining;
   void drain(const std::shared_ptr<Draining>& draining);

@@ -20,6 +20,8 @@ namespace braid::mqtt {
 
 namespace {
 constexpr std::size_t kDrainedAtOnce = 100;
+/// Subscriptions of a session that is over; it may have a hundred thousand.
+constexpr std::size_t kForgottenAtOnce = 1000;
 }  // namespace
 
 // -- connections ------------------------------------------------------------------------------------------------------
@@ -323,19 +325,21 @@ struct Registry::Draining {
   bool asking = false, empty = false;
 };
 
-void Registry::forget(const LastingRef& session) {
-  const bool has_others = has_shared_filters(session->filters);
+void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
   // Answers come behind all that the routers have sent to the queue.
   SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
-  session->filters.all_of([&](std::string_view filter) {
+  std::size_t left = kForgottenAtOnce;
+  const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
+    if (left-- == 0) return false;
     const std::size_t router = is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value;
     requests.add(0, router).filters.push_back(Bytes::copy(filter));
     return true;
   });
   const auto missing = std::make_shared<std::size_t>(1);
-  const auto one_done = [this, session, has_others, missing] {
+  const auto one_done = [this, session, walk, is_last, missing] {
     if (--*missing != 0) return;
-    if (has_others) return drain(std::make_shared<Draining>(Draining{session}));
+    if (!is_last) return forget(session, walk);
+    if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
     drop(*session);
   };
   for (auto& part : requests.parts()) {

@@ -70,7 +70,13 @@ void FilterSet::Kept::make_places(std::size_t capacity) {
   if (capacity == 0) return;
   for (std::size_t at = 0; at < texts.size();) {
     const Text text = text_at(at);
-    if (!text.erased) places[locate(text.view)] = static_cast<Place>(at + 1);
+    if (!text.erased) {
+      // No text is there twice, so the first free slot is its own, and no other text has to be looked at.
+      std::size_t slot = home(text.view);
+      while (places[slot] != 0)
+        if (++slot == capacity) slot = 0;
+      places[slot] = static_cast<Place>(at + 1);
+    }
     at = text.next;
   }
 }

@@ -34,7 +34,7 @@ class SubscriptionRequests {
   std::vector<Part>& parts() { return parts_; }
 
  private:
-  static constexpr std::size_t kMostLines = 250;
+  static constexpr std::size_t kMostLines = 100;
   std::vector<std::size_t> latest_;  ///< by receiver
   std::vector<Part> parts_;
 };

@@ -238,14 +238,25 @@ void QueueHostActor::purge(const PurgeQueue& request, Promise<QueueEmptied> prom
 }
 
 void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescribed> promise) {
-  QueuesDescribed reply;
-  if (request.queues.empty()) {
-    for (const auto& [id, row] : rows_) reply.queues.push_back(describe(*row));
-  } else {
-    for (const QueueId id : request.queues)
-      if (const Row* row = find(id)) reply.queues.push_back(describe(*row));
-  }
-  promise.deliver(std::move(reply));
+  struct Job {
+    Promise<QueuesDescribed> promise;
+    std::vector<QueueId> queues;
+    std::size_t next = 0;
+    QueuesDescribed reply = {};
+  };
+  const auto job = std::make_shared<Job>(Job{std::move(promise), request.queues});
+  if (request.queues.empty())
+    for (const auto& [id, row] : rows_) job->queues.push_back(id);
+  job->reply.queues.reserve(job->queues.size());
+  const auto describe_some = [this, job] {
+    for (; job->next < job->queues.size(); ++job->next, gate_.spend(1)) {
+      if (gate_.steps_left() == 0) return false;
+      if (const Row* row = find(job->queues[job->next])) job->reply.queues.push_back(describe(*row));
+    }
+    job->promise.deliver(std::move(job->reply));
+    return true;
+  };
+  if (!describe_some()) gate_.go_on(this, describe_some);
 }
 
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {

@@ -12,8 +12,8 @@ namespace braid {
 
 namespace {
 
-/// To keep one (RequestGate).
-constexpr std::size_t kStepsPerMessage = 6;
+/// To keep one (RequestGate), and to settle it: one sync answers the parts of many turns.
+constexpr std::size_t kStepsPerMessage = 16;
 
 // In the log a retained message is a byte of publish flags and a record batch that holds it alone: the form in which
 // all messages travel, so nothing else has to know how properties are written.

@@ -14,23 +14,27 @@ namespace {
 
 enum class Operation : std::int8_t { set = 0, remove = 1, append = 2, subtract = 3 };
 
+/// What holds for a topic that sets nothing. Made once: it takes longer than a hundred operations.
+using DefaultConfig = std::vector<TopicConfigEntry>;
+
 /// The present value of a list, under the name that the resource has for it; nothing when it is no list.
-std::optional<std::string> present_list(const Session& session, const ConfigChange& change, std::string_view name) {
-  const Directory& directory = session.services().directory;
+std::optional<std::string> present_list(const Session& session, const DefaultConfig& defaults,
+                                        const ConfigChange& change, const std::string& name) {
   const bool of_topic = change.resource_type == static_cast<std::int8_t>(ConfigResource::topic);
   const TopicRef topic = of_topic ? session.topics().find(change.resource_name) : nullptr;
-  for (const TopicConfigEntry& entry :
-       describe_topic_config(topic ? topic->config : TopicConfig{}, session.services().settings.topic_defaults,
-                             directory.settings()->topic_defaults))
-    if (entry.info->type == ConfigType::list &&
-        name == (of_topic ? entry.info->name : broker_name_of(entry.info->name)))
-      return entry.value;
+  for (const TopicConfigEntry& entry : defaults) {
+    if (entry.info->type != ConfigType::list ||
+        name != (of_topic ? entry.info->name : broker_name_of(entry.info->name)))
+      continue;
+    if (topic && topic->config.contains(name)) return topic->config.at(name);
+    return entry.value;
+  }
   return std::nullopt;
 }
 
 /// One operation as the value that it leads to.
-ConfigRefusal translate(const Session& session, const IncrementalAlterConfigsRequest::Config& config,
-                        ConfigChange& change) {
+ConfigRefusal translate(const Session& session, const DefaultConfig& defaults,
+                        const IncrementalAlterConfigsRequest::Config& config, ConfigChange& change) {
   const std::string name = config.name.str();
   const auto operation = static_cast<Operation>(config.config_operation);
   if (operation == Operation::remove) {
@@ -44,7 +48,7 @@ ConfigRefusal translate(const Session& session, const IncrementalAlterConfigsReq
   }
   if (operation != Operation::append && operation != Operation::subtract)
     return {ErrorCode::invalid_request, "there is no such operation"};
-  const auto present = present_list(session, change, name);
+  const auto present = present_list(session, defaults, change, name);
   if (!present) return {ErrorCode::invalid_config, "setting \"" + name + "\" is not a list"};
   std::vector<std::string> items = split_config_list(*present);
   for (std::string& item : split_config_list(config.value->view())) {
@@ -61,6 +65,8 @@ ConfigRefusal translate(const Session& session, const IncrementalAlterConfigsReq
 }  // namespace
 
 void incremental_alter_configs(Session& session, const Call& call, IncrementalAlterConfigsRequest request) {
+  const DefaultConfig defaults = describe_topic_config({}, session.services().settings.topic_defaults,
+                                                       session.services().directory.settings()->topic_defaults);
   std::vector<ConfigChange> changes;
   IncrementalAlterConfigsResponse response;
   for (const IncrementalAlterConfigsRequest::Resource& resource : request.resources) {
@@ -68,7 +74,7 @@ void incremental_alter_configs(Session& session, const Call& call, IncrementalAl
     change.resource_type = resource.resource_type;
     change.resource_name = resource.resource_name.str();
     for (const IncrementalAlterConfigsRequest::Config& config : resource.configs)
-      if (auto refusal = translate(session, config, change)) change.refusal = std::move(refusal);
+      if (auto refusal = translate(session, defaults, config, change)) change.refusal = std::move(refusal);
     IncrementalAlterConfigsResponse::Response& place = response.responses.emplace_back();
     place.resource_type = resource.resource_type;
     place.resource_name = resource.resource_name;
