@@ -31,8 +31,9 @@ std::vector<std::filesystem::path> journal_files(const Broker& broker) {
   return files;
 }
 
-/// Flips a bit in the `nth` place (from the end, 0 is the last) where the journals hold `text`.
-void flip_bit_at(const Broker& broker, const std::string& text, std::size_t nth = 0) {
+/// Flips a bit in the `nth` place (from the end, 0 is the last) where the journals hold `text`. Says in how many it is
+/// left.
+std::size_t flip_bit_at(const Broker& broker, const std::string& text, std::size_t nth = 0) {
   std::vector<std::pair<std::filesystem::path, std::size_t>> places;
   for (const auto& path : journal_files(broker)) {
     std::ifstream file(path, std::ios::binary);
@@ -47,6 +48,7 @@ void flip_bit_at(const Broker& broker, const std::string& text, std::size_t nth 
   file.seekp(static_cast<std::streamoff>(at));
   file.put(static_cast<char>(text.front() ^ 4));
   REQUIRE(file.good());
+  return places.size() - 1;
 }
 
 int status(const Broker& broker, const std::string& path) {
@@ -165,7 +167,8 @@ TEST_CASE("a session's log that is damaged loses what is damaged, says so, and k
   }
   // Behind an end in order the start does not read the entries: the damage is met by who needs them.
   GENERATE(true, false) ? broker.kill() : static_cast<void>(broker.stop());
-  for (const char* text : {"the-unlucky-one", "lost-filter", "number 1"}) flip_bit_at(broker, text);
+  for (const char* text : {"the-unlucky-one", "lost-filter", "number 1"})
+    while (flip_bit_at(broker, text) > 0) continue;
   broker.start();
 
   MqttClient sender(broker.mqtt());
