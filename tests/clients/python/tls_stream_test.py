@@ -153,8 +153,9 @@ class TlsStreamTest(TlsCase):
         for connection in storm:
             self.assertEqual(connection.recv(1), b"\x16")
         if OPTIMIZED:
-            self.assertEqual([name for name, count in self.metrics().items()
-                              if name.startswith('loop_long_handlers_total{clock="cpu"') and count], [])
+            long_handlers = [name for name, count in self.metrics().items()
+                             if name.startswith('loop_long_handlers_total{clock="cpu"') and count]
+            self.assertEqual(long_handlers, [])
 
     def test_an_idle_connection_takes_less_than_20_kib(self):
         if not OPTIMIZED:
