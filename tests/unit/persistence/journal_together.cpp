@@ -66,3 +66,22 @@ TEST_CASE("Hundreds of logs that are read at once share what the disk brings") {
   }
   CHECK(fixture.journal->statistics().disk_reads < batches / 5);
 }
+
+TEST_CASE("Readers of scattered batches who begin far from each other come together") {
+  JournalFixture fixture(1, {.tail_cache_bytes = 0});
+  fixture.open();
+  constexpr std::int64_t kRounds = 1000;
+  for (std::int64_t round = 0; round < kRounds; ++round) {
+    for (std::uint64_t log = 0; log < kLogs; ++log)
+      fixture.submit(
+          PartitionId(log), plain_batch(round, 180), 1, [](Errc) {}, Durability::os);
+    if (round % 100 == 0) fixture.loop.run();
+  }
+  REQUIRE(fixture.checkpoint() == Errc::none);
+  std::vector<Reader> readers(kLogs);
+  for (std::uint64_t log = 0; log < kLogs; ++log) readers[log].next = static_cast<std::int64_t>(log * 4);
+  read_on(fixture, readers);
+  for (const Reader& reader : readers) CHECK(reader.found.back() == plain_batch(kRounds - 1, 180).str());
+  const auto statistics = fixture.journal->statistics();
+  CHECK(statistics.disk_reads < 5 * statistics.disk_bytes / (64 << 10));
+}
