@@ -14,7 +14,7 @@ namespace braid::mqtt {
 namespace {
 /// Sessions with an expiry that are opened at once. When twenty thousand clients come back in the same second, each of
 /// them means a dozen messages between actors, and whoever else is on the loop would wait behind all of those.
-constexpr std::size_t kMostOpening = 100;
+constexpr std::size_t kMostOpening = 50;
 }  // namespace
 
 ShardId client_shard(const Services& services, std::string_view client_id) {

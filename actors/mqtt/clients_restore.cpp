@@ -21,7 +21,8 @@ constexpr std::int64_t kTickMs = 1000, kRetryMs = 1000;
 constexpr std::size_t kAtOnce = 500;
 /// Sessions that are taken out of what was read in one turn.
 constexpr std::size_t kAdoptedAtOnce = 200;
-constexpr std::size_t kSnapshotBuckets = 5000;
+/// Of one slice of a snapshot: among a million, no session is in any cache, and one sync answers many slices.
+constexpr std::size_t kSnapshotBuckets = 150;
 /// Behind a start the logs of all shards may be due.
 constexpr std::size_t kSnapshotsPerTick = 4;
 }  // namespace
