@@ -15,7 +15,9 @@ constexpr int kLargeBlockBytes = 2 << 20;
 /// Kept at the end of each thread's heap.
 constexpr int kKeptBytes = 4 << 20;
 
-std::atomic<bool> is_asked{false};
+constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
+
+std::atomic<std::uint64_t> freed_bytes{0};  ///< since the last time
 }  // namespace
 
 void keep_little_freed_memory() {
@@ -25,12 +27,13 @@ void keep_little_freed_memory() {
   ::mallopt(M_MXFAST, 0);
 }
 
-void return_freed_memory(Loop& loop) {
-  if (is_asked.exchange(true)) return;
+void return_freed_memory(Loop& loop, std::uint64_t bytes) {
+  const std::uint64_t before = freed_bytes.fetch_add(bytes);
+  if (before >= kWorthReturningBytes || before + bytes < kWorthReturningBytes) return;
   loop.post([&loop] {
     loop.offload(
         [] {
-          is_asked = false;
+          freed_bytes = 0;
           ::malloc_trim(0);
         },
         [] {});

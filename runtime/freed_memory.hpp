@@ -6,6 +6,8 @@
 // between blocks that are still used it gives back only when it is asked.
 #pragma once
 
+#include <cstdint>
+
 namespace braid {
 
 class Loop;
@@ -13,7 +15,7 @@ class Loop;
 /// For the whole process, once, before its threads start.
 void keep_little_freed_memory();
 /// Gives all of it back, soon and on another thread: it takes milliseconds, and who allocates meanwhile may have to
-/// wait. For when much was freed that is not needed again. From any thread.
-void return_freed_memory(Loop& loop);
+/// wait. For `bytes` that were freed and are not needed again; it is done when they add up to much. From any thread.
+void return_freed_memory(Loop& loop, std::uint64_t bytes);
 
 }  // namespace braid

@@ -12,15 +12,11 @@
 
 namespace braid {
 
-namespace {
-constexpr std::uint64_t kMuchBytes = 2 << 20;
-}
-
 void MemoryBudget::take_out(const HolderRef& holder) {
   if (const auto filed = holder->filed.exchange(0); filed != 0) by_size_.erase({filed, holder});
   const std::uint64_t promised = holder->promised.exchange(0);
   promised_bytes_ -= promised;
-  if (promised >= kMuchBytes) return_freed_memory(holder->loop);  // it has given up what it had, or is gone
+  if (promised != 0) return_freed_memory(holder->loop, promised);  // it has given up what it had, or is gone
 }
 
 void MemoryBudget::file(const HolderRef& holder) {

@@ -158,7 +158,12 @@ bool Session::has_room_for(std::string_view frame) {
   constexpr std::int64_t look_again_ms = 20;
   const auto key = load_big<std::uint16_t>(reinterpret_cast<const std::uint8_t*>(frame.data()) + frame_prefix_bytes);
   const std::size_t bytes = working_bytes(static_cast<ApiKey>(key), frame.size());
-  if (bytes <= large_bytes || draining_ || services_.budget.has_room_for(bytes)) return true;
+  if (bytes <= large_bytes || draining_) return true;
+  // The parts of the budget add up to more than the whole. What goes past that waits as the largest would: for all
+  // others.
+  const MemoryBudget& budget = services_.budget;
+  if (budget.has_room_for(budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes))
+    return true;
   room_timer_ = after(look_again_ms, [this] {
     if (!ended_ && has_stream()) put_back_pressure();
   });
