@@ -29,6 +29,9 @@ std::uint32_t take_code_point(std::string_view& text) {
 
 std::int32_t java_string_hash(std::string_view text) {
   std::uint32_t hash = 0;
+  // Names are ASCII as a rule, and may have 32,767 characters.
+  for (; !text.empty() && static_cast<unsigned char>(text.front()) < 0x80; text.remove_prefix(1))
+    hash = hash * 31 + static_cast<unsigned char>(text.front());
   while (!text.empty()) {
     const std::uint32_t point = take_code_point(text);
     if (point < 0x10000) {

@@ -37,7 +37,7 @@ namespace braid {
 class Router : public Pinned<RouterActor::base> {
  public:
   Router(caf::actor_config& config, Loop& loop, Services& services);
-  static constexpr std::size_t steps_per_turn = 16384;
+  static constexpr std::size_t steps_per_turn = 8192;
   const char* name() const override { return "router"; }
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
     steps_ = steps_per_turn;
