@@ -53,7 +53,7 @@ SimLoop::SimLoop(caf::actor_system& system, SimCore& core, SimSwitch& network, H
       network_(*this, network) {
   disk_ = disk.attach(
       [this](std::function<void()> task) {
-        if (alive_) core_.in(core_.io_delay_us(), *this, SimEvent::completion, 0, std::move(task));
+        if (alive_) complete_later(SimEvent::completion, std::move(task));
       },
       [this](std::function<void()> task) { at_turn_end(std::move(task)); });
 }
@@ -82,12 +82,25 @@ void SimLoop::post(std::function<void()> work) {
 
 void SimLoop::offload(std::function<void()> work, std::function<void()> done) {
   if (!alive_) return;
-  core_.in(core_.io_delay_us(), *this, SimEvent::offload, 0, [this, work = std::move(work), done = std::move(done)] {
+  complete_later(SimEvent::offload, [this, work = std::move(work), done = std::move(done)] {
     const std::int64_t before_us = host_.measures ? thread_cpu_us() : 0;
     work();
     if (host_.measures) host_.offloaded_us += thread_cpu_us() - before_us;
     if (done) done();
   });
+}
+
+void SimLoop::complete_later(SimEvent kind, std::function<void()> task) {
+  if (disk_hangs_)
+    hung_.push_back(std::move(task));
+  else
+    core_.in(core_.io_delay_us(), *this, kind, 0, std::move(task));
+}
+
+void SimLoop::hang_disk(bool hangs) {
+  disk_hangs_ = hangs;
+  core_.fold(SimEvent::fault, number_, hangs);
+  for (auto& task : std::exchange(hung_, {})) complete_later(SimEvent::completion, std::move(task));
 }
 
 void SimLoop::at_turn_end(std::function<void()> work) {
@@ -173,6 +186,7 @@ void SimLoop::kill() {
   kill_actors();
   for (caf::resumable* const job : std::exchange(jobs_, {})) discard_job(job);
   core_.purge(*this);
+  hung_.clear();
   posted_.clear();
   turn_end_.clear();
   wheel_.clear();

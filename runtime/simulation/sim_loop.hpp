@@ -64,10 +64,14 @@ class SimLoop final : public Loop {
   void run_turn(const std::function<void()>& work);
   /// The machine is off: actors end, nothing that was under way ever completes.
   void kill();
+  /// See sim_faults.hpp.
+  void hang_disk(bool hangs);
+  SimSwitch& network_switch() { return network_.network_switch(); }
 
  private:
   class Turn;
   void call(const std::function<void()>& work);
+  void complete_later(SimEvent kind, std::function<void()> task);
   /// Runs what is one handler.
   template <class Work>
   void measure(const char* name, Work&& work);
@@ -82,6 +86,8 @@ class SimLoop final : public Loop {
   std::vector<std::function<void()>> posted_, turn_end_;
   SimNetwork network_;
   std::unique_ptr<Disk> disk_;
+  std::vector<std::function<void()>> hung_;
+  bool disk_hangs_ = false;
   bool alive_ = true;
 };
 

@@ -112,7 +112,13 @@ void SimSwitch::arrive(const std::shared_ptr<Attempt>& attempt) {
 
 SimSwitch::Blocked SimSwitch::blocked(std::size_t a, std::size_t b) const {
   const auto found = blocked_.find(pair(a, b));
-  return found == blocked_.end() ? Blocked::no : found->second;
+  if (found != blocked_.end()) return found->second;
+  return held_ways_.contains({a, b}) ? Blocked::held : Blocked::no;
+}
+
+void SimSwitch::hold_one_way(std::size_t from, std::size_t to) {
+  held_ways_.insert({from, to});
+  core_.fold(SimEvent::fault, from, to);
 }
 
 void SimSwitch::block(std::size_t a, std::size_t b, Blocked how) {
@@ -126,6 +132,8 @@ void SimSwitch::block(std::size_t a, std::size_t b, Blocked how) {
 
 void SimSwitch::unblock(std::size_t a, std::size_t b) {
   blocked_.erase(pair(a, b));
+  held_ways_.erase({a, b});
+  held_ways_.erase({b, a});
   core_.fold(SimEvent::fault, a << 32 ^ b, 0);
   const auto held = held_.extract(pair(a, b));
   if (held.empty()) return;

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -43,6 +44,7 @@ class SimSwitch {
   enum class Blocked : std::uint8_t { no, cut, held };
   Blocked blocked(std::size_t a, std::size_t b) const;
   void block(std::size_t a, std::size_t b, Blocked how);
+  void hold_one_way(std::size_t from, std::size_t to);
   void unblock(std::size_t a, std::size_t b);
   /// Runs `run` on `to` when a packet from node `from` arrives, unless it is held up or lost on the way.
   void send(std::size_t from, SimLoop& to, SimEvent kind, std::uint64_t detail, std::function<void()> run);
@@ -68,6 +70,7 @@ class SimSwitch {
   std::vector<std::string> nodes_;
   std::map<std::pair<std::size_t, std::uint16_t>, std::vector<SimListener*>> listeners_;
   std::map<Pair, Blocked> blocked_;
+  std::set<Pair> held_ways_;  ///< from, to
   std::map<Pair, std::vector<Held>> held_;
   std::map<std::uint64_t, std::weak_ptr<SimConnection>> connections_;
   std::uint64_t connection_numbers_ = 0;
@@ -85,6 +88,7 @@ class SimNetwork final : public Network {
   void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override {
     switch_.connect(loop_, host, port, timeout_ms, std::move(connected));
   }
+  SimSwitch& network_switch() { return switch_; }
   void kill() { switch_.forget(loop_); }
 
  private:
