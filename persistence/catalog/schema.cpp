@@ -105,7 +105,7 @@ CatalogError catalog_error(const sqlite::Error& error, const std::string& path) 
 
 std::optional<CatalogError> open_catalog_file(sqlite::Database& database, const std::string& path, const char* vfs) {
   const bool in_memory = path == ":memory:";
-  if (!in_memory) {
+  if (!in_memory && !vfs) {  // the paths of another file layer need not be this machine's
     if (auto error = create_private(path)) return error;
   }
   database.open(path, vfs);
