@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/catalog_door.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 
@@ -65,52 +66,18 @@ class WaiterFor : public Waiter {
 };
 using WaiterRef = std::unique_ptr<Waiter>;
 
-ApplyResult refusal(Errc error, std::string reason) {
-  ApplyResult result;
-  result.error = error;
-  result.reason = std::move(reason);
-  return result;
-}
-
-/// What goes to a worker thread and comes back. Only one side uses it at a time.
-struct Batch {
-  std::shared_ptr<CatalogStore> store;
-  std::vector<Bytes> commands;
-  std::vector<ApplyResult> results;
-  std::shared_ptr<CatalogChange> change = std::make_shared<CatalogChange>();
-  CatalogState state;
-  ClusterSettings settings;
-  CatalogError error{Errc::none, {}};
-
-  void run() {
-    auto applied = store->apply(commands);
-    if (applied) {
-      results = std::move(applied->results);
-      *change = std::move(applied->change);
-    } else {
-      error = applied.error();
-    }
-    state = store->state();
-    settings = store->settings();
-  }
-};
-
 class CatalogService : public Pinned<CatalogActor::base> {
  public:
-  CatalogService(caf::actor_config& config, Loop& loop, std::unique_ptr<CatalogStore> store,
+  CatalogService(caf::actor_config& config, Loop& loop, std::shared_ptr<CatalogBackend> backend,
                  std::vector<DirectoryActor> directories, CatalogServiceOptions options)
-      : Pinned(config, loop),
-        store_(std::move(store)),
-        directories_(std::move(directories)),
-        options_(options),
-        state_(store_->state()),
-        settings_(store_->settings()) {
+      : Pinned(config, loop), backend_(std::move(backend)), directories_(std::move(directories)), options_(options) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
-    count_memory();
   }
   const char* name() const override { return "catalog"; }
 
   behavior_type make_behavior() override {
+    backend_->open(guard(
+        [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
         [this](const CreateTopics& request) { return create(request); },
         [this](const DeleteTopics& request) { return submit<TopicsApplied>(request); },
@@ -127,6 +94,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   void on_exit() override {
     queue_.clear();
     in_flight_.clear();
+    publications_.clear();
     closers_.clear();
     Pinned::on_exit();
   }
@@ -135,6 +103,10 @@ class CatalogService : public Pinned<CatalogActor::base> {
   struct Queued {
     Bytes command;
     WaiterRef waiter;
+  };
+  struct Publication {
+    std::size_t directories_missing;
+    std::function<void()> seen;
   };
 
   /// About: a topic, with its place in each directory, and a partition, with its place in a journal.
@@ -172,9 +144,9 @@ class CatalogService : public Pinned<CatalogActor::base> {
   }
 
   void enqueue_command(Bytes command, WaiterRef waiter) {
-    if (closing_) return waiter->answer(refusal(Errc::shutting_down, "the node is shutting down"));
+    if (closing_) return waiter->answer(refused_command(Errc::shutting_down, "the node is shutting down"));
     if (queue_.size() >= options_.max_queued || queued_bytes_ + command.size() > options_.max_queued_bytes)
-      return waiter->answer(refusal(Errc::overloaded, "too many changes of the catalog are waiting"));
+      return waiter->answer(refused_command(Errc::overloaded, "too many changes of the catalog are waiting"));
     queued_bytes_ += command.size();
     queue_.push_back({std::move(command), std::move(waiter)});
     schedule();
@@ -194,51 +166,49 @@ class CatalogService : public Pinned<CatalogActor::base> {
     if (busy_) return;
     if (queue_.empty()) return finish_closing();
     busy_ = true;
-    auto batch = std::make_shared<Batch>();
-    batch->store = store_;
+    std::vector<Bytes> commands;
     for (auto& queued : queue_) {
-      batch->commands.push_back(std::move(queued.command));
+      commands.push_back(std::move(queued.command));
       in_flight_.push_back(std::move(queued.waiter));
     }
     queue_.clear();
     queued_bytes_ = 0;
-    loop().offload([batch] { batch->run(); }, guard([this, batch] { applied(*batch); }));
+    backend_->apply(std::move(commands),
+                    guard([this](std::vector<ApplyResult> results) { end_batch(std::move(results)); }));
   }
 
-  void applied(Batch& batch) {
-    batch.store.reset();
-    state_ = std::move(batch.state);
-    settings_ = batch.settings;
+  void publish(CatalogUpdate update, std::function<void()> seen) {
+    state_ = std::move(update.state);
+    settings_ = std::move(update.settings);
     count_memory();
-    if (batch.error.code != Errc::none) {
-      log::error("catalog", "{} commands were not applied: {}", in_flight_.size(), batch.error.what);
-      for (auto& waiter : in_flight_) waiter->answer(refusal(batch.error.code, batch.error.what));
-      return end_batch();
-    }
-    results_ = std::move(batch.results);
-    if (batch.change->empty() || directories_.empty()) return answer();
-    log::debug("catalog", "version {}: {} topics created or changed, {} deleted", batch.change->version,
-               batch.change->upserts.size(), batch.change->removed.size());
-    acknowledgements_missing_ = directories_.size();
+    const auto& change = update.change;
+    publications_.push_back({change->empty() ? 0 : directories_.size(), std::move(seen)});
+    std::size_t& missing = publications_.back().directories_missing;
+    if (missing == 0) return end_publications();
+    log::debug("catalog", "version {}: {} topics created or changed, {} deleted", change->version,
+               change->upserts.size(), change->removed.size());
+    const auto informed = [this, &missing] {
+      if (--missing == 0) end_publications();
+    };
     // A directory that is gone has nobody left who could ask it.
     for (const auto& directory : directories_)
       ask(
-          this, directory, CatalogChanged{batch.change}, [this](const CatalogChangeSeen&) { seen(); },
-          [this](const caf::error&) { seen(); });
+          this, directory, CatalogChanged{change}, [informed](const CatalogChangeSeen&) { informed(); },
+          [informed](const caf::error&) { informed(); });
   }
 
-  void seen() {
-    if (--acknowledgements_missing_ == 0) answer();
+  /// In their order: "the topic exists" changes nothing, and still must not be said before the topic is everywhere.
+  void end_publications() {
+    while (!publications_.empty() && publications_.front().directories_missing == 0) {
+      const auto seen = std::move(publications_.front().seen);
+      publications_.pop_front();
+      seen();
+    }
   }
 
-  void answer() {
-    for (std::size_t i = 0; i < in_flight_.size(); ++i) in_flight_[i]->answer(std::move(results_[i]));
-    end_batch();
-  }
-
-  void end_batch() {
+  void end_batch(std::vector<ApplyResult> results) {
+    for (std::size_t i = 0; i < in_flight_.size(); ++i) in_flight_[i]->answer(std::move(results[i]));
     in_flight_.clear();
-    results_.clear();
     busy_ = false;
     if (!queue_.empty() || closing_) schedule();
   }
@@ -265,19 +235,17 @@ class CatalogService : public Pinned<CatalogActor::base> {
     return later;
   }
 
-  /// Closing writes the log back into the file, so it is work for a worker too.
   void finish_closing() {
     if (!closing_) return;
     busy_ = true;
-    auto last = std::make_shared<std::shared_ptr<CatalogStore>>(std::move(store_));
-    loop().offload([last] { last->reset(); }, guard([this] {
-                     busy_ = false;
-                     for (auto& closer : closers_) closer.deliver(CatalogClosed{});
-                     closers_.clear();
-                   }));
+    backend_->close(guard([this] {
+      busy_ = false;
+      for (auto& closer : closers_) closer.deliver(CatalogClosed{});
+      closers_.clear();
+    }));
   }
 
-  std::shared_ptr<CatalogStore> store_;
+  std::shared_ptr<CatalogBackend> backend_;
   std::vector<DirectoryActor> directories_;
   CatalogServiceOptions options_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
@@ -286,17 +254,16 @@ class CatalogService : public Pinned<CatalogActor::base> {
   std::deque<Queued> queue_;
   std::size_t queued_bytes_ = 0;
   std::vector<WaiterRef> in_flight_;
-  std::vector<ApplyResult> results_;
-  std::size_t acknowledgements_missing_ = 0;
+  std::deque<Publication> publications_;
   std::vector<Promise<CatalogClosed>> closers_;
   bool scheduled_ = false, busy_ = false, closing_ = false;
 };
 
 }  // namespace
 
-CatalogActor spawn_catalog_service(Loop& loop, std::unique_ptr<CatalogStore> store,
-                                   std::vector<DirectoryActor> directories, CatalogServiceOptions options) {
-  return spawn_on<CatalogService>(loop, std::move(store), std::move(directories), options);
+CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
+                                std::vector<DirectoryActor> directories, CatalogServiceOptions options) {
+  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options);
 }
 
 }  // namespace braid

@@ -1,0 +1,14 @@
+// Braid, Apache-2.0.
+//
+// The catalog's service in front of any backend. Apart from catalog_service.hpp, which all who ask the catalog include.
+#pragma once
+
+#include "cluster/catalog_backend.hpp"
+#include "cluster/catalog_service.hpp"
+
+namespace braid {
+
+CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
+                                std::vector<DirectoryActor> directories, CatalogServiceOptions options);
+
+}  // namespace braid

@@ -1,0 +1,17 @@
+// Braid, Apache-2.0.
+//
+// What a node's loops are to know after commands were applied, here or anywhere in the cluster.
+#pragma once
+
+#include "persistence/catalog/results.hpp"
+#include "persistence/catalog/state.hpp"
+
+namespace braid {
+
+struct CatalogUpdate {
+  std::shared_ptr<const CatalogChange> change;
+  CatalogState state;
+  ClusterSettings settings;
+};
+
+}  // namespace braid
