@@ -1,0 +1,57 @@
+// Braid, Apache-2.0.
+//
+// A sentence is shown at both ends of a connection, so it names both.
+#include "cluster/nodes/admission.hpp"
+
+#include <fmt/core.h>
+
+namespace braid::cluster {
+
+std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::string& cluster_id, const Hello& peer) {
+  const std::string &here = own.address, &there = peer.card.address;
+  if (peer.card.replica.node == own.replica.node || here == there)
+    return Refusal{fmt::format("node {} at {} and node {} at {} have the same id or address: give each its own",
+                               own.replica.node.value, here, peer.card.replica.node.value, there)};
+  const std::string& ours = own.charter ? own.charter->cluster_id : cluster_id;
+  const std::string& theirs = peer.charter ? peer.charter->cluster_id : peer.cluster_id;
+  if (!ours.empty() && !theirs.empty() && ours != theirs)
+    return Refusal{fmt::format("{} belongs to cluster \"{}\", and {} to cluster \"{}\"", here, ours, there, theirs)};
+  if (own.charter && peer.charter && own.charter->nonce != peer.charter->nonce)
+    return Refusal{fmt::format("{} and {} belong to two clusters that are both called \"{}\"", here, there, ours)};
+  if (!own.charter && !peer.charter && ours != theirs)
+    return Refusal{fmt::format("only one of the new nodes {} and {} was given a cluster id", here, there)};
+  return std::nullopt;
+}
+
+std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica) {
+  const auto* row = roster.find(replica);
+  if (!row || row->standing == Standing::enrolled || committed.is_member(replica)) return std::nullopt;
+  const char* fate = row->standing == Standing::removed
+                         ? "was removed from the cluster: empty its data directory if it is to join again"
+                         : "has the data directory of a replica that has been replaced since";
+  return Refusal{fmt::format("node {} {}", replica.node.value, fate), row->standing};
+}
+
+Result<std::vector<NodeCard>, std::string> gather_founders(const Identity& own, const std::vector<std::string>& seeds,
+                                                           const std::vector<const Hello*>& peers) {
+  const bool is_seed = std::binary_search(seeds.begin(), seeds.end(), own.address);
+  std::vector<NodeCard> founders{own.card()};
+  std::string missing;
+  for (const auto& seed : seeds) {
+    if (seed == own.address) continue;
+    const auto peer = std::find_if(peers.begin(), peers.end(), [&](auto* one) { return one->card.address == seed; });
+    if (!is_seed || peer == peers.end() || (*peer)->charter)
+      missing += (missing.empty() ? "" : ", ") + seed;
+    else if ((*peer)->seeds != seeds)
+      return Unexpected{"waiting for " + seed + " to be given the same seeds as this node"};
+    else
+      founders.push_back((*peer)->card);
+  }
+  if (!is_seed) return Unexpected{"waiting for a cluster to join at " + missing};
+  if (!missing.empty())
+    return Unexpected{"waiting for " + missing + ": a cluster is formed when every seed has answered and all are new"};
+  if (own.address != seeds.front()) return Unexpected{"waiting for " + seeds.front() + " to form the cluster"};
+  return founders;
+}
+
+}  // namespace braid::cluster

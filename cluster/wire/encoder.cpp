@@ -1,0 +1,201 @@
+// Braid, Apache-2.0.
+//
+// Structs to FlatBuffers, one `pack` for each.
+#include <cassert>
+
+#include "cluster/wire/cluster_generated.h"
+#include "cluster/wire/frames.hpp"
+#include "cluster/wire/records.hpp"
+
+namespace braid::cluster {
+namespace {
+
+using flatbuffers::Offset;
+using wire::RaftKind;
+
+wire::Replica flat(ReplicaId id) {
+  return {id.incarnation, id.node.value};
+}
+wire::Position flat(raft::Position at) {
+  return {at.term.value, at.index.value};
+}
+wire::Ticket flat(Ticket ticket) {
+  return {ticket.node_start, ticket.number};
+}
+wire::Mark flat(Mark mark) {
+  return {mark.start, mark.nonce, mark.writes};
+}
+wire::Sighting flat(Sighting seen) {
+  return {flat(seen.replica), flat(seen.mark)};
+}
+
+/// Builders take structs by address; a temporary lives as long as the call that it is made for.
+template <class T>
+const T* address_of(const T& temporary) {
+  return &temporary;
+}
+
+struct RaftFields {
+  RaftKind kind{};
+  raft::Ballot ballot{};
+  std::optional<raft::Position> position{};
+  RaftIndex index{}, synced{};
+  std::uint64_t round = 0;
+  std::optional<Ticket> ticket{};
+};
+
+struct FieldsOf {
+  RaftFields operator()(const raft::VoteRequest& it) const { return {RaftKind::vote_request, it.ballot, it.last}; }
+  RaftFields operator()(const raft::VoteGranted& it) const { return {RaftKind::vote_granted, it.ballot}; }
+  RaftFields operator()(const raft::TimeoutNow&) const { return {RaftKind::timeout_now}; }
+  RaftFields operator()(const raft::Append& it) const { return {RaftKind::append, {}, it.previous, it.commit}; }
+  RaftFields operator()(const raft::AppendAccepted& it) const {
+    return {.kind = RaftKind::append_accepted, .index = it.received, .synced = it.synced};
+  }
+  RaftFields operator()(const raft::AppendRejected& it) const {
+    return {RaftKind::append_rejected, {}, it.hint, it.previous};
+  }
+  RaftFields operator()(const raft::Heartbeat& it) const { return {.kind = RaftKind::heartbeat, .index = it.commit}; }
+  RaftFields operator()(const raft::HeartbeatReply&) const { return {RaftKind::heartbeat_reply}; }
+  RaftFields operator()(const raft::ReadRequest& it) const {
+    return {.kind = RaftKind::read_request, .ticket = it.ticket};
+  }
+  RaftFields operator()(const raft::ReadIndex& it) const {
+    return {.kind = RaftKind::read_index, .index = it.index, .ticket = it.ticket};
+  }
+  RaftFields operator()(const raft::ConfirmLeader& it) const {
+    return {.kind = RaftKind::confirm_leader, .round = it.round};
+  }
+  RaftFields operator()(const raft::LeaderConfirmed& it) const {
+    return {.kind = RaftKind::leader_confirmed, .round = it.round};
+  }
+  RaftFields operator()(const raft::Snapshot&) const {
+    assert(false && "a snapshot goes in pieces");
+    return {};
+  }
+};
+
+class Packer {
+ public:
+  template <class Root>
+  Bytes sealed(const Root& root) {
+    out_.Finish(pack(root));
+    return seal({out_.GetBufferPointer(), out_.GetSize()});
+  }
+
+ private:
+  template <class T>
+  auto structs(const std::vector<T>& all) {
+    std::vector<decltype(flat(all.front()))> flats;
+    for (const auto& one : all) flats.push_back(flat(one));
+    return flats.empty() ? 0 : out_.CreateVectorOfStructs(flats);
+  }
+  template <class T>
+  auto tables(const std::vector<T>& all) {
+    std::vector<decltype(pack(all.front()))> offsets;
+    for (const auto& one : all) offsets.push_back(pack(one));
+    return out_.CreateVector(offsets);
+  }
+
+  Offset<flatbuffers::String> pack(const std::string& text) { return out_.CreateString(text); }
+  Offset<flatbuffers::Vector<std::uint8_t>> pack(const Bytes& bytes) {
+    return bytes.empty() ? 0 : out_.CreateVector(bytes.data(), bytes.size());
+  }
+  Offset<wire::Card> pack(const NodeCard& it) {
+    return wire::CreateCard(out_, address_of(flat(it.replica)), pack(it.address), address_of(flat(it.mark)));
+  }
+  Offset<wire::Charter> pack(const std::optional<Charter>& it) {
+    return it ? wire::CreateCharter(out_, pack(it->cluster_id), it->nonce, it->shards, tables(it->founders)) : 0;
+  }
+  Offset<wire::Members> pack(const raft::Membership& it) {
+    return wire::CreateMembers(out_, structs(it.voters), structs(it.learners));
+  }
+  Offset<wire::Entry> pack(const raft::Entry& it) {
+    return wire::CreateEntry(out_, address_of(flat(it.position)), pack(it.body), it.members ? pack(*it.members) : 0);
+  }
+  Offset<wire::RosterRow> pack(const RosterRow& it) {
+    return wire::CreateRosterRow(out_, pack(it.card), static_cast<std::uint8_t>(it.standing),
+                                 address_of(flat(it.proposed)));
+  }
+  Offset<wire::Proposal> pack(const Proposal& it) {
+    const auto with = [&]<class Table>(Offset<Table> action) {
+      return wire::CreateProposal(out_, address_of(flat(it.origin)), address_of(flat(it.ticket)),
+                                  wire::ActionTraits<Table>::enum_value, action.Union());
+    };
+    if (const auto* command = std::get_if<Bytes>(&it.action)) return with(wire::CreateCommand(out_, pack(*command)));
+    if (const auto* card = std::get_if<NodeCard>(&it.action)) return with(pack(*card));
+    return with(wire::CreateRemoveNode(out_, std::get<RemoveNode>(it.action).node.value));
+  }
+
+  Offset<wire::Hello> pack(const Hello& it) {
+    return wire::CreateHello(out_, static_cast<std::uint8_t>(it.channel), pack(it.card), pack(it.charter),
+                             pack(it.cluster_id), tables(it.seeds), structs(it.sightings));
+  }
+  Offset<wire::Refusal> pack(const Refusal& it) {
+    return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));
+  }
+  Offset<wire::Pulse> pack(const Pulse& it) { return wire::CreatePulse(out_, pack(it.leader)); }
+  Offset<wire::Raft> pack(const RaftFrame& frame) {
+    const RaftFields it = std::visit(FieldsOf{}, frame.payload);
+    const auto* append = std::get_if<raft::Append>(&frame.payload);
+    return wire::CreateRaft(out_, it.kind, frame.term.value, static_cast<std::uint8_t>(it.ballot),
+                            it.position ? address_of(flat(*it.position)) : nullptr, it.index.value, it.synced.value,
+                            it.round, it.ticket ? address_of(flat(*it.ticket)) : nullptr,
+                            append ? tables(append->entries) : 0);
+  }
+  Offset<wire::Forward> pack(const Forward& it) { return wire::CreateForward(out_, tables(it.proposals)); }
+  Offset<wire::SnapshotPiece> pack(const SnapshotPiece& it) {
+    return wire::CreateSnapshotPiece(out_, it.term.value, it.offset, it.is_last, pack(it.bytes));
+  }
+  Offset<wire::Frame> pack(const Frame& it) {
+    const auto with = [&]<class Table>(Offset<Table> body) {
+      return wire::CreateFrame(out_, it.writes, wire::BodyTraits<Table>::enum_value, body.Union());
+    };
+    return std::visit([&](const auto& body) { return with(pack(body)); }, it.body);
+  }
+
+  Offset<wire::Base> pack(const Base& it) {
+    return wire::CreateBase(out_, address_of(flat(it.snapshot.last)), pack(it.snapshot.members), tables(it.roster.rows),
+                            pack(it.image));
+  }
+  Offset<wire::LogRecord> pack(const LogRecord& it) {
+    return wire::CreateLogRecord(out_, it.number, tables(it.entries));
+  }
+  Offset<wire::VoteRecord> pack(const VoteRecord& it) {
+    const Identity& own = it.identity;
+    return wire::CreateVoteRecord(out_, address_of(flat(own.replica)), pack(own.address), pack(own.charter),
+                                  structs(own.starts), it.vote.term.value,
+                                  it.vote.candidate ? address_of(flat(*it.vote.candidate)) : nullptr, it.log_record,
+                                  structs(it.sightings));
+  }
+
+  flatbuffers::FlatBufferBuilder out_;
+};
+
+}  // namespace
+
+Bytes encode_frame(const Frame& frame) {
+  return Packer().sealed(frame);
+}
+Bytes encode_proposal(const Proposal& proposal) {
+  return Packer().sealed(proposal);
+}
+Bytes encode_base(const Base& base) {
+  return Packer().sealed(base);
+}
+Bytes encode_log_record(const LogRecord& record) {
+  return Packer().sealed(record);
+}
+Bytes encode_vote_record(const VoteRecord& record) {
+  return Packer().sealed(record);
+}
+
+Bytes encode_versions(Versions versions) {
+  ByteWriter out(versions_bytes);
+  out.raw("BRDN");
+  out.u16(versions.oldest);
+  out.u16(versions.newest);
+  return out.finish();
+}
+
+}  // namespace braid::cluster

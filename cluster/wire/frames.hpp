@@ -1,0 +1,72 @@
+// Braid, Apache-2.0.
+//
+// What nodes say to each other. A connection begins with the versions that each end speaks, in a form that never
+// changes; then come frames, each a sealed FlatBuffer (sealed.hpp). Pure: tests/fuzz/cluster_wire_fuzz.cpp runs it.
+#pragma once
+
+#include "cluster/nodes/roster.hpp"
+#include "cluster/raft/messages.hpp"
+#include "cluster/wire/sealed.hpp"
+
+namespace braid::cluster {
+
+/// A pair of nodes has a connection for each, so that no heartbeat or vote waits behind an entry.
+enum class Channel : std::uint8_t { control = 0, bulk = 1 };
+
+inline constexpr std::size_t max_command_bytes = 64 << 20;
+inline constexpr std::size_t max_control_frame_bytes = 64 << 10;  ///< also of any frame before the peer is admitted
+inline constexpr std::size_t max_bulk_frame_bytes = max_command_bytes + (1 << 20);
+
+/// The first frame of each end.
+struct Hello {
+  Channel channel = Channel::control;
+  NodeCard card{};
+  std::optional<Charter> charter{};
+  std::string cluster_id{};  ///< that the sender was told to be in, or empty
+  std::vector<std::string> seeds{};
+  std::vector<Sighting> sightings{};
+};
+/// The last one.
+struct Refusal {
+  std::string sentence;                    ///< empty: nothing is wrong, try again
+  Standing standing = Standing::enrolled;  ///< any other: the receiver is retired
+};
+/// A sign of life. It names the leader's address, which is how a node that knows only seeds finds it.
+struct Pulse {
+  std::string leader{};
+};
+/// A message of Raft between the replicas that greeted each other. Never a `raft::Snapshot`: that goes in pieces.
+struct RaftFrame {
+  Term term;
+  raft::Payload payload;
+};
+/// For the leader to append, in their order.
+struct Forward {
+  std::vector<Proposal> proposals;
+};
+/// Of an encoded `Base` (records.hpp).
+struct SnapshotPiece {
+  Term term;
+  std::uint64_t offset = 0;
+  bool is_last = false;
+  Bytes bytes{};
+};
+
+using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece>;
+struct Frame {
+  std::uint64_t writes = 0;  ///< of the sender's mark: whatever the frame promises is among them
+  FrameBody body;
+};
+
+Bytes encode_frame(const Frame& frame);
+std::optional<Frame> decode_frame(const Bytes& sealed);
+
+struct Versions {
+  std::uint16_t oldest = 1, newest = 1;
+};
+inline constexpr std::size_t versions_bytes = 8;
+Bytes encode_versions(Versions versions = {});
+/// Why there is no talking to a peer that begins so; empty if there is.
+std::string versions_problem(const Bytes& first_bytes);
+
+}  // namespace braid::cluster
