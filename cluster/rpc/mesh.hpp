@@ -1,0 +1,74 @@
+// Braid, Apache-2.0.
+//
+// A node's connections to all others: one for each pair and channel, dialled by whoever misses it. Frames to a peer
+// that is not there are dropped; everybody above repeats what matters.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "cluster/rpc/link.hpp"
+
+namespace braid::cluster {
+
+class Mesh final : Link::Owner {
+ public:
+  class Handler {
+   public:
+    virtual Hello own_hello() const = 0;
+    /// Nothing of a peer is heard before it has passed here.
+    virtual std::optional<Refusal> judge_peer(const Hello& peer) = 0;
+    virtual void hear_peer(const NodeCard& peer, Frame frame) = 0;
+    virtual void hear_refusal(const Refusal& refusal) = 0;
+    virtual void on_room() = 0;
+
+   protected:
+    ~Handler() = default;
+  };
+
+  /// `own` is read for each frame, and outlives the mesh.
+  Mesh(Network& network, const Identity& own, Handler& handler) : network_(network), own_(own), handler_(handler) {}
+  Mesh(const Mesh&) = delete;
+  Mesh& operator=(const Mesh&) = delete;
+
+  Outcome<std::string> listen(const std::string& bind, std::uint16_t port);
+  /// Dials those of `wanted` that are missing, sends pulses, and has every peer judged again.
+  void tick(const std::set<std::string>& wanted, const Pulse& pulse);
+
+  /// A peer is reached when both channels are up: heartbeats must not vouch for a way that appends cannot take.
+  bool reaches(ReplicaId peer) const { return find_link(peer, Channel::control) && find_link(peer, Channel::bulk); }
+  std::vector<const Hello*> reached_peers() const;
+  bool has_room_for(ReplicaId peer) const { return reaches(peer) && find_link(peer, Channel::bulk)->has_room(); }
+  bool send(ReplicaId to, FrameBody body);
+
+  /// Why wanted addresses are not reached, as far as anybody has said.
+  const std::map<std::string, std::string>& problems() const { return problems_; }
+
+ private:
+  using Route = std::pair<std::string, Channel>;
+
+  void on_frame(Link& link, Frame frame) override;
+  void on_violation(Link& link, const std::string& sentence) override;
+  void on_room() override { handler_.on_room(); }
+
+  Link* find_link(ReplicaId peer, Channel channel) const;
+  bool send_on(Link& link, FrameBody body) { return link.send({own_.starts.back().writes, std::move(body)}); }
+  void dial(const Route& route);
+  void say_hello(Link& link);
+  void hear_hello(Link& link, Hello hello);
+  std::optional<Refusal> refusal_of_double(const NodeCard& card) const;
+  void close_duplicate_of(Link& link);
+  void refuse(Link& link, const Refusal& refusal);
+
+  Network& network_;
+  const Identity& own_;
+  Handler& handler_;
+  std::unique_ptr<Listener> listener_;
+  std::vector<std::unique_ptr<Link>> links_;
+  /// Shared, so that a connection that is made after the mesh's end finds it gone.
+  std::shared_ptr<std::set<Route>> dialling_ = std::make_shared<std::set<Route>>();
+  std::map<std::string, std::string> problems_;
+  std::uint64_t ticks_ = 0;
+};
+
+}  // namespace braid::cluster
