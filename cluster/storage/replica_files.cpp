@@ -1,0 +1,167 @@
+// Braid, Apache-2.0.
+//
+// A replica that gives up its identity deletes nothing: its files stay until a leader has sent what replaces them.
+#include "cluster/storage/replica_files.hpp"
+
+#include <fmt/core.h>
+
+#include "cluster/nodes/steering.hpp"
+
+namespace braid::cluster {
+namespace {
+
+constexpr Term founding_term{1};
+
+bool is_founder(const Identity& own) {
+  return own.charter && std::any_of(own.charter->founders.begin(), own.charter->founders.end(),
+                                    [&](const NodeCard& card) { return card.replica == own.replica; });
+}
+
+std::string cluster_id_problem(const std::string& directory, const std::string& found, const std::string& wanted) {
+  if (wanted.empty() || wanted == found) return {};
+  return fmt::format("{} belongs to cluster \"{}\", not to \"{}\"", directory, found, wanted);
+}
+
+}  // namespace
+
+IoResult<Mark> ReplicaFiles::save_vote(const raft::Vote& vote, std::vector<Sighting> sightings) {
+  record_.vote = vote;
+  record_.sightings = std::move(sightings);
+  ++record_.identity.starts.back().writes;
+  if (auto saved = votes_.save(record_); !saved) return Unexpected{saved.error()};
+  return record_.identity.starts.back();
+}
+
+IoResult<Mark> ReplicaFiles::write_log(const Base* base, std::vector<raft::Entry> entries,
+                                       std::vector<Sighting> sightings) {
+  assert((base || record_.log_record != 0) && "a log begins with a base");
+  // A former replica's catalog must not be taken for the state of this log. Nobody uses it while there is no log.
+  Outcome<IoError> done = record_.log_record == 0 ? catalog_.discard() : ok;
+  const LogRecord record{++record_.log_record, std::move(entries)};
+  if (done) done = base ? log_.rewrite(*base, record) : log_.append(record);
+  if (!done) return Unexpected{done.error()};
+  return save_vote(record_.vote, std::move(sightings));
+}
+
+/// Yields the refusal, if there is one; so does `take_charter`.
+IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
+  const WholeFile& place = votes_.place();
+  if (auto made = place.disk.make_directories(place.directory); !made) return Unexpected{made.error()};
+  const auto content = place.read();
+  if (!content) return Unexpected{content.error()};
+  const auto has_log = log_.place().exists();
+  if (!has_log) return Unexpected{has_log.error()};
+  if (content->empty() && !*has_log) {
+    record_ = {{{order.node, order.nonce}, order.address}};
+    return std::string();
+  }
+  auto record = VoteFile::parse(*content);
+  if (!record)
+    return place.path() +
+           " is missing or damaged, so this node does not know what it has promised: empty its data "
+           "directory, and the cluster takes it as a new one";
+  record_ = std::move(*record);
+  const Identity& own = record_.identity;
+  if (own.replica.node != order.node || own.address != order.address) {
+    if (own.charter)
+      return fmt::format("{} is the data directory of node {} at {}, or a copy of it: node {} at {} needs an empty one",
+                         place.directory, own.replica.node.value, own.address, order.node.value, order.address);
+    record_ = {{{order.node, order.nonce}, order.address}};  // it has never been in a cluster
+  }
+  return own.charter ? cluster_id_problem(place.directory, own.charter->cluster_id, order.cluster_id) : "";
+}
+
+IoResult<std::string> ReplicaFiles::take_charter(const StartOrder& order) {
+  Identity& own = record_.identity;
+  own.charter = order.charter;
+  if (own.charter && own.charter->founders.empty()) {
+    if (auto done = catalog_.initialize(*own.charter); !done) return Unexpected{done.error()};
+    own.charter->cluster_id = catalog_.state().cluster_id;
+    own.charter->shards = catalog_.state().shards;
+    own.charter->founders = {{own.replica, own.address, {}}};
+    return cluster_id_problem(catalog_.place().directory, own.charter->cluster_id, order.cluster_id);
+  }
+  const auto has_catalog = catalog_.place().exists();
+  if (!has_catalog) return Unexpected{has_catalog.error()};
+  if (!*has_catalog) return std::string();
+  return catalog_.place().path() +
+         " is the catalog of a node that ran alone: start it without seeds and let the "
+         "others join it, or empty its data directory";
+}
+
+/// The same on every founder, so that none needs a snapshot before the first election.
+IoResult<LogContent> ReplicaFiles::found_log() {
+  const Charter& charter = *record_.identity.charter;
+  record_.vote = {founding_term};
+  // The charter first: a catalog without one is that of a node that ran alone.
+  Outcome<IoError> done = votes_.rewrite(record_);
+  if (done && charter.founders.size() > 1) done = catalog_.discard();
+  if (done) done = catalog_.initialize(charter);
+  if (!done) return Unexpected{done.error()};
+  auto image = catalog_.take_image();
+  if (!image) return Unexpected{image.error()};
+
+  Base base{{{founding_term, RaftIndex{catalog_.state().applied_index}}, {}}, {}, std::move(*image)};
+  for (const auto& card : charter.founders) base.roster.enrol(card);
+  auto& members = base.snapshot.members;
+  for (const auto id : base.roster.enrolled())
+    (members.voters.size() < voters_among(charter.founders.size()) ? members.voters : members.learners).push_back(id);
+  return LogContent{std::move(base), {}, 1};
+}
+
+void ReplicaFiles::become_new_replica(const StartOrder& order) {
+  record_.identity.replica.incarnation = order.nonce;
+  record_.vote = {};
+  record_.log_record = 0;
+}
+
+IoResult<Recovered> ReplicaFiles::recover(const StartOrder& order) {
+  catalog_.close();
+  auto refusal = read_votes(order);
+  if (refusal && refusal->empty() && !record_.identity.charter) refusal = take_charter(order);
+  if (!refusal) return Unexpected{refusal.error()};
+  if (!refusal->empty()) return Recovered{*refusal};
+  if (order.given_up == record_.identity.replica) become_new_replica(order);
+
+  Recovered found;
+  if (record_.log_record != 0) {
+    const auto content = log_.place().read();
+    if (!content) return Unexpected{content.error()};
+    auto parsed = LogFile::parse(*content);
+    const auto last = parsed.entries.empty() ? parsed.base.snapshot.last : parsed.entries.back().position;
+    // More than the one write that a crash can leave unnoted means that the votes are the ones that went back.
+    found.lost_log = parsed.last_record < record_.log_record || parsed.last_record > record_.log_record + 1 ||
+                     last.term > record_.vote.term;
+    if (found.lost_log)
+      become_new_replica(order);
+    else
+      found.log = std::move(parsed);
+  } else if (is_founder(record_.identity)) {
+    auto founded = found_log();
+    if (!founded) return Unexpected{founded.error()};
+    found.log = std::move(*founded);
+  }
+
+  record_.log_record = found.log.last_record;
+  if (record_.log_record != 0) {
+    Base& base = found.log.base;
+    auto done = log_.rewrite(base, {record_.log_record, found.log.entries});
+    if (done) done = catalog_.open_within(base, RaftIndex{base.snapshot.last.index.value + found.log.entries.size()});
+    if (!done) return Unexpected{done.error()};
+    found.applied = RaftIndex{catalog_.state().applied_index};
+    base.image = {};
+  }
+
+  auto& starts = record_.identity.starts;
+  starts.push_back({starts.empty() ? 1 : starts.back().start + 1, order.nonce});
+  if (starts.size() > max_remembered_starts) starts.erase(starts.begin());
+  if (auto saved = votes_.rewrite(record_); !saved) return Unexpected{saved.error()};
+  found.votes = record_;
+  if (record_.log_record == 0) return found;
+  auto news = catalog_.catch_up();
+  if (!news) return Unexpected{news.error()};
+  found.update = std::move(news->update);
+  return found;
+}
+
+}  // namespace braid::cluster

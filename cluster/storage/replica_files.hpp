@@ -1,0 +1,65 @@
+// Braid, Apache-2.0.
+//
+// The three files of a replica, and the order in which they are written. After each write to the log the file of votes
+// notes its number, and only then is it acknowledged. That costs two syncs more, for changes that are rare, and leaves
+// recovery nothing to guess: a log that ends before that number has lost something, one that ends later is only torn.
+//
+// Votes and log are used by one thread at a time, the catalog by another; `recover` needs both to rest. After a
+// failure nothing is used again before `recover`.
+#pragma once
+
+#include "cluster/storage/catalog_file.hpp"
+#include "cluster/storage/log_file.hpp"
+#include "cluster/storage/vote_file.hpp"
+
+namespace braid::cluster {
+
+/// What a start is to do, with all the chance that it needs.
+struct StartOrder {
+  NodeId node;
+  std::string address;
+  std::string cluster_id{};  ///< empty: any
+  std::uint64_t nonce = 0;   ///< of this start; also the incarnation, if a new one is needed
+  /// For a node that has none yet. Without founders: it founds a cluster alone, on the catalog that it has.
+  std::optional<Charter> charter{};
+  std::optional<ReplicaId> given_up{};  ///< the directory must not be this replica any longer
+};
+
+struct Recovered {
+  std::string refusal{};  ///< why this directory cannot be used; then nothing else is set, and nothing was changed
+  bool lost_log = false;  ///< so it is a new replica now
+  VoteRecord votes{};
+  LogContent log{};  ///< without the image
+  RaftIndex applied{};
+  std::optional<CatalogUpdate> update{};
+};
+
+class ReplicaFiles {
+ public:
+  ReplicaFiles(Disk& disk, const std::string& directory, TopicDefaults defaults)
+      : votes_(disk, directory), log_(disk, directory), catalog_(disk, directory, std::move(defaults)) {}
+
+  /// Counts a start. All that it finds is written anew: after a kill or a failed sync, readable is not durable.
+  IoResult<Recovered> recover(const StartOrder& order);
+
+  /// Both yield the mark that the directory has reached. Sightings are stored by the way.
+  IoResult<Mark> save_vote(const raft::Vote& vote, std::vector<Sighting> sightings);
+  /// With a base, that and the entries replace the whole log.
+  IoResult<Mark> write_log(const Base* base, std::vector<raft::Entry> entries, std::vector<Sighting> sightings);
+  IoResult<Bytes> read_base() { return log_.read_base(); }
+
+  CatalogFile& catalog() { return catalog_; }
+
+ private:
+  IoResult<std::string> read_votes(const StartOrder& order);
+  IoResult<std::string> take_charter(const StartOrder& order);
+  IoResult<LogContent> found_log();
+  void become_new_replica(const StartOrder& order);
+
+  VoteFile votes_;
+  LogFile log_;
+  CatalogFile catalog_;
+  VoteRecord record_;
+};
+
+}  // namespace braid::cluster

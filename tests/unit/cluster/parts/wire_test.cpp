@@ -1,0 +1,101 @@
+// Braid, Apache-2.0.
+//
+// One of each frame and record, with every field set. They are also the corpus of cluster_wire_fuzz, which so pins the
+// format; test_cluster "[.corpus]" writes it.
+#include <catch2/catch.hpp>
+#include <filesystem>
+#include <fstream>
+
+#include "cluster/storage/vote_file.hpp"
+#include "cluster/wire/frames.hpp"
+#include "support/source_tree.hpp"
+
+namespace braid::cluster {
+namespace {
+
+std::map<std::string, Bytes> wire_samples() {
+  const ReplicaId one{NodeId{1}, 11}, two{NodeId{2}, 22};
+  const NodeCard card{one, "n1:7000", {3, 4, 5}};
+  const Charter charter{"ours", 6, 256, {card}};
+  const raft::Position at{Term{7}, RaftIndex{8}};
+  const raft::Membership members{{one}, {two}};
+  const Bytes body = Bytes::literal("body");
+  const std::vector<raft::Entry> entries{{at, body}, {at, {}, std::make_shared<raft::Membership>(members)}};
+  const RaftIndex index{9};
+  const Ticket ticket{12, 13};
+
+  std::vector<FrameBody> bodies{
+      Hello{Channel::bulk, card, charter, "ours", {"a:1", "b:2"}, {{two, card.mark}}}, Refusal{"no", Standing::removed},
+      Pulse{"n2:7000"}, SnapshotPiece{at.term, 14, true, body},
+      Forward{{{one, ticket, body}, {one, ticket, card}, {one, ticket, RemoveNode{two.node}}}}};
+  const std::vector<raft::Payload> payloads{raft::VoteRequest{raft::Ballot::transfer, at},
+                                            raft::VoteGranted{raft::Ballot::election},
+                                            raft::TimeoutNow{},
+                                            raft::Append{at, index, entries},
+                                            raft::AppendAccepted{index, at.index},
+                                            raft::AppendRejected{index, at},
+                                            raft::Heartbeat{index},
+                                            raft::HeartbeatReply{},
+                                            raft::ReadRequest{ticket},
+                                            raft::ReadIndex{ticket, index},
+                                            raft::ConfirmLeader{15},
+                                            raft::LeaderConfirmed{16}};
+  for (const auto& payload : payloads) bodies.push_back(RaftFrame{at.term, payload});
+
+  std::map<std::string, Bytes> samples{
+      {"proposal", encode_proposal({one, ticket, body})},
+      {"base", encode_base({{at, members}, {{{card, Standing::replaced, ticket}}}, body})},
+      {"log", encode_log_record({17, entries})},
+      {"votes",
+       encode_vote_record({{one, card.address, charter, {card.mark}}, {at.term, two}, 18, {{two, card.mark}}})}};
+  for (std::size_t i = 0; i < bodies.size(); ++i) samples["frame-" + std::to_string(i)] = encode_frame({19, bodies[i]});
+  return samples;
+}
+
+Bytes recoded(const std::string& name, const Bytes& sealed) {
+  if (name == "proposal") return encode_proposal(decode_proposal(sealed).value());
+  if (name == "base") return encode_base(decode_base(sealed).value());
+  if (name == "log") return encode_log_record(decode_log_record(sealed).value());
+  if (name == "votes") return encode_vote_record(decode_vote_record(sealed).value());
+  return encode_frame(decode_frame(sealed).value());
+}
+
+std::filesystem::path wire_corpus() {
+  return source_tree() / "tests/fuzz/corpus/cluster_wire_fuzz";
+}
+
+}  // namespace
+
+TEST_CASE("frames and records are read as they were written, by this version and by the first", "[nodes]") {
+  for (const auto& [name, sealed] : wire_samples()) {
+    CAPTURE(name);
+    CHECK(recoded(name, Bytes::copy("x" + sealed.str()).slice(1)).view() == sealed.view());
+    std::ifstream file(wire_corpus() / name, std::ios::binary);
+    const std::vector<std::uint8_t> stored(std::istreambuf_iterator<char>(file), {});
+    CHECK(recoded(name, seal(stored)).view() == sealed.view());
+  }
+}
+
+TEST_CASE("the largest hello and the largest votes fit their places", "[nodes]") {
+  const std::string name(max_name_bytes, 'n');
+  const NodeCard card{{}, name, {}};
+  const Charter charter{name, 1, 1, std::vector(max_seeds, card)};
+  const Bytes hello = encode_frame({1, Hello{Channel::bulk, card, charter, name, std::vector(max_seeds, name),
+                                             std::vector<Sighting>(max_sightings + Roster::max_rows)}});
+  CHECK(hello.size() <= max_control_frame_bytes);
+  CHECK(decode_frame(hello));
+  const Bytes votes = encode_vote_record({{{}, name, charter, std::vector<Mark>(max_remembered_starts)},
+                                          {Term{1}, ReplicaId{}},
+                                          1,
+                                          std::vector<Sighting>(max_sightings)});
+  CHECK(votes.size() <= VoteFile::copy_bytes);
+  CHECK(decode_vote_record(votes));
+}
+
+TEST_CASE("the corpus of cluster_wire_fuzz", "[.corpus]") {
+  std::filesystem::create_directories(wire_corpus());
+  for (const auto& [name, sealed] : wire_samples())
+    CHECK((std::ofstream(wire_corpus() / name, std::ios::binary) << unseal(sealed)->view()).good());
+}
+
+}  // namespace braid::cluster
