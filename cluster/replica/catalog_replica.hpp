@@ -1,0 +1,52 @@
+// Braid, Apache-2.0.
+//
+// A node's replica of the catalog, from start to start. There is one way to recover, the one after a crash: when the
+// disk fails, when the node finds its cluster, and when it has to become a new replica, it drops its connections and
+// all that it knows, and starts again from its files. The node's directories and waiting requests stay.
+#pragma once
+
+#include "cluster/replica/presence.hpp"
+
+namespace braid::cluster {
+
+class CatalogReplica final : public CatalogBackend, public std::enable_shared_from_this<CatalogReplica> {
+ public:
+  CatalogReplica(Loop& loop, ReplicaOptions options);
+
+  void open(Publish publish) override;
+  void apply(std::vector<Bytes> commands, Answer answer) override;
+  void close(std::function<void()> closed) override;
+
+  void propose(Proposal::Action action, Requests::Done done);
+  /// Read index: `done` when this node's directories have all that was committed before the call.
+  void read(Requests::Done done);
+  /// Lets go of all that belongs to the loop, at once.
+  void halt();
+
+ private:
+  bool admit_request(const Requests::Done& done);
+  void wake();
+  void tick();
+  void end_turn();
+  void job_ended(const IoError* error);
+  void start_from_files();
+  void recovered(Recovered found);
+  void conclude(Ending ending);
+  ReplicaStatus status() const;
+  void report();
+
+  Loop& loop_;
+  ReplicaContext context_;
+  StartOrder order_;
+  std::unique_ptr<Presence> presence_;
+  CatalogState published_;
+  std::string sentence_;  ///< why there is no presence
+  std::string loss_;      ///< why it has become a new replica, until it is a member again
+  std::optional<ReplicaId> reported_leader_;
+  std::function<void()> closed_;
+  TimerId timer_;
+  std::int64_t start_at_ms_ = INT64_MAX;
+  bool is_awake_ = false, is_stopped_ = false, is_halted_ = false;
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,24 @@
+// Braid, Apache-2.0.
+//
+// What the parts of a replica share, and what outlasts its starts.
+#pragma once
+
+#include "cluster/replica/options.hpp"
+#include "cluster/replica/requests.hpp"
+#include "cluster/replica/worker.hpp"
+#include "cluster/storage/replica_files.hpp"
+
+namespace braid::cluster {
+
+struct ReplicaContext {
+  const ReplicaOptions options;
+  std::shared_ptr<ReplicaFiles> files;  ///< touched in jobs only
+  /// Two, so that no vote or entry waits for a command that takes SQLite seconds.
+  Worker log_worker, catalog_worker;
+  CatalogBackend::Publish publish{};
+  Requests requests{};
+  Identity own{};  ///< as the disk has it
+  std::vector<Sighting> sightings{};
+};
+
+}  // namespace braid::cluster

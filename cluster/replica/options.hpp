@@ -1,0 +1,60 @@
+// Braid, Apache-2.0.
+//
+// What a node tells its replica of the catalog, and what it hears back.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "cluster/nodes/roster.hpp"
+#include "cluster/raft/membership.hpp"
+#include "config/topic_settings.hpp"
+#include "persistence/catalog/state.hpp"
+#include "runtime/stream.hpp"
+
+namespace braid::cluster {
+
+enum class Phase {
+  starting,  ///< reads its files; also after its disk has failed
+  forming,   ///< belongs to no cluster yet
+  joining,   ///< waits for the others to take it in
+  member,
+  stopped,  ///< for good: closed, removed, or refused its directory
+};
+
+struct ReplicaStatus {
+  Phase phase = Phase::starting;
+  std::string sentence{};                          ///< why it is no member: whom it waits for, what has failed
+  std::map<std::string, std::string> unreached{};  ///< by address: why
+  ReplicaId replica{};
+  Term term{};
+  std::optional<ReplicaId> leader{};
+  raft::Membership members{};  ///< committed
+  Roster roster{};
+  CatalogState catalog{};  ///< as the directories have it
+};
+
+struct ReplicaOptions {
+  NodeId node;
+  std::string address;  ///< "host:port" under which the others reach it, spelt as in their seeds
+  std::string bind = "0.0.0.0";
+  /// With its own address among them a new node forms a cluster with these, unless one of them is in one. Without, it
+  /// only joins. With none at all it founds a cluster alone, on the catalog that it has.
+  std::vector<std::string> seeds{};
+  std::string directory{};     ///< the caller sees to it that no other process uses it
+  std::string cluster_id{};    ///< empty: any, and a random one for a cluster that it forms
+  std::uint32_t shards = 256;  ///< of a cluster that it forms
+  TopicDefaults defaults{};
+
+  /// In place of the loop's: one whose streams stand in front of the loop's (TLS). Whoever gets through is believed.
+  Network* network = nullptr;
+  /// Called on the replica's loop at each tick, and when the catalog or the leader has changed.
+  std::function<void(const ReplicaStatus&)> watch{};
+
+  std::int64_t request_timeout_ms = 10'000;
+  std::size_t compact_after_bytes = 8 << 20;  ///< of entries applied since the log's base
+  std::size_t snapshot_piece_bytes = 256 << 10;
+  raft::Limits limits{};
+};
+
+}  // namespace braid::cluster

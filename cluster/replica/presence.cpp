@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// A node checks a peer's sightings of itself before the two exchange a word of Raft, so one that was put back neither
+// votes nor counts with anybody who knows better.
+#include "cluster/replica/presence.hpp"
+
+#include "cluster/nodes/admission.hpp"
+#include "config/address.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::cluster {
+
+Charter draft_charter(Loop& loop, const ReplicaOptions& options) {
+  const std::uint64_t nonce = loop.random();
+  return {options.cluster_id.empty() ? fmt::format("{:016x}", nonce) : options.cluster_id, nonce, options.shards};
+}
+
+Presence::Presence(Loop& loop, ReplicaContext& context, const Recovered& found, std::function<void()> wake)
+    : loop_(loop),
+      context_(context),
+      own_(context.own),
+      wake_(std::move(wake)),
+      mesh_(context.options.network ? *context.options.network : loop.network(), own_, *this),
+      host_(context, mesh_, found) {
+  if (auto listening = mesh_.listen(context.options.bind, parse_host_port(own_.address)->port); !listening)
+    end({listening.error(), true});
+}
+
+void Presence::end(Ending ending) {
+  if (ending_) return;
+  ending_ = std::move(ending);
+  context_.log_worker.suspend();
+  context_.catalog_worker.suspend();
+  wake_();
+}
+
+void Presence::tick() {
+  if (const auto refusal = refusal_by_roster(host_.roster(), committed_members(), own_.replica)) hear_refusal(*refusal);
+  if (ending_) return;
+  std::set<std::string> wanted(context_.options.seeds.begin(), context_.options.seeds.end());
+  Pulse pulse;
+  for (const auto& row : host_.roster().rows) {
+    if (row.standing == Standing::enrolled || committed_members().is_member(row.card.replica))
+      wanted.insert(row.card.address);
+    if (row.card.replica == leader()) pulse.leader = row.card.address;
+  }
+  if (leader()) leader_by_hearsay_.clear();
+  for (const auto& [teller, address] : leader_by_hearsay_) wanted.insert(address);
+  mesh_.tick(wanted, pulse);
+  if (!own_.charter) return try_to_form();
+  if (!lacks_witness()) return host_.tick(loop_.random());
+  wait_for(
+      "waiting for one of its seeds, since the cluster may have grown beyond what this data directory knows: start "
+      "this node without seeds if it is meant to go on alone");
+}
+
+/// A copy from the time when this node alone voted would elect itself, and so never meet anybody who knows better.
+bool Presence::lacks_witness() const {
+  const auto& seeds = context_.options.seeds;
+  return !has_heard_peer_ && host_.is_sole_voter() &&
+         std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed != own_.address; });
+}
+
+void Presence::wait_for(const std::string& sentence) {
+  if (std::exchange(awaited_, sentence) != sentence) log::info("cluster", "{}", sentence);
+}
+
+void Presence::end_turn() {
+  if (!ending_ && !host_.end_turn())
+    end({"the catalog's log has an entry of a newer version of Braid: upgrade this node", true});
+}
+
+void Presence::try_to_form() {
+  auto founders = gather_founders(own_, context_.options.seeds, mesh_.reached_peers());
+  if (!founders) return wait_for(founders.error());
+  Charter charter = draft_charter(loop_, context_.options);
+  charter.founders = std::move(*founders);
+  end({.sentence = fmt::format("{} forms cluster \"{}\"", own_.address, charter.cluster_id), .charter = charter});
+}
+
+Hello Presence::own_hello() const {
+  Hello hello{{}, own_.card(), own_.charter, context_.options.cluster_id, context_.options.seeds, context_.sightings};
+  for (const auto& row : host_.roster().rows) hello.sightings.push_back({row.card.replica, row.card.mark});
+  return hello;
+}
+
+std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
+  if (auto refusal = refusal_of_stranger(own_, context_.options.cluster_id, peer)) return refusal;
+  if (std::any_of(peer.sightings.begin(), peer.sightings.end(),
+                  [&](const auto& seen) { return own_.has_forgotten(seen); }))
+    end({.sentence = fmt::format(
+             "the data directory of node {} is older than what node {} has seen of it: it was put back from a copy",
+             own_.replica.node.value, peer.card.replica.node.value),
+         .charter = peer.charter,
+         .given_up = own_.replica});
+  if (!own_.charter && peer.charter)
+    end({.sentence = fmt::format("{} is joining cluster \"{}\"", own_.address, peer.charter->cluster_id),
+         .charter = peer.charter});
+  if (ending_) return Refusal{ending_->is_good_news() ? "" : ending_->sentence};
+  // Only a leader's roster is sure to be new.
+  if (leader() == own_.replica && !committed_members().is_member(peer.card.replica) &&
+      !host_.roster().has_room_for(peer.card.replica.node))
+    return Refusal{fmt::format("a cluster has at most {} nodes", max_nodes)};
+  return refusal_by_roster(host_.roster(), committed_members(), peer.card.replica);
+}
+
+void Presence::hear_refusal(const Refusal& refusal) {
+  if (refusal.standing == Standing::removed) end({refusal.sentence, true});
+  if (refusal.standing == Standing::replaced) end({.sentence = refusal.sentence, .given_up = own_.replica});
+}
+
+void Presence::hear_peer(const NodeCard& peer, Frame frame) {
+  if (ending_ || !own_.charter) return;
+  has_heard_peer_ = true;
+  note_sighting({peer.replica, {peer.mark.start, peer.mark.nonce, frame.writes}});
+  if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
+    if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
+    return;
+  }
+  host_.hear(peer.replica, std::move(frame.body));
+  wake_();
+}
+
+void Presence::note_sighting(Sighting seen) {
+  auto& all = context_.sightings;
+  for (auto& [replica, mark] : all) {
+    if (replica != seen.replica) continue;
+    if (std::tie(seen.mark.start, seen.mark.writes) > std::tie(mark.start, mark.writes)) mark = seen.mark;
+    return;
+  }
+  if (all.size() >= max_sightings) {
+    const auto gone =
+        std::find_if(all.begin(), all.end(), [&](auto& one) { return !committed_members().is_member(one.replica); });
+    all.erase(gone == all.end() ? all.begin() : gone);
+  }
+  all.push_back(seen);
+}
+
+ReplicaStatus Presence::status() const {
+  ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
+                       host_.replica().term(), leader(), committed_members(), host_.roster()};
+  if (!own_.charter || lacks_witness()) {
+    status.phase = own_.charter ? Phase::joining : Phase::forming;
+    status.sentence = awaited_;
+  } else if (!committed_members().is_member(own_.replica)) {
+    status.phase = Phase::joining;
+    status.sentence =
+        "waiting for a majority of cluster \"" + own_.charter->cluster_id + "\" to take it in as a new replica";
+  }
+  return status;
+}
+
+}  // namespace braid::cluster

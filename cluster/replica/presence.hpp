@@ -1,0 +1,62 @@
+// Braid, Apache-2.0.
+//
+// A node among the others, for one start of its replica: whom it dials and admits, what it has seen of them, and what
+// it learns from them about itself. Whatever changes who it is ends the start; the next one makes that durable.
+#pragma once
+
+#include "cluster/replica/raft_host.hpp"
+
+namespace braid::cluster {
+
+/// Why a start is over, and what the next is to do.
+struct Ending {
+  std::string sentence;
+  bool is_final = false;
+  std::optional<Charter> charter{};
+  std::optional<ReplicaId> given_up{};
+
+  bool is_good_news() const { return charter && !given_up; }
+};
+
+/// Without founders.
+Charter draft_charter(Loop& loop, const ReplicaOptions& options);
+
+class Presence final : Mesh::Handler {
+ public:
+  /// `wake` asks for a call of `end_turn`.
+  Presence(Loop& loop, ReplicaContext& context, const Recovered& found, std::function<void()> wake);
+
+  void tick();
+  void end_turn();
+  /// From now on nothing is heard, said or written. The first reason counts.
+  void end(Ending ending);
+  const std::optional<Ending>& ending() const { return ending_; }
+  std::optional<ReplicaId> leader() const { return host_.replica().leader(); }
+  ReplicaStatus status() const;
+
+ private:
+  Hello own_hello() const override;
+  std::optional<Refusal> judge_peer(const Hello& peer) override;
+  void hear_peer(const NodeCard& peer, Frame frame) override;
+  void hear_refusal(const Refusal& refusal) override;
+  void on_room() override { wake_(); }
+
+  const raft::Membership& committed_members() const { return host_.replica().log().applied().members; }
+  void note_sighting(Sighting seen);
+  void try_to_form();
+  bool lacks_witness() const;
+  void wait_for(const std::string& sentence);
+
+  Loop& loop_;
+  ReplicaContext& context_;
+  const Identity& own_;
+  std::function<void()> wake_;
+  Mesh mesh_;
+  RaftHost host_;
+  std::map<NodeId, std::string> leader_by_hearsay_;
+  std::string awaited_;
+  bool has_heard_peer_ = false;
+  std::optional<Ending> ending_;
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,37 @@
+// Braid, Apache-2.0.
+//
+// The catalog of a node that is one of many. Whoever changes it asks the same `CatalogActor` as on a node alone, on any
+// node; what only a cluster has is the replica's actor to answer.
+#pragma once
+
+#include "cluster/catalog_service.hpp"
+#include "cluster/replica/options.hpp"
+
+namespace braid::cluster {
+
+/// Answered when this node's directories have every change that anybody was told of before, on any node (read index).
+struct SyncCatalog {};
+
+/// timed_out, overloaded, shutting_down: nothing has happened or will. unknown_outcome: it may have, or may yet.
+struct ReplicaAnswer {
+  Errc error = Errc::none;
+  std::string reason;
+};
+
+using ReplicaActor = Interface<Answers<SyncCatalog, ReplicaAnswer>, Answers<RemoveNode, ReplicaAnswer>>;
+
+struct ReplicatedCatalog {
+  CatalogActor catalog;  ///< `CloseCatalog` stops the replica too
+  ReplicaActor replica;
+};
+
+/// `directories`: one per loop, empty. They may be behind the cluster, and behind what they held before the node
+/// started, until a `SyncCatalog` is answered.
+ReplicatedCatalog spawn_replicated_catalog(Loop& loop, ReplicaOptions options, std::vector<DirectoryActor> directories,
+                                           CatalogServiceOptions service_options = {});
+
+}  // namespace braid::cluster
+
+BRAID_MESSAGE(braid::cluster::SyncCatalog)
+BRAID_MESSAGE(braid::cluster::RemoveNode)
+BRAID_MESSAGE(braid::cluster::ReplicaAnswer)
