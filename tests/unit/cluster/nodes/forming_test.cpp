@@ -1,0 +1,170 @@
+// Braid, Apache-2.0.
+//
+// How a cluster forms, grows and shrinks, and whom it refuses.
+#include "persistence/catalog/disk_vfs.hpp"
+#include "story.hpp"
+
+namespace braid::cluster::test {
+
+TEST_CASE_METHOD(ThreeNodes, "nodes that start minutes apart say whom they wait for and form one cluster", "[nodes]") {
+  std::array order{0u, 1u, 2u};
+  for (int i = GENERATE(range(0, 6)); i > 0; --i) std::next_permutation(order.begin(), order.end());
+  for (const auto early : {order[0], order[1]}) {
+    start(machines[early]);
+    run_for(120'000);
+    CHECK(machines[early].status.phase == Phase::forming);
+  }
+  CHECK(machines[order[0]].says("waiting for " + machines[order[2]].options.address + ":"));
+  CHECK(await(create_topic(machines[order[0]])) == Errc::timed_out);
+  form();
+}
+
+TEST_CASE_METHOD(ThreeNodes, "nodes with different seeds form nothing", "[nodes]") {
+  n2.options.seeds.pop_back();
+  start_all();
+  run_for(10'000);
+  CHECK(n1.says("n2:7000 to be given the same seeds"));
+  CHECK(!leader());
+}
+
+TEST_CASE_METHOD(ThreeNodes, "two emptied nodes found no second cluster beside the third", "[nodes]") {
+  form();
+  crash(n3);
+  for (auto* machine : {&n1, &n2}) put_files(*machine, {});
+  for (auto* machine : {&n1, &n2}) start(*machine);
+  run_for(30'000);
+  CHECK(n1.says("waiting for n3:7000"));
+  start(n3);
+  run_for(30'000);
+  CHECK(n1.says("waiting for a majority"));
+  CHECK(!leader());
+}
+
+TEST_CASE_METHOD(ThreeNodes, "a node that ran alone grows into a cluster with all that it had", "[nodes]") {
+  {
+    const auto disk = n1.node.disk().attach({}, {});
+    REQUIRE(disk->make_directories("/data"));
+    DiskVfs vfs(*disk);
+    auto store = CatalogStore::open({db_path, {}, vfs.name()});
+    REQUIRE(store);
+    // Large enough for a snapshot to wait for its connection.
+    const auto old = CreateTopics{{{"old", TopicId{{1}}, 50'000, {}, false, {}}}};
+    REQUIRE((*store)->apply(std::vector{encode(InitializeCatalog{"alone", 8}), encode(old)}));
+    history.created.push_back("old");
+  }
+  start(n1);
+  require_says(n1, "the catalog of a node that ran alone");
+  crash(n1);
+  n1.options.seeds.clear();
+  n2.options.seeds = {n1.options.address};
+  n3.options.seeds = {n2.options.address};  // not the leader
+  for (auto& machine : machines) {
+    start(machine);
+    for (int i = 0; i < 30; ++i, run_for(50)) REQUIRE(await(create_topic(n1)) == Errc::none);
+    require_whole();
+    CHECK(n1.status.members.voters.size() == (&machine == &n3 ? 3 : 1));
+  }
+  CHECK(n1.status.term == Term{2});
+  CHECK(n3.status.catalog.cluster_id == "alone");
+  crash(n1);
+  CHECK(await(create_topic(n3)) == Errc::none);
+}
+
+TEST_CASE_METHOD(ThreeNodes, "all nodes follow the catalog and three or five vote", "[nodes]") {
+  form();
+  for (const std::size_t voters : {3, 5, 5, 5}) {
+    start(add_machine());
+    require_whole();
+    run_for(3000);
+    CHECK(n1.status.members.voters.size() == voters);
+  }
+}
+
+TEST_CASE_METHOD(ThreeNodes, "a new node takes the place of one that is removed, dead or leading", "[nodes]") {
+  const auto [old, other, third] = form();
+  if (GENERATE(false, true)) crash(*old);
+  Machine& fresh = add_machine();
+  start(fresh);
+  CHECK(await(remove_node(fresh, NodeId{9})) == Errc::invalid_setting);
+  REQUIRE(await(remove_node(*other, old->options.node)) == Errc::none);
+  run_for(5000);
+  start(*old);
+  require_says(*old, "was removed from the cluster");
+  CHECK(await(create_topic(*old)) == Errc::shutting_down);
+  crash(*old);
+  require_whole();
+  CHECK(third->status.members.is_voter(fresh.status.replica));
+}
+
+TEST_CASE_METHOD(ThreeNodes, "a removed node keeps its vote while the cluster cannot do without", "[nodes]") {
+  const auto [head, leaving, dead] = form();
+  crash(*dead);
+  run_for(2000);
+  REQUIRE(await(remove_node(*head, leaving->options.node)) == Errc::none);
+  run_for(5000);
+  CHECK(await(create_topic(*head)) == Errc::none);
+  start(*dead);
+  require_says(*leaving, "was removed from the cluster");
+}
+
+TEST_CASE_METHOD(ThreeNodes, "who does not belong is refused with a sentence and disturbs nobody", "[nodes]") {
+  for (auto& machine : machines) machine.options.cluster_id = "ours";
+  form();
+  const ReplicaStatus before = n1.status;
+  Machine& guest = add_machine();
+  guest.is_stranger = true;
+  const auto refused_with = [&](std::string_view words) {
+    start(guest);
+    require_says(guest, words);
+    run_for(5000);
+  };
+  SECTION("a new node with another cluster id") {
+    guest.options.cluster_id = "theirs";
+    refused_with("belongs to cluster \"ours\", and n4:7000 to cluster \"theirs\"");
+  }
+  SECTION("a node of another cluster") {
+    guest.options.seeds.clear();
+    start(guest);
+    run_for(1000);
+    crash(guest);
+    guest.options.seeds = n1.options.seeds;
+    refused_with("two clusters that are both called \"ours\"");
+    crash(guest);
+    guest.options.cluster_id = "theirs";
+    refused_with("/data belongs to cluster \"ours\", not to \"theirs\"");
+  }
+  SECTION("a copied directory") {
+    put_files(guest, n2.copy_files());
+    if (GENERATE(false, true)) guest.options.node = n2.options.node;
+    refused_with("is the data directory of node 2 at n2:7000, or a copy of it");
+  }
+  SECTION("a copy of the whole machine, settings and all") {
+    put_files(guest, n2.copy_files());
+    guest.options.node = n2.options.node;
+    guest.options.address = n2.options.address;
+    refused_with("node 2 at n2:7000 is still connected");
+  }
+  SECTION("a new node with an id that is taken") {
+    guest.options.node = n2.options.node;
+    refused_with("have the same id or address");
+  }
+  crash(guest);
+  require_whole();
+  CHECK(n1.status.members == before.members);
+  CHECK(n1.status.term == before.term);
+}
+
+TEST_CASE_METHOD(ThreeNodes, "a node that is closed finishes what it had taken and returns as itself", "[nodes]") {
+  form();
+  const auto replica = n2.status.replica;
+  const auto creation = create_topic(n2);
+  REQUIRE(await(close(n2)) == Errc::none);
+  CHECK(*creation == Errc::none);
+  CHECK(await(read(n2)) == Errc::shutting_down);
+  CHECK(n2.node.disk().paths() == std::vector{db_path, log_path, votes_path});
+  crash(n2);
+  form();
+  CHECK(n2.status.replica == replica);
+}
+
+}  // namespace braid::cluster::test
