@@ -198,6 +198,7 @@ class Chaos {
       cluster_.await(cluster_.remove_node(anybody(), machine->options.node));
     if (!has_left()) return false;
     lose_files(*machine, {}, "removed");
+    if (copied_ == machine) copy_.clear();  // put back, it would rightly be told that it was removed, and stop
     if (!cluster_.settles()) return false;
     cluster_.start(*machine);
     return true;
@@ -228,8 +229,9 @@ TEST_CASE("three and five nodes keep one catalog under every fault and become wh
   Tally tally;
   std::uint64_t seed = test_seed();
   for (int i = 0; i < seeds; ++i, ++seed) {
+    INFO("BRAID_TEST_SEED=" << seed << " BRAID_SEEDS=1");  // first, so that a crash names it too
     const std::string wrong = Chaos(seed, tally).run();
-    INFO("BRAID_TEST_SEED=" << seed << " BRAID_SEEDS=1 " << wrong);
+    INFO(wrong);
     CHECK(wrong.empty());
   }
   if (seeds < 30) return;
