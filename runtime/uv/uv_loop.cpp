@@ -8,6 +8,7 @@
 #include <chrono>
 #include <exception>
 
+#include "persistence/compaction/key_hash.hpp"
 #include "runtime/log.hpp"
 #include "runtime/uv/uv_disk.hpp"
 #include "runtime/uv/uv_network.hpp"
@@ -36,7 +37,7 @@ std::int64_t monotonic_us() {
 }  // namespace
 
 UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening)
-    : Loop(&system), index_(index), random_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
+    : Loop(&system), index_(index), seed_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
   if (uv_loop_init(&uv_) != 0) throw std::runtime_error("no event loop: libuv cannot start one (open files?)");
   uv_async_init(&uv_, &wake_, [](uv_async_t*) {});
   uv_timer_init(&uv_, &next_timer_);
@@ -72,6 +73,13 @@ void UvLoop::join() {
 
 std::int64_t UvLoop::now_us() const {
   return monotonic_us();
+}
+
+/// A keyed hash of a counter. Clients see some of these numbers, and must not work out the others from them: the seeds
+/// of tables, the addresses of replies.
+std::uint64_t UvLoop::random() {
+  ++drawn_;
+  return compaction::hash_key({seed_, index_.value}, {reinterpret_cast<const char*>(&drawn_), sizeof drawn_}).first;
 }
 
 Timestamp UvLoop::wall_clock() const {

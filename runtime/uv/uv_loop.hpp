@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "runtime/loop.hpp"
-#include "runtime/random.hpp"
 #include "runtime/remote_queue.hpp"
 #include "runtime/timer_wheel.hpp"
 #include "runtime/uv/disk_threads.hpp"
@@ -39,7 +38,7 @@ class UvLoop final : public Loop {
   LoopIndex index() const override { return index_; }
   std::int64_t now_us() const override;
   Timestamp wall_clock() const override;
-  std::uint64_t random() override { return random_.next(); }
+  std::uint64_t random() override;
   TimerId after(std::int64_t delay_ms, std::function<void()> fire) override;
   void cancel(TimerId id) override;
   Disk& disk() override;
@@ -83,7 +82,8 @@ class UvLoop final : public Loop {
   void shut_down();
 
   const LoopIndex index_;
-  Random random_;
+  const std::uint64_t seed_;
+  std::uint64_t drawn_ = 0;
   uv_loop_t uv_{};
   uv_async_t wake_{};
   uv_timer_t next_timer_{};
