@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-ROOMS = ["model", "config", "codecs", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "security", "persistence", "runtime", "cluster", "actors", "apps"]
 
 
 def flags_by_room(build):
@@ -20,7 +20,8 @@ def flags_by_room(build):
     for entry in json.loads((build / "compile_commands.json").read_text()):
         source = pathlib.Path(entry["file"])
         room = source.relative_to(ROOT).parts[0] if source.is_relative_to(ROOT) else ""
-        if room not in ROOMS or room in flags:
+        # The node sees all rooms within actors/.
+        if room not in ROOMS or room in flags or (room == "actors" and source.parent.name != "node"):
             continue
         words = shlex.split(entry["command"])
         compiler = next(i for i, word in enumerate(words) if pathlib.Path(word).name.split("-")[0] in ("g++", "clang++", "c++"))

@@ -10,13 +10,13 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
-ROOMS = ["model", "config", "codecs", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "security", "persistence", "runtime", "cluster", "actors", "apps"]
 PROTOCOLS = ["mqtt", "kafka", "amqp"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
 
 # Slow to compile: how many sources outside tests/ may include them. Never a header.
-HEAVY = {"spdlog/": 1, "CLI/": 1, "nlohmann/": 1, "httplib.h": 1}
+HEAVY = {"spdlog/": 1, "CLI/": 1, "nlohmann/": 1, "httplib.h": 2}
 
 # What only some places may name, and why.
 FENCES = [
@@ -27,13 +27,16 @@ FENCES = [
                 r"(?<![\w.>:])(?:std::)?time\s*\(\s*(?:nullptr|NULL|0|&\w+)\s*\)"),
      {"runtime", "tests", "bench", "apps"}, "the clock belongs to the loop: ask it"),
     (re.compile(r"\bstd::(?:random_device|mt19937(?:_64)?|default_random_engine|minstd_rand0?)\b|"
-                r"(?<![\w.>:])(?:std::)?s?rand(?:om)?\s*\(|\bgetrandom\s*\(|\bgetentropy\s*\("),
+                r"(?<![\w.>:])(?:std::)?s?rand(?:om)?\s*\("),
      {"runtime", "tests", "bench", "apps"}, "randomness belongs to the loop: ask it"),
+    (re.compile(r"\bget(?:random|entropy)\s*\("), {"runtime", "security", "tests", "bench"},
+     "randomness belongs to the loop, secrets to security/crypto.hpp"),
     (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("), {"runtime", "tests", "bench", "apps"},
      "no sleeping: wait for a condition or a timer of the loop"),
 ]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')
+BEHIND_THE_DOOR = re.compile(r"\b(?:Log|Queue|Routing|Session|Vhost)?Services\b")
 UNFINISHED = re.compile(r"\b(?:TODO|FIXME|XXX|HACK)\b")
 MACHINE_PATH = re.compile(r"/work/|/root/|/home/[a-z]")
 
@@ -117,6 +120,8 @@ def check():
                 # A room's testing/ folder holds its fakes: they are seeded, and no part of the broker.
                 if room not in rooms and "testing" not in path.parts and pattern.search(line):
                     report(path, number, why)
+            if protocol and BEHIND_THE_DOOR.search(line):
+                report(path, number, "a session has its Access and LoopServices: what it needs beyond them is a verb")
             include = INCLUDE.match(line)
             if not include:
                 continue

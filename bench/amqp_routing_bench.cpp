@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/amqp/topology/vhost.hpp"
+#include "actors/vhosts/topology/vhost.hpp"
 
 namespace {
 

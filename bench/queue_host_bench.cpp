@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/partition/host.hpp"
+#include "actors/log/partition/host.hpp"
 #include "actors/queues/host.hpp"
 #include "model/batch_builder.hpp"
 #include "model/internal_topics.hpp"

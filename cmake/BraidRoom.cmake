@@ -35,17 +35,21 @@ function(braid_batches variable name root)
   set(${variable} ${batches} PARENT_SCOPE)
 endfunction()
 
-# braid_room(name [DEPENDS room...] [LIBRARIES lib...])
+# braid_room(name [FOLDER path] [DEPENDS room...] [LIBRARIES lib...])
 #
 # One library target per room. A room's headers are reached as "room/file.hpp" through an include directory that holds
 # only that room, so a source that includes a room which its own room does not depend on does not compile.
 function(braid_room name)
-  cmake_parse_arguments(ROOM "" "" "DEPENDS;LIBRARIES" ${ARGN})
+  cmake_parse_arguments(ROOM "" "FOLDER" "DEPENDS;LIBRARIES" ${ARGN})
+  if(NOT ROOM_FOLDER)
+    set(ROOM_FOLDER ${name})
+  endif()
   set(gate ${CMAKE_BINARY_DIR}/rooms/${name})
-  file(MAKE_DIRECTORY ${gate})
-  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${gate}/${name} SYMBOLIC)
+  get_filename_component(outer ${gate}/${ROOM_FOLDER} DIRECTORY)
+  file(MAKE_DIRECTORY ${outer})
+  file(CREATE_LINK ${CMAKE_SOURCE_DIR}/${ROOM_FOLDER} ${gate}/${ROOM_FOLDER} SYMBOLIC)
 
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${ROOM_FOLDER}/*.cpp)
   list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")  # the room's program
   if(sources)
     braid_batches(batches ${name} ${CMAKE_SOURCE_DIR} ${sources})
@@ -70,19 +74,33 @@ function(braid_use_standard_headers name)
     <string_view> <type_traits> <variant> <vector>)
 endfunction()
 
-# braid_use_caf_headers(name [header...])
+# braid_use_caf_headers(name)
 #
 # CAF's headers cost more than most sources that include them. They are compiled once, by runtime/, and a room of actors
-# takes them from there; it must link what runtime/ links publicly, so that both see the same macros. A room that has
-# headers of its own which nearly all of its sources include names them, and gets one with both.
+# takes them from there; it must link what runtime/ links publicly, so that both see the same macros.
 function(braid_use_caf_headers name)
-  get_target_property(type braid_${name} TYPE)
-  if(type STREQUAL "INTERFACE_LIBRARY")
-    return()
-  endif()
-  if(ARGN)
-    target_precompile_headers(braid_${name} PRIVATE ${BRAID_CAF_HEADERS} ${ARGN})
-  else()
-    target_precompile_headers(braid_${name} REUSE_FROM braid_caf_headers)
-  endif()
+  target_precompile_headers(braid_${name} REUSE_FROM braid_caf_headers)
+endfunction()
+
+# braid_headers(room header...)
+#
+# CAF's headers and these, compiled once for the room and those that stand on it. Before the room itself.
+function(braid_headers room)
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/headers.cpp)
+  file(CONFIGURE OUTPUT ${source} CONTENT "// Only there to be compiled with the headers.\n")
+  add_library(braid_${room}_headers OBJECT ${source})
+  foreach(property INCLUDE_DIRECTORIES COMPILE_DEFINITIONS COMPILE_OPTIONS)
+    set_property(TARGET braid_${room}_headers PROPERTY ${property} $<TARGET_PROPERTY:braid_${room},${property}>)
+  endforeach()
+  list(TRANSFORM ARGN REPLACE "(.+)" [["\1"]] OUTPUT_VARIABLE quoted)
+  target_precompile_headers(braid_${room}_headers PRIVATE ${BRAID_CAF_HEADERS} ${quoted})
+endfunction()
+
+# braid_inner_room(name HEADERS room [DEPENDS room...] [LIBRARIES lib...])
+#
+# A folder of actors/ with the same walls as a room.
+function(braid_inner_room name)
+  cmake_parse_arguments(INNER "" "HEADERS" "" ${ARGN})
+  braid_room(${name} FOLDER actors/${name} ${INNER_UNPARSED_ARGUMENTS})
+  target_precompile_headers(braid_${name} REUSE_FROM braid_${INNER_HEADERS}_headers)
 endfunction()

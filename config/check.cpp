@@ -31,15 +31,26 @@ std::string setting_name(std::string_view listener, std::string_view field) {
   return "listeners." + std::string(listener) + "." + std::string(field);
 }
 
-void check_exposure(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
-  if (settings.security.allow_unauthenticated) return;
-  for (const auto& [name, listener] : listeners_of(settings)) {
-    if (!listener.enabled || is_loopback(listener.bind)) continue;
-    conflicts.push_back({setting_name(name, "bind"),
-                         "other machines reach '" + listener.bind +
-                             "', and no client is asked who it is. If that is meant, these two lines allow it:\n"
-                             "security:\n  allow_unauthenticated: true"});
-  }
+void check_security(const SecuritySettings& security, std::vector<SettingsConflict>& conflicts) {
+  const auto expect = [&](std::string name, const std::string& value, bool holds, std::string text) {
+    if (!value.empty() && !holds) conflicts.push_back({"security." + name, std::move(text)});
+  };
+  const auto has_scheme = [](const std::string& url, const std::string& scheme) {
+    return url.starts_with(scheme + "://") || url.starts_with(scheme + "s://");
+  };
+  const SourceSettings& sources = security.sources;
+  expect("http.url", sources.http_url, has_scheme(sources.http_url, "http"), "expected https://... or http://...");
+  expect("ldap.url", sources.ldap_url, has_scheme(sources.ldap_url, "ldap"), "expected ldaps://... or ldap://...");
+  expect("ldap.url", sources.ldap_url, sources.ldap_user_dn.find("%u") != std::string::npos,
+         "it needs security.ldap.user_dn, with %u for the user");
+  expect("ldap.user_dn", sources.ldap_user_dn, !sources.ldap_url.empty(), "it needs security.ldap.url");
+  expect("ldap.groups_dn", sources.ldap_groups_dn, !sources.ldap_url.empty(), "it needs security.ldap.url");
+  const JwtSettings& jwt = security.jwt;
+  for (const auto& [name, value] : {std::pair{"jwt.issuer", &jwt.issuer},
+                                    {"jwt.audience", &jwt.audience},
+                                    {"jwt.roles_claim", &jwt.roles_claim},
+                                    {"jwt.tenant_claim", &jwt.tenant_claim}})
+    expect(name, *value, !jwt.keys.empty(), "it needs security.jwt.keys");
 }
 
 void check_ports(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -78,12 +89,13 @@ void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflict
   needs("tls.client_certificates", tls.client_certificates != ClientCertificates::automatic, "tls.client_ca",
         tls.client_ca);
   needs("tls.crl", !tls.crl.empty(), "tls.client_ca", tls.client_ca);
-  needs("kafka.advertised_tls", !settings.kafka_protocol.advertised_tls.empty(), "tls.certificate", tls.certificate);
+  needs("kafka.advertised_tls", !settings.kafka_protocol.advertised_tls.empty() && !tls.is_set(), "tls.certificate",
+        tls.certificate);
   const Settings defaults;
   const auto listeners = listeners_of(settings), usual = listeners_of(defaults);
   for (std::size_t i = 0; i < listeners.size(); ++i) {
     const std::int32_t port = listeners[i].listener.tls_port;
-    needs(setting_name(listeners[i].name, "tls_port"), port > 0 && port != usual[i].listener.tls_port,
+    needs(setting_name(listeners[i].name, "tls_port"), port > 0 && port != usual[i].listener.tls_port && !tls.is_set(),
           "tls.certificate", tls.certificate);
   }
 
@@ -150,9 +162,17 @@ std::string_view topic_filter_problem(std::string_view filter) {
   return {};
 }
 
+bool needs_login(const Settings& settings) {
+  if (settings.security.authentication != Authentication::automatic)
+    return settings.security.authentication == Authentication::required;
+  for (const auto& [name, listener] : listeners_of(settings))
+    if (listener.enabled && !is_loopback(listener.bind)) return true;
+  return false;
+}
+
 std::vector<SettingsConflict> check_settings(const Settings& settings) {
   std::vector<SettingsConflict> conflicts;
-  check_exposure(settings, conflicts);
+  check_security(settings.security, conflicts);
   check_ports(settings, conflicts);
   check_tls(settings, conflicts);
   check_sizes(settings, conflicts);

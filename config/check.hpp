@@ -21,4 +21,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings);
 /// Why an MQTT topic filter is none, as part of a sentence; empty for a valid one [MQTT-4.7].
 std::string_view topic_filter_problem(std::string_view filter);
 
+/// What `security.authentication` comes to with these listeners.
+bool needs_login(const Settings&);
+
 }  // namespace braid

@@ -78,6 +78,8 @@ class Loader {
     origin.column = column;
     if (line >= 1 && static_cast<std::size_t>(line) <= lines_.size())
       origin.source_line = lines_[static_cast<std::size_t>(line) - 1];
+    // Also where the name is misspelt, or the line is no YAML.
+    if (origin.source_line.find("pass") != std::string::npos) origin.source_line.clear();
     return origin;
   }
   SettingOrigin in_file(const YamlNode& node) const { return in_file(node.line, node.column); }
@@ -254,6 +256,7 @@ class Loader {
       origin.reference = given;
       text = std::move(*resolved);
     }
+    if (setting.is_secret && origin.reference.empty()) origin.reference = "(secret)";
     auto value = parse_setting(setting, text);
     if (!value) {
       // What a reference stands for is never printed.

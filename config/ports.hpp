@@ -19,7 +19,7 @@ inline std::vector<ListenerPort> ports_of(const ListenerSettings& listener, cons
   std::vector<ListenerPort> ports;
   if (!listener.enabled) return ports;
   if (listener.port != kPortOff) ports.push_back({static_cast<std::uint16_t>(listener.port), false});
-  if (listener.tls_port != kPortOff && !tls.certificate.empty())
+  if (listener.tls_port != kPortOff && tls.is_set())
     ports.push_back({static_cast<std::uint16_t>(listener.tls_port), true});
   return ports;
 }

@@ -94,9 +94,43 @@ struct LimitSettings {
   std::uint64_t disk_free_bytes = 50ull << 20;        ///< with less left publishers wait; 0: not looked at
 };
 
-struct SecuritySettings {
-  bool allow_unauthenticated = false;  ///< listeners may bind addresses that other machines reach
+enum class Authentication : std::uint8_t { automatic, required, off };
+
+struct JwtSettings {
+  std::string keys;  ///< a JWKS: its file or its address; empty: no token is taken
+  std::int64_t refresh_interval_ms = 300000;
+  std::string issuer;
+  std::string audience;
+  std::string user_claim = "sub";
+  std::string roles_claim;
+  std::string tenant_claim;
 };
+
+/// Who is asked about passwords of users that have none here.
+struct SourceSettings {
+  std::string http_url;
+  std::string ldap_url;
+  std::string ldap_user_dn;
+  std::string ldap_groups_dn;
+  std::string ca;
+  std::int64_t timeout_ms = 3000;
+  std::int64_t cache_ms = 60000;
+  std::int64_t grace_ms = 0;
+};
+
+struct SecuritySettings {
+  Authentication authentication = Authentication::automatic;
+  bool allow_anonymous = false;
+  std::string admin_password;
+  std::uint32_t scram_iterations = 4096;
+  std::int64_t failed_login_delay_ms = 2000;
+  std::int64_t reauthenticate_after_ms = 0;
+  bool core_dumps = false;
+  JwtSettings jwt;
+  SourceSettings sources;
+};
+
+enum class CertificateUser : std::uint8_t { common_name, dns, email, uri, none };
 
 enum class ClientCertificates : std::uint8_t { automatic, wanted, required };
 
@@ -107,8 +141,13 @@ struct TlsSettings {
   std::string client_ca;    ///< empty: no client is asked for a certificate
   ClientCertificates client_certificates = ClientCertificates::automatic;
   std::string crl;
+  CertificateUser user_from = CertificateUser::common_name;
+  bool user_as_client_id = false;
+  std::string psk_file;
   std::int64_t reload_interval_ms = 10000;
   std::int64_t expiry_warning_ms = 21ll * 24 * 3600 * 1000;
+
+  bool is_set() const { return !certificate.empty() || !psk_file.empty(); }
 };
 
 struct StorageSettings {

@@ -45,6 +45,7 @@ struct Setting {
   std::int64_t special_value = 0;
   std::vector<std::string_view> choices;
   std::string_view default_text;  ///< where the default is found out at start: what the reference says instead
+  bool is_secret = false;         ///< its value is never printed
 };
 
 /// Sorted by section, in the order of the reference page.

@@ -2,7 +2,7 @@
 //
 // Names of the topics in which the broker keeps state of its own. Clients see `__consumer_offsets`, since their tools
 // read it; the others are nobody's business: they are in no list, and a client that names one is told that there is no
-// such topic (actors/client_topics.hpp). Nor can clients take these names before the broker does.
+// such topic (actors/log/client_topics.hpp). Nor can clients take these names before the broker does.
 #pragma once
 
 #include <algorithm>
@@ -12,10 +12,11 @@
 namespace braid {
 
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+inline constexpr std::string_view kAuditTopic = "__audit";  ///< clients see it too; see actors/door/audit.hpp
 inline constexpr std::string_view kRetainedTopic = "__retained";
-inline constexpr std::string_view kSpillTopic = "__spill";    ///< lent to queues, see actors/spill/partition_pool.hpp
-inline constexpr std::string_view kQueuesTopic = "__queues";  ///< one partition per shard
-inline constexpr std::string_view kSessionsTopic = "__sessions";  ///< likewise, see actors/mqtt/session_log.hpp
+inline constexpr std::string_view kSpillTopic = "__spill";  ///< lent to queues, see actors/log/spill/partition_pool.hpp
+inline constexpr std::string_view kQueuesTopic = "__queues";      ///< one partition per shard
+inline constexpr std::string_view kSessionsTopic = "__sessions";  ///< likewise, see actors/sessions/session_log.hpp
 
 inline constexpr std::array kHiddenTopics{kRetainedTopic, kSpillTopic, kQueuesTopic, kSessionsTopic};
 

@@ -50,6 +50,7 @@ struct CloseReason {
 /// What the handshake of an encrypted connection has found out.
 struct TlsFacts {
   std::string server_name;  ///< that the peer dialled (SNI); empty unless a certificate of ours has it
+  std::string user = {};    ///< whom its certificate or its pre-shared key names; empty: nobody
 };
 
 class StreamHandler {

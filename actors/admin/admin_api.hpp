@@ -15,12 +15,13 @@
 #include <variant>
 #include <vector>
 
-#include "actors/admin/json.hpp"
-#include "actors/health/report.hpp"
+#include "actors/log/health/report.hpp"
+#include "config/json.hpp"
 #include "config/topic_settings.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
 #include "model/result.hpp"
+#include "security/rights.hpp"
 
 namespace braid {
 
@@ -97,9 +98,13 @@ class AdminApi {
   virtual ~AdminApi() = default;
   virtual void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) = 0;
   virtual void delete_topic(const std::string& name, AdminReply<std::monostate> reply) = 0;
-  /// At most `limit` topics whose names come after `after`, sorted by name.
-  virtual void list_topics(const std::string& after, std::size_t limit, AdminReply<std::vector<TopicInfo>> reply) = 0;
+  /// At most `limit` topics whose names come after `after`, sorted by name: those that `rights` may describe, under the
+  /// names that they have for it.
+  virtual void list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
+                           AdminReply<std::vector<TopicInfo>> reply) = 0;
   virtual void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) = 0;
+  /// Of an MQTT name; empty: none.
+  virtual std::string topic_keeping(std::string_view name) = 0;
   /// AMQP's virtual hosts, by name.
   virtual void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) = 0;
   /// Makes it, or changes what is said of it. True when there was none of that name.

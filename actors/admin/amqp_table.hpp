@@ -4,8 +4,8 @@
 // and definitions of policies.
 #pragma once
 
-#include "actors/admin/json.hpp"
 #include "codecs/amqp/table.hpp"
+#include "config/json.hpp"
 #include "model/bytes.hpp"
 
 namespace braid {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "actors/access/services.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/admin_api.hpp"
-#include "actors/amqp/definitions/interface.hpp"
-#include "actors/services.hpp"
+#include "actors/vhosts/definitions/interface.hpp"
 
 namespace braid {
 

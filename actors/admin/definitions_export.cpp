@@ -8,9 +8,9 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/definitions_json.hpp"
-#include "actors/amqp/definitions/policy.hpp"
-#include "actors/amqp/definitions/stored.hpp"
-#include "actors/topic_bridge/bridge.hpp"
+#include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/definitions/stored.hpp"
 
 namespace braid {
 namespace {
@@ -154,10 +154,7 @@ class Export : public std::enable_shared_from_this<Export> {
 
   void finish() {
     Json::Object all{{"product_name", Json("Braid")}};
-    if (!only_) {
-      all.emplace_back("left_out", Json(Json::Array{"users", "permissions", "topic_permissions"}));
-      all.emplace_back("vhosts", Json(std::move(vhosts_)));
-    }
+    if (!only_) all.emplace_back("vhosts", Json(std::move(vhosts_)));
     all.emplace_back("parameters", Json(std::move(parameters_)));
     all.emplace_back("policies", Json(std::move(policies_)));
     all.emplace_back("queues", Json(std::move(queues_)));

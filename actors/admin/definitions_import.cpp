@@ -2,7 +2,7 @@
 //
 // An export, RabbitMQ's or our own, is defined again: virtual hosts first, then policies, queues, exchanges, and what
 // binds them. As in RabbitMQ what is there already stays as it is, and the first definition that is refused ends it.
-// What there is nothing for here (users, parameters of plugins) is left out, and named in the answer.
+// What there is nothing for here (parameters of plugins) is left out, and named in the answer.
 #include <memory>
 #include <span>
 #include <utility>
@@ -10,7 +10,7 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/definitions_json.hpp"
-#include "actors/amqp/definitions/policy.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -33,9 +33,6 @@ class Import : public std::enable_shared_from_this<Import> {
   void begin() {
     if (!definitions_->get<Json::Object>())
       failed_ = AdminError{Errc::invalid_setting, "expected an object, not " + std::string(definitions_->type_name())};
-    for (const std::string_view what : {"users", "permissions", "topic_permissions"})
-      if (const auto* list = list_of(what); list && !list->empty())
-        leave_out(std::string(what) + " (" + std::to_string(list->size()) + "): there are none yet");
     later();
   }
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "actors/admin/admin_api.hpp"
-#include "actors/admin/json.hpp"
+#include "config/json.hpp"
 
 namespace braid {
 

@@ -3,7 +3,7 @@
 // Virtual hosts and policies between the admin API and the requests that the definitions actor takes.
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
-#include "actors/amqp/definitions/policy.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
 
 namespace braid {
 

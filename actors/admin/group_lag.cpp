@@ -56,7 +56,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
     if (groups_.empty()) return std::exchange(reply_, nullptr)(std::move(lags_));
     group_ = std::move(groups_.back());
     groups_.pop_back();
-    const auto coordinator = coordinator_of(services_, group_);
+    const auto coordinator = coordinator_of(services_, services_.coordinators, group_);
     if (!coordinator) return fail(Errc::overloaded, "groups are still being read");
     ask_coordinator<OffsetsFetched>(*coordinator, FetchOffsets{group_, true, {}},
                                     [this](const OffsetsFetched& fetched) {

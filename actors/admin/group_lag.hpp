@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "actors/access/services.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/admin_api.hpp"
-#include "actors/services.hpp"
 
 namespace braid {
 

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// How the broker is, for supervisors, load balancers and people (actors/health/report.hpp): 200, or 503 with the
+// How the broker is, for supervisors, load balancers and people (actors/log/health/report.hpp): 200, or 503 with the
 // problems;
 // `?verbose` adds all checks.
 #include "actors/admin/routes.hpp"
@@ -31,8 +31,12 @@ AdminResponse health_response(const HealthReport& report, bool verbose) {
 
 template <Probe Which>
 void answer_probe(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.probe(Which, [reply = std::move(reply), verbose = request.query.contains("verbose")](const HealthReport& report) {
-    reply(health_response(report, verbose));
+  // Whether it is well is for anybody; the problems name topics and files.
+  api.probe(Which, [reply = std::move(reply), verbose = request.query.contains("verbose"),
+                    tells = request.rights.decide(Verb::describe, kCluster).allowed](const HealthReport& report) {
+    AdminResponse response = health_response(report, verbose);
+    if (!tells) response.body = Json::Object{{"status", response.body.text("status")}};
+    reply(std::move(response));
   });
 }
 
@@ -44,10 +48,10 @@ void accept_damage(AdminApi& api, const AdminRequest&, AdminAnswer reply) {
 }
 
 constexpr AdminRoute kHealthRoutes[] = {
-    {"GET", "/livez", answer_probe<Probe::live>},
-    {"GET", "/readyz", answer_probe<Probe::ready>},
-    {"GET", "/healthz", answer_probe<Probe::healthy>},
-    {"POST", "/api/v1/health/accept", accept_damage, AdminRoute::Body::optional},
+    {"GET", "/livez", kNothing, answer_probe<Probe::live>},
+    {"GET", "/readyz", kNothing, answer_probe<Probe::ready>},
+    {"GET", "/healthz", kNothing, answer_probe<Probe::healthy>},
+    {"POST", "/api/v1/health/accept", kAdminister, accept_damage, AdminRoute::Body::optional},
 };
 
 }  // namespace

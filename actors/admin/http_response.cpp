@@ -6,6 +6,8 @@
 #include <array>
 #include <ctime>
 
+#include "actors/admin/http_login.hpp"
+
 namespace braid {
 namespace {
 
@@ -15,6 +17,8 @@ std::string_view reason_phrase(int status) {
       {201, "Created"},
       {204, "No Content"},
       {400, "Bad Request"},
+      {401, "Unauthorized"},
+      {403, "Forbidden"},
       {404, "Not Found"},
       {405, "Method Not Allowed"},
       {408, "Request Timeout"},
@@ -72,6 +76,13 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   const std::string_view type = is_json ? "application/json" : response.text_type;
   std::string head = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nCache-Control: no-store\r\n", response.status,
                                  reason_phrase(response.status), http_date(framing.now));
+  head +=
+      "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'\r\nCross-Origin-Resource-Policy: "
+      "same-origin\r\n";
+  if (response.status == 401) head += "WWW-Authenticate: Basic realm=\"Braid\", charset=\"UTF-8\"\r\n";
+  if (const auto& secret = response.session)
+    head += fmt::format("Set-Cookie: {}={}; Path=/; HttpOnly; SameSite=Strict{}{}\r\n", kSessionCookie, *secret,
+                        framing.encrypted ? "; Secure" : "", secret->empty() ? "; Max-Age=0" : "");
   if (!response.allow.empty()) head += fmt::format("Allow: {}\r\n", response.allow);
   if (!type.empty()) head += fmt::format("Content-Type: {}\r\nX-Content-Type-Options: nosniff\r\n", type);
   if (response.status != 204) head += fmt::format("Content-Length: {}\r\n", body.size());

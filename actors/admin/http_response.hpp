@@ -15,6 +15,7 @@ struct HttpFraming {
   bool keep_alive = true;
   bool is_1_0 = false;        ///< the client's version
   bool without_body = false;  ///< it asked for the head alone
+  bool encrypted = false;
   Timestamp now{};
 };
 

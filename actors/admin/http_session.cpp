@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/admin/http_login.hpp"
 #include "actors/admin/http_response.hpp"
 #include "actors/admin/routes.hpp"
 #include "codecs/http/request_parser.hpp"
@@ -31,19 +32,20 @@ constexpr std::size_t kLowMark = 64 << 10, kHighMark = 256 << 10;
 
 class HttpSession final : public ConnectionActor<DrainTarget::base> {
  public:
-  HttpSession(caf::actor_config& config, Loop& loop, const AdminPort& port, std::unique_ptr<Stream> stream,
-              Admission admission)
+  HttpSession(caf::actor_config& config, Loop& loop, const AdminPort& port, Caller caller,
+              std::unique_ptr<Stream> stream)
       : ConnectionActor(config, loop, std::move(stream)),
         port_(port),
-        admission_(std::move(admission)),
-        kept_(port.budget),
-        memory_(port.budget) {}
+        services_(caller.loop_services()),
+        caller_(std::move(caller)),
+        kept_(services_.budget),
+        memory_(services_.budget) {}
 
   const char* name() const override { return "http-session"; }
 
  protected:
   behavior_type make_behavior() override {
-    port_.sessions.add(id(), DrainTarget(this));
+    services_.sessions.add(id(), DrainTarget(this));
     stream().set_marks(kLowMark, kHighMark);
     enter_phase(Phase::reading, port_.request_ms);
     return {[this](const DrainSession&) {
@@ -52,7 +54,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     }};
   }
   void on_exit() override {
-    port_.sessions.remove(id());
+    services_.sessions.remove(id());
+    caller_.leave();
     ConnectionActor::on_exit();
   }
 
@@ -71,7 +74,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   }
 
  private:
-  enum class Phase : std::uint8_t { idle, reading, answering, ended };
+  enum class Phase : std::uint8_t { idle, reading, verifying, answering, ended };
 
   void enter_phase(Phase phase, std::int64_t ms) {
     phase_ = phase;
@@ -129,7 +132,26 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     path_ = target.substr(0, target.find('?'));
     query_ = target.substr(std::min(path_.size() + 1, target.size()));
     route_ = find_route(head.method, path_);
-    refusal_ = check_head();
+    caller_.leave();
+    const auto claim = is_cross_site(head) ? std::nullopt : claim_of(head);
+    session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
+    if (!claim) return await_body(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
+    caller_.log_in(this, *claim, [this](Login login) {
+      if (phase_ == Phase::verifying) {
+        enter_phase(Phase::reading, port_.request_ms);
+        stream().resume_reading();
+      }
+      if (phase_ == Phase::reading) await_body(login);
+    });
+    if (!caller_.is_logging_in()) return;
+    enter_phase(Phase::verifying, port_.answer_ms);
+    stream().pause_reading();
+  }
+
+  /// `login`: nothing when the request does not say who it is, and should.
+  void await_body(std::optional<Login> login) {
+    const auto& head = parser_.head();
+    refusal_ = check_head(login);
     // Behind a refused head nobody reads on, unless nothing more comes of that request.
     if (refusal_ && head.has_body) return refuse(std::move(*refusal_));
     const bool wanted = route_.route && route_.route->body != AdminRoute::Body::none;
@@ -140,12 +162,12 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   /// What a route takes, as far as a small broker has room for its tree.
   std::size_t most_body_bytes() const {
-    const std::size_t room = port_.budget.largest_request_bytes() / kTreeBytesPerByte;
+    const std::size_t room = services_.budget.largest_request_bytes() / kTreeBytesPerByte;
     return std::min<std::size_t>(route_.route->max_body_bytes,
                                  std::max<std::size_t>(room, AdminRoute::kUsualBodyBytes));
   }
 
-  std::optional<AdminResponse> check_head() {
+  std::optional<AdminResponse> check_head(std::optional<Login> login) {
     const auto& head = parser_.head();
     const auto refused = [&](int status, std::string_view code, std::string message) {
       return error_at(path_, status, code, std::move(message));
@@ -154,7 +176,15 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
       return refused(414, "path_too_long", "the path is longer than " + std::to_string(kMaxPathBytes) + " bytes");
     if (!is_addressed_to_us(head.field("host")))
       return refused(421, "wrong_host", "this port answers to an address or to localhost, not to other names");
+    if (is_cross_site(head)) return refused(403, "cross_site", "a page of another site has no business here");
+    if (login != Login::accepted && !(route_.route && route_.route->need.of == Need::Of::nothing && !head.has_body)) {
+      if (login == Login::unavailable) return refused(503, "login_unavailable", "the log-in cannot be checked now");
+      if (!login) caller_.note_unnamed();
+      return refused(401, "not_authorized", login ? "the log-in is refused" : "this broker needs a log-in");
+    }
     if (!route_.route) return std::move(route_.refusal);
+    if (const Need need = route_.route->need; need.of == Need::Of::cluster && !caller_.allow(need.verb, kCluster))
+      return denied(need.verb, kCluster);
     if (route_.route->body == AdminRoute::Body::none) return {};
     if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
       return refused(411, "length_required", "the request has no length");
@@ -164,9 +194,15 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
       return refused(415, "wrong_content_type", "the content type has to be application/json, uncompressed");
     if (head.length.value_or(0) > most_body_bytes())
       return refused(413, "too_large", "the body is longer than " + std::to_string(most_body_bytes()) + " bytes");
-    if (head.length.value_or(most_body_bytes()) > AdminRoute::kUsualBodyBytes && port_.budget.exceeded())
+    if (head.length.value_or(most_body_bytes()) > AdminRoute::kUsualBodyBytes && services_.budget.exceeded())
       return overloaded();
     return {};
+  }
+
+  AdminResponse denied(Verb verb, const Resource& resource) const {
+    const std::string& user = caller_.principal().name;
+    return error_at(path_, user == security::kAnonymous ? 401 : 403, "denied",
+                    fmt::format("{} may not {} {}", user, to_string(verb), to_string(resource)));
   }
 
   AdminResponse overloaded() const {
@@ -191,7 +227,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     stream().pause_reading();
     const std::size_t bytes = kTreeBytesPerByte * parser_.body().size();
     count_body(0);
-    if (parser_.body().size() > AdminRoute::kUsualBodyBytes && !port_.budget.has_room_for(bytes))
+    if (parser_.body().size() > AdminRoute::kUsualBodyBytes && !services_.budget.has_room_for(bytes))
       refusal_ = overloaded();
     memory_.set(bytes);
     if (refusal_) return respond(std::move(*refusal_));
@@ -208,12 +244,46 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   void run(Result<Json, std::string> body) {
     if (!body) return respond(error_at(path_, 400, "bad_request", "the body is not JSON: " + body.error()));
-    route_.route->answer(
-        port_.api, {std::move(route_.names), std::move(query_values_), std::make_shared<const Json>(std::move(*body))},
-        guard([this, number = answers_](AdminResponse response) {
-          // It may come behind the answer that its time was up.
-          if (number == answers_) respond(std::move(response));
-        }));
+    const Need need = route_.route->need;
+    // Of the cluster once more: a body may take its time.
+    if (need.of >= Need::Of::cluster) {
+      const std::string name = route_.names.empty() ? body->text("name") : route_.names.front();
+      const Resource resource = need.of == Need::Of::topic ? Resource{Kind::topic, name} : kCluster;
+      if (!caller_.allow(need.verb, resource)) return respond(denied(need.verb, resource));
+      if (need.verb == Verb::alter) caller_.note_change(parser_.head().method + ' ' + path_);
+    }
+    const AdminRequest request{.names = std::move(route_.names),
+                               .query = std::move(query_values_),
+                               .body = std::make_shared<const Json>(std::move(*body)),
+                               .rights = caller_.rights(),
+                               .accounts = need.of == Need::Of::cluster ? caller_.read_accounts() : nullptr,
+                               .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& reply) {
+                                 change_accounts(edit, reply);
+                               }),
+                               .iterations = services_.settings.security.scram_iterations,
+                               .caller = &caller_,
+                               .session = session_};
+    if (need.of == Need::Of::cluster && !request.accounts) return respond(denied(Verb::describe, kCluster));
+    route_.route->answer(port_.api, request, guard([this, number = answers_](AdminResponse response) {
+                           // It may come behind the answer that its time was up.
+                           if (number == answers_) respond(std::move(response));
+                         }));
+  }
+
+  using AccountsRoute = std::function<AdminResponse(security::Accounts&)>;
+  void change_accounts(const AccountsRoute& edit, const AdminAnswer& reply) {
+    const auto response = std::make_shared<AdminResponse>();
+    const bool allowed = caller_.change_accounts(
+        [edit, response](security::Accounts& accounts) -> Outcome<std::string> {
+          *response = edit(accounts);
+          if (response->status >= 400) return Unexpected{"refused"};
+          return ok;
+        },
+        [reply, response, path = path_](Errc error, const std::string& reason) {
+          const bool is_its_own = error == Errc::none || response->status >= 400;
+          reply(is_its_own ? std::move(*response) : error_at(path, status_of(error), "not_changed", reason));
+        });
+    if (!allowed) reply(denied(Verb::alter, kCluster));
   }
 
   void respond(AdminResponse response) {
@@ -242,11 +312,12 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     send(http_response(response, framing(false)));
   }
 
-  HttpFraming framing(bool may_stay) const {
+  HttpFraming framing(bool may_stay) {
     const auto& head = parser_.head();
     return {.keep_alive = may_stay && head.keep_alive && !draining_,
             .is_1_0 = head.is_1_0,
             .without_body = head.method == "HEAD",
+            .encrypted = stream().tls() != nullptr,
             .now = loop().wall_clock()};
   }
 
@@ -284,7 +355,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   }
 
   const AdminPort& port_;
-  const Admission admission_;
+  LoopServices& services_;
+  Caller caller_;
   KeptMemory kept_;     ///< what has come of a body
   BudgetShare memory_;  ///< that, and what is made of it
   http::RequestParser parser_;
@@ -297,7 +369,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   std::uint64_t answers_ = 0;
 
   // Of the request that is under way.
-  std::string path_, query_;
+  std::string path_, query_, session_;
   FoundRoute route_{};
   std::optional<AdminResponse> refusal_;
   std::map<std::string, std::string> query_values_;
@@ -305,8 +377,9 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
 }  // namespace
 
-DrainTarget spawn_http_session(Loop& loop, const AdminPort& port, std::unique_ptr<Stream> stream, Admission admission) {
-  return spawn_on<HttpSession>(loop, port, std::move(stream), std::move(admission));
+DrainTarget spawn_http_session(const AdminPort& port, Caller caller, std::unique_ptr<Stream> stream) {
+  Loop& loop = caller.loop_services().loop;
+  return spawn_on<HttpSession>(loop, port, std::move(caller), std::move(stream));
 }
 
 }  // namespace braid

@@ -8,26 +8,24 @@
 // node's budget; JSON that takes long to read or to write is read and written beside the loop. A web page in a browser
 // on this machine can reach the port too, so a body needs the content type application/json, for which browsers ask
 // leave, and while only loopback is bound the Host has to be an address or localhost (DNS rebinding).
+//
+// Each request logs in for itself, between its head and its body.
 #pragma once
 
 #include <functional>
 #include <memory>
 
 #include "actors/admin/admin_api.hpp"
-#include "actors/connection_gate.hpp"
-#include "actors/session_registry.hpp"
+#include "actors/core/session_registry.hpp"
+#include "actors/door/caller.hpp"
 #include "runtime/memory_budget.hpp"
 #include "runtime/stream.hpp"
 
 namespace braid {
 
-class Loop;
-
 /// What the sessions of a loop share; outlives them.
 struct AdminPort {
   AdminApi& api;
-  MemoryBudget& budget;
-  SessionRegistry& sessions;
   bool local_only = true;  ///< only loopback is bound
   /// Takes a connection that asks for /mqtt, which is nobody's yet and has everything still to be read; without it
   /// there is no such path.
@@ -37,6 +35,6 @@ struct AdminPort {
   std::int64_t idle_ms = 60'000;  ///< between requests
 };
 
-DrainTarget spawn_http_session(Loop& loop, const AdminPort& port, std::unique_ptr<Stream> stream, Admission admission);
+DrainTarget spawn_http_session(const AdminPort& port, Caller caller, std::unique_ptr<Stream> stream);
 
 }  // namespace braid

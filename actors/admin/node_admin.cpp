@@ -8,10 +8,12 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/group_lag.hpp"
-#include "actors/amqp/definitions/policy.hpp"
-#include "actors/client_topics.hpp"
-#include "actors/health/node_health.hpp"
+#include "actors/door/caller.hpp"
+#include "actors/log/client_topics.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "actors/metrics/table.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+#include "model/tenant.hpp"
 
 namespace braid {
 
@@ -104,20 +106,27 @@ void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate>
   });
 }
 
-void NodeAdmin::list_topics(const std::string& after, std::size_t limit, AdminReply<std::vector<TopicInfo>> reply) {
+void NodeAdmin::list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
+                            AdminReply<std::vector<TopicInfo>> reply) {
   as_agent([&](AdminAgent* self) {
     std::vector<TopicRef> topics;
     services_.directory.for_each([&](const TopicRef& topic) {
-      if (is_for_clients(*topic) && topic->name > after) topics.push_back(topic);
+      if (is_for_clients(*topic)) topics.push_back(topic);
     });
     // A topic does not change while somebody has it: what takes long with very many is done elsewhere.
     auto infos = std::make_shared<std::vector<TopicInfo>>();
     self->loop().offload(
-        [topics = std::move(topics), limit, infos]() mutable {
+        [topics = std::move(topics), limit, infos, rights, after]() mutable {
+          const auto said = [&](const TopicRef& topic) {
+            return name_within(rights.principal().tenant, topic->name).value_or("");
+          };
+          std::erase_if(topics, [&](const TopicRef& topic) {
+            return said(topic) <= after || !rights.decide(Verb::describe, {Kind::topic, said(topic)});
+          });
           const auto count = std::min(limit, topics.size());
           std::partial_sort(topics.begin(), topics.begin() + static_cast<std::ptrdiff_t>(count), topics.end(),
                             [](const TopicRef& x, const TopicRef& y) { return x->name < y->name; });
-          for (std::size_t i = 0; i < count; ++i) infos->push_back(info_of(*topics[i]));
+          for (std::size_t i = 0; i < count; ++i) infos->emplace_back(info_of(*topics[i])).name = said(topics[i]);
           topics = {};
         },
         [reply, infos] { reply(std::move(*infos)); });
@@ -151,6 +160,11 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
                                    });
     one_less();
   });
+}
+
+std::string NodeAdmin::topic_keeping(std::string_view name) {
+  const TopicRef topic = services_.routes.topic_for(name, services_.directory);
+  return topic ? topic->name : std::string();
 }
 
 void NodeAdmin::list_vhosts(AdminReply<std::vector<VhostInfo>> reply) {
@@ -248,7 +262,8 @@ void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
 
 void NodeAdmin::metrics(AdminReply<std::string> reply) {
   as_agent([&](AdminAgent* self) {
-    gather_metrics(all_, services_.loop, self->guard([reply](const NodeFigures& node) { reply(exposition(node)); }));
+    gather_metrics({all_.begin(), all_.end()}, services_.loop,
+                   self->guard([reply](const NodeFigures& node) { reply(exposition(node)); }));
   });
 }
 

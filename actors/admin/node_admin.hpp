@@ -4,8 +4,8 @@
 // catalog, the partitions and the other loops.
 #pragma once
 
+#include "actors/access/services.hpp"
 #include "actors/admin/admin_api.hpp"
-#include "actors/services.hpp"
 
 namespace braid {
 
@@ -18,8 +18,10 @@ class NodeAdmin : public AdminApi {
 
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override;
   void delete_topic(const std::string& name, AdminReply<std::monostate> reply) override;
-  void list_topics(const std::string& after, std::size_t limit, AdminReply<std::vector<TopicInfo>> reply) override;
+  void list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
+                   AdminReply<std::vector<TopicInfo>> reply) override;
   void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) override;
+  std::string topic_keeping(std::string_view name) override;
   void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) override;
   void set_vhost(const VhostInfo& vhost, AdminReply<bool> reply) override;
   void delete_vhost(const std::string& name, AdminReply<bool> reply) override;

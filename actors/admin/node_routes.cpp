@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Figures of the broker itself.
+#include "actors/admin/metrics_detail.hpp"
 #include "actors/admin/routes.hpp"
-#include "actors/metrics/detail.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 
 namespace braid {
@@ -28,14 +28,22 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto topic = request.query.find("topic"), group = request.query.find("group"), none = request.query.end();
   if ((topic == none) == (group == none))
     return reply(error_response(400, "bad_request", "expected ?topic=NAME, ?group=NAME, or ?group=* for all groups"));
+  const auto is_forbidden = [rights = request.rights](Kind kind, std::string_view name) {
+    return rights.decide(Verb::describe, {kind, name}).is_forbidden();
+  };
+  if (topic != none && is_forbidden(Kind::topic, topic->second))
+    return reply(error_response(403, "denied", "a rule denies to describe that topic"));
   if (topic != none)
     return api.describe_topic(topic->second, [reply](Result<TopicDescription, AdminError> found) {
       reply(found ? figures(std::move(*found)) : error_response(found.error()));
     });
   const bool all = group->second == "*";
   api.measure_lag(all ? std::nullopt : std::optional(group->second),
-                  [reply, all, name = group->second](Result<GroupLags, AdminError> found) {
+                  [reply, is_forbidden, all, name = group->second](Result<GroupLags, AdminError> found) {
                     if (!found) return reply(error_response(found.error()));
+                    std::erase_if(*found, [&](const GroupLag& lag) {
+                      return is_forbidden(Kind::group, lag.group) || is_forbidden(Kind::topic, lag.topic);
+                    });
                     if (!all && found->empty())
                       return reply(error_response(404, "not_found", "the group '" + name + "' has committed nothing"));
                     reply(figures(std::move(*found)));
@@ -43,8 +51,8 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 }
 
 constexpr AdminRoute kNodeRoutes[] = {
-    {"GET", "/metrics", metrics},
-    {"GET", "/metrics/detail", detail},
+    {"GET", "/metrics", kLookAtCluster, metrics},
+    {"GET", "/metrics/detail", kLookAtCluster, detail},
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "actors/admin/definitions_json.hpp"
 #include "actors/admin/routes.hpp"
+#include "security/spellings/rabbitmq.hpp"
 
 namespace braid {
 namespace {
@@ -91,7 +92,19 @@ void put_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 }
 
 void delete_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.delete_vhost(request.names[0], [reply](const Result<bool, AdminError>& done) { reply(after_delete(done)); });
+  api.delete_vhost(request.names[0], [request, reply](const Result<bool, AdminError>& done) {
+    if (!done || !*done || !request.accounts->ever_had_users()) return reply(after_delete(done));
+    // Else whoever had the old one would have the next of its name.
+    request.change_accounts(
+        [vhost = request.names[0]](security::Accounts& accounts) {
+          const auto is_its = [&](const security::Rule& rule) { return rule.vhost == vhost && vhost != "*"; };
+          security::Accounts(accounts).each_rule([&](const std::string& subject, const security::Rule& rule) {
+            if (is_its(rule)) accounts.remove_rules(subject, is_its);
+          });
+          return after_delete(true);
+        },
+        reply);
+  });
 }
 
 std::optional<std::string> vhost_of(const AdminRequest& request) {
@@ -100,19 +113,42 @@ std::optional<std::string> vhost_of(const AdminRequest& request) {
 }
 
 void get_definitions(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.export_definitions(vhost_of(request), [reply](Result<Json, AdminError> all) {
-    reply(all ? AdminResponse{200, std::move(*all), {}} : rabbitmq_error(all.error()));
+  api.export_definitions(vhost_of(request), [reply, accounts = request.names.empty() ? request.accounts : nullptr](
+                                                Result<Json, AdminError> all) {
+    if (!all) return reply(rabbitmq_error(all.error()));
+    AdminResponse response{200, std::move(*all), {}};
+    if (accounts)
+      response.make_body = [accounts](AdminResponse& made) {
+        Json::Object object = *made.body.get<Json::Object>();
+        export_accounts(*accounts, object);
+        made.body = std::move(object);
+      };
+    reply(std::move(response));
   });
 }
 
 void post_definitions(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.import_definitions(request.body, vhost_of(request),
-                         [reply](const Result<std::vector<std::string>, AdminError>& left_out) {
-                           if (!left_out) return reply(rabbitmq_error(left_out.error()));
-                           if (left_out->empty()) return reply({204, Json(), {}});
-                           Json::Array list(left_out->begin(), left_out->end());
-                           reply({200, Json(Json::Object{{"left_out", Json(std::move(list))}}), {}});
-                         });
+  const auto left_out = std::make_shared<std::vector<std::string>>();
+  // Not the request itself: a large body must not fall on the loop.
+  const auto body = std::make_shared<std::shared_ptr<const Json>>(request.body);
+  const auto import_rest = [&api, body, vhost = vhost_of(request), left_out, reply](const AdminResponse& so_far) {
+    if (so_far.status >= 400) return reply(so_far);
+    api.import_definitions(std::move(*body), vhost,
+                           [left_out, reply](const Result<std::vector<std::string>, AdminError>& more) {
+                             if (!more) return reply(rabbitmq_error(more.error()));
+                             Json::Array list(left_out->begin(), left_out->end());
+                             list.insert(list.end(), more->begin(), more->end());
+                             reply(list.empty() ? AdminResponse{204, Json(), {}}
+                                                : AdminResponse{200, Json::Object{{"left_out", std::move(list)}}, {}});
+                           });
+  };
+  if (vhost_of(request) || !security::has_accounts(*request.body)) return import_rest({});
+  request.change_accounts(
+      [all = request.body, iterations = request.iterations, left_out](security::Accounts& accounts) {
+        const auto done = import_accounts(accounts, *all, iterations, *left_out);
+        return done ? AdminResponse() : bad_rabbitmq_request(done.error());
+      },
+      import_rest);
 }
 
 /// Of an export, which has everything that a cluster defines.
@@ -123,24 +159,24 @@ using OperatorPolicy = PolicyRoutes<true>;
 constexpr auto kNeeded = AdminRoute::Body::needed;
 
 constexpr AdminRoute kRabbitmqRoutes[] = {
-    {"GET", "/api/vhosts", list_vhosts},
-    {"GET", "/api/vhosts/*", get_vhost},
-    {"PUT", "/api/vhosts/*", put_vhost, AdminRoute::Body::optional},
-    {"DELETE", "/api/vhosts/*", delete_vhost},
-    {"GET", "/api/definitions", get_definitions},
-    {"GET", "/api/definitions/*", get_definitions},
-    {"POST", "/api/definitions", post_definitions, kNeeded, kDefinitionsBytes},
-    {"POST", "/api/definitions/*", post_definitions, kNeeded, kDefinitionsBytes},
-    {"GET", "/api/policies", Policy::list},
-    {"GET", "/api/policies/*", Policy::list},
-    {"GET", "/api/policies/*/*", Policy::get},
-    {"PUT", "/api/policies/*/*", Policy::put, kNeeded},
-    {"DELETE", "/api/policies/*/*", Policy::remove},
-    {"GET", "/api/operator-policies", OperatorPolicy::list},
-    {"GET", "/api/operator-policies/*", OperatorPolicy::list},
-    {"GET", "/api/operator-policies/*/*", OperatorPolicy::get},
-    {"PUT", "/api/operator-policies/*/*", OperatorPolicy::put, kNeeded},
-    {"DELETE", "/api/operator-policies/*/*", OperatorPolicy::remove},
+    {"GET", "/api/vhosts", kLookAtCluster, list_vhosts},
+    {"GET", "/api/vhosts/*", kLookAtCluster, get_vhost},
+    {"PUT", "/api/vhosts/*", kAdminister, put_vhost, AdminRoute::Body::optional},
+    {"DELETE", "/api/vhosts/*", kAdminister, delete_vhost},
+    {"GET", "/api/definitions", kAdminister, get_definitions},
+    {"GET", "/api/definitions/*", kAdminister, get_definitions},
+    {"POST", "/api/definitions", kAdminister, post_definitions, kNeeded, kDefinitionsBytes},
+    {"POST", "/api/definitions/*", kAdminister, post_definitions, kNeeded, kDefinitionsBytes},
+    {"GET", "/api/policies", kLookAtCluster, Policy::list},
+    {"GET", "/api/policies/*", kLookAtCluster, Policy::list},
+    {"GET", "/api/policies/*/*", kLookAtCluster, Policy::get},
+    {"PUT", "/api/policies/*/*", kAdminister, Policy::put, kNeeded},
+    {"DELETE", "/api/policies/*/*", kAdminister, Policy::remove},
+    {"GET", "/api/operator-policies", kLookAtCluster, OperatorPolicy::list},
+    {"GET", "/api/operator-policies/*", kLookAtCluster, OperatorPolicy::list},
+    {"GET", "/api/operator-policies/*/*", kLookAtCluster, OperatorPolicy::get},
+    {"PUT", "/api/operator-policies/*/*", kAdminister, OperatorPolicy::put, kNeeded},
+    {"DELETE", "/api/operator-policies/*/*", kAdminister, OperatorPolicy::remove},
 };
 
 }  // namespace

@@ -33,8 +33,9 @@ std::optional<std::string> unescaped(std::string_view text, bool plus_is_blank =
   return result;
 }
 
-std::array<std::span<const AdminRoute>, 4> tables() {
-  return {health_routes(), node_routes(), topic_routes(), rabbitmq_routes()};
+std::array<std::span<const AdminRoute>, 6> tables() {
+  return {health_routes(),  node_routes(),     topic_routes(),
+          account_routes(), rabbitmq_routes(), rabbitmq_account_routes()};
 }
 
 /// Takes the first part of a path off its front.

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// What the admin port answers, as tables of routes: a method, a path, and a function from the request to an answer.
-// Routes know neither sockets nor HTTP's framing, and never wait: an answer comes by a callback, on the loop of the
-// connection. A new route is a line in one of the tables that `find_route` goes through.
+// What the admin port answers, as tables of routes: a method, a path, what it needs, and a function from the request to
+// an answer. Routes know neither sockets nor HTTP's framing, and never wait: an answer comes by a callback, on the loop
+// of the connection. A new route is a line in one of the tables that `find_route` goes through.
 #pragma once
 
 #include <functional>
@@ -15,15 +15,10 @@
 #include <vector>
 
 #include "actors/admin/admin_api.hpp"
-#include "actors/admin/json.hpp"
+#include "actors/door/caller.hpp"
+#include "config/json.hpp"
 
 namespace braid {
-
-struct AdminRequest {
-  std::vector<std::string> names;  ///< what stood in the path where the route has a '*', decoded
-  std::map<std::string, std::string> query;
-  std::shared_ptr<const Json> body;  ///< JSON's null: none. Shared, since a large one takes long to copy
-};
 
 struct AdminResponse {
   int status = 200;
@@ -33,15 +28,52 @@ struct AdminResponse {
   std::string_view text_type = {};
   /// Makes `body` or `text` where that takes long: runs on another thread, and must own what it touches.
   std::function<void(AdminResponse&)> make_body = {};
+  std::optional<std::string> session = {};  ///< the secret for a cookie; an empty one takes the cookie back
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
+
+/// For a list that may be long.
+template <class Make>
+AdminResponse made_elsewhere(Make make) {
+  AdminResponse response;
+  response.make_body = [make = std::move(make)](AdminResponse& made) { made.body = make(); };
+  return response;
+}
+
+struct AdminRequest {
+  std::vector<std::string> names;  ///< what stood in the path where the route has a '*', decoded
+  std::map<std::string, std::string> query;
+  std::shared_ptr<const Json> body;  ///< JSON's null: none. Shared, since a large one takes long to copy
+  security::Rights rights;
+  security::AccountsRef accounts = {};  ///< for a route that needs the cluster
+  /// The edit runs on another thread. Its answer goes out when it is in force; one from 400 on takes it back.
+  std::function<void(std::function<AdminResponse(security::Accounts&)> edit, AdminAnswer)> change_accounts = {};
+  std::uint32_t iterations = 0;  ///< for new passwords
+  Caller* caller = nullptr;      ///< until the route returns
+  std::string session = {};      ///< that it came with
+};
+
+/// What the session checks before a route is called.
+struct Need {
+  enum class Of : std::uint8_t {
+    nothing,
+    login,
+    cluster,
+    topic,  ///< that the path names, or else the body
+  };
+  Of of;
+  Verb verb = Verb::all;
+};
+inline constexpr Need kNothing{Need::Of::nothing}, kLogIn{Need::Of::login};
+inline constexpr Need kLookAtCluster{Need::Of::cluster, Verb::describe}, kAdminister{Need::Of::cluster, Verb::alter};
 
 struct AdminRoute {
   enum class Body { none, optional, needed };
   static constexpr std::size_t kUsualBodyBytes = 256 << 10;
 
   std::string_view method, path;
+  Need need;
   /// `api` outlives the answer, which has to come exactly once.
   void (*answer)(AdminApi& api, const AdminRequest& request, AdminAnswer reply);
   Body body = Body::none;
@@ -53,6 +85,8 @@ std::span<const AdminRoute> health_routes();
 std::span<const AdminRoute> node_routes();
 std::span<const AdminRoute> topic_routes();
 std::span<const AdminRoute> rabbitmq_routes();
+std::span<const AdminRoute> account_routes();
+std::span<const AdminRoute> rabbitmq_account_routes();
 
 struct FoundRoute {
   const AdminRoute* route;  ///< null: there is none, and `refusal` says why

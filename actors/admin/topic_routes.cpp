@@ -8,6 +8,7 @@
 #include "config/suggest.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
+#include "model/tenant.hpp"
 
 namespace braid {
 namespace {
@@ -95,9 +96,11 @@ Result<NewTopicRequest, std::string> read_new_topic(const Json& body) {
 }
 
 void create_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  const auto wanted = read_new_topic(*request.body);
+  auto wanted = read_new_topic(*request.body);
   if (!wanted) return reply(bad_request(wanted.error()));
-  api.create_topic(*wanted, [reply = std::move(reply)](const Result<TopicInfo, AdminError>& created) {
+  const std::string said = std::exchange(wanted->name, whole_name(request.rights.principal().tenant, wanted->name));
+  api.create_topic(*wanted, [reply = std::move(reply), said](Result<TopicInfo, AdminError> created) {
+    if (created) created->name = said;
     reply(created ? AdminResponse{201, to_json_object(*created), {}} : error_response(created.error()));
   });
 }
@@ -118,7 +121,7 @@ void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
     }
   }
   // One more than asked for tells whether there are more.
-  api.list_topics(after, static_cast<std::size_t>(limit) + 1,
+  api.list_topics(request.rights, after, static_cast<std::size_t>(limit) + 1,
                   [reply = std::move(reply), limit](Result<std::vector<TopicInfo>, AdminError> found) {
                     if (!found) return reply(error_response(found.error()));
                     AdminResponse response;
@@ -144,7 +147,9 @@ bool is_topic_name(const std::string& name, const AdminAnswer& reply) {
 void describe_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!is_topic_name(request.names[0], reply)) return;
   api.describe_topic(
-      request.names[0], [reply = std::move(reply)](const Result<TopicDescription, AdminError>& description) {
+      whole_name(request.rights.principal().tenant, request.names[0]),
+      [reply = std::move(reply), said = request.names[0]](Result<TopicDescription, AdminError> description) {
+        if (description) description->topic.name = said;
         reply(description ? AdminResponse{200, to_json_object(*description), {}} : error_response(description.error()));
       });
 }
@@ -152,17 +157,18 @@ void describe_topic(AdminApi& api, const AdminRequest& request, AdminAnswer repl
 void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const std::string& name = request.names[0];
   if (!is_topic_name(name, reply)) return;
-  api.delete_topic(name, [reply = std::move(reply), name](const Outcome<AdminError>& deleted) {
-    reply(deleted ? AdminResponse{200, Json(Json::Object{{"deleted", Json(name)}}), {}}
-                  : error_response(deleted.error()));
-  });
+  api.delete_topic(whole_name(request.rights.principal().tenant, name),
+                   [reply = std::move(reply), name](const Outcome<AdminError>& deleted) {
+                     reply(deleted ? AdminResponse{200, Json(Json::Object{{"deleted", Json(name)}}), {}}
+                                   : error_response(deleted.error()));
+                   });
 }
 
 constexpr AdminRoute kTopicRoutes[] = {
-    {"GET", "/api/v1/topics", list_topics},
-    {"POST", "/api/v1/topics", create_topic, AdminRoute::Body::needed},
-    {"GET", "/api/v1/topics/*", describe_topic},
-    {"DELETE", "/api/v1/topics/*", delete_topic},
+    {"GET", "/api/v1/topics", kLogIn, list_topics},
+    {"POST", "/api/v1/topics", {Need::Of::topic, Verb::create}, create_topic, AdminRoute::Body::needed},
+    {"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic},
+    {"DELETE", "/api/v1/topics/*", {Need::Of::topic, Verb::remove}, delete_topic},
 };
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include "actors/groups/commit.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/groups/offsets_records.hpp"
-#include "actors/health/node_health.hpp"
+#include "actors/log/health/node_health.hpp"
 
 namespace braid {
 
@@ -49,12 +49,12 @@ ErrorCode commit_error(Errc error) {
 
 }  // namespace
 
-GroupCoordinatorActor::GroupCoordinatorActor(caf::actor_config& config, Loop& loop, Services& services)
+GroupCoordinatorActor::GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services)
     : Pinned(config, loop), services_(services), memory_(services.budget, MemoryOf::offsets) {
   services_.health->reads("committed offsets");
 }
 
-GroupCoordinator spawn_group_coordinator(Services& services) {
+GroupCoordinator spawn_group_coordinator(LogServices& services) {
   return spawn_on<GroupCoordinatorActor>(services.loop, services);
 }
 

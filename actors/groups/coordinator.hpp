@@ -20,8 +20,8 @@
 
 #include "actors/groups/group_actor.hpp"
 #include "actors/groups/offset_table.hpp"
-#include "actors/services.hpp"
-#include "actors/state_log.hpp"
+#include "actors/log/services.hpp"
+#include "actors/log/state_log.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
@@ -31,7 +31,7 @@ using GroupCoordinatorBase =
 
 class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
  public:
-  GroupCoordinatorActor(caf::actor_config& config, Loop& loop, Services& services);
+  GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services);
   const char* name() const override { return "group-coordinator"; }
   /// Its groups have a handle of this actor: none of them would ever be destroyed.
   void on_exit() override {
@@ -119,7 +119,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   /// An offset stays behind its topic until it is swept up; nobody sees it any more.
   bool has_topic(const std::string& topic, const CommittedOffset& committed) const;
 
-  Services& services_;
+  LogServices& services_;
   std::map<std::int32_t, Shard> shards_;  ///< by index of the offsets partition
   std::int32_t partitions_ = 0;           ///< of the whole offsets topic
   DefinedMemory memory_;                  ///< of the tables
@@ -129,6 +129,6 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   Timer next_sweep_;
 };
 
-GroupCoordinator spawn_group_coordinator(Services& services);
+GroupCoordinator spawn_group_coordinator(LogServices& services);
 
 }  // namespace braid

@@ -139,7 +139,7 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   std::set<OffsetKey> wanted;
   for (const OffsetKey& key : request.keys) {
     const bool subscribed =
-        occupied && (!entry->is.subscribed_topics || entry->is.subscribed_topics->count(key.topic) > 0);
+        occupied && (!entry->is.subscribed_topics || is_among(*entry->is.subscribed_topics, request.group, key.topic));
     answer.errors.push_back(subscribed ? ErrorCode::group_subscribed_to_topic : ErrorCode::none);
     if (!subscribed) wanted.insert(key);
   }

@@ -51,13 +51,14 @@ PartitionIndex offsets_partition(std::string_view group, std::int32_t partitions
   return PartitionIndex{static_cast<std::int32_t>(magnitude % partitions)};
 }
 
-std::optional<GroupCoordinator> coordinator_of(const Services& services, std::string_view group) {
+std::optional<GroupCoordinator> coordinator_of(const LogServices& services,
+                                               const std::vector<GroupCoordinator>& by_loop, std::string_view group) {
   const TopicRef offsets = services.directory.find(kOffsetsTopic);
   if (!offsets || offsets->partitions.empty()) return std::nullopt;
   const PartitionIndex index = offsets_partition(group, static_cast<std::int32_t>(offsets->partitions.size()));
   const std::size_t loop = services.loop_of(offsets->partition(index)->shard);
-  if (loop >= services.coordinators.size()) return std::nullopt;
-  return services.coordinators[loop];
+  if (loop >= by_loop.size()) return std::nullopt;
+  return by_loop[loop];
 }
 
 }  // namespace braid

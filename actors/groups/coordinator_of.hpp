@@ -8,7 +8,8 @@
 #include <optional>
 #include <string_view>
 
-#include "actors/services.hpp"
+#include "actors/groups/interface.hpp"
+#include "actors/log/services.hpp"
 
 namespace braid {
 
@@ -20,6 +21,7 @@ std::int32_t java_string_hash(std::string_view text);
 PartitionIndex offsets_partition(std::string_view group, std::int32_t partitions);
 
 /// Nothing when the offsets topic is not there (yet).
-std::optional<GroupCoordinator> coordinator_of(const Services& services, std::string_view group);
+std::optional<GroupCoordinator> coordinator_of(const LogServices& services,
+                                               const std::vector<GroupCoordinator>& by_loop, std::string_view group);
 
 }  // namespace braid

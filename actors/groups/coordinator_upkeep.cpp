@@ -7,8 +7,8 @@
 #include "actors/groups/coordinator.hpp"
 #include "actors/groups/offsets_records.hpp"
 #include "actors/groups/old_records.hpp"
-#include "actors/health/health_watch.hpp"
-#include "actors/health/node_health.hpp"
+#include "actors/log/health/health_watch.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 
@@ -76,7 +76,8 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   shard.state = Shard::State::ready;
   log::debug("group", {{"partition", shard.partition.value}}, "{} groups read", shard.table.groups().size());
   shard.restored.emplace();
-  restore_groups(shard);
+  // In a turn of its own: the last record may have had ten thousand members.
+  loop().post(guard([this, &shard] { restore_groups(shard); }));
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},
               "{} records of an older version of Braid are written anew, as Kafka has them", shard.old_records);
@@ -99,7 +100,7 @@ void GroupCoordinatorActor::restore_groups(Shard& shard) {
     }
     if (!group->second.has_members || known(group->first)) continue;
     open(group->first, shard);
-    work += kRestoreWork / 100;
+    work += kRestoreWork / 100 + group->second.record.size() / 128;
   }
   shard.restored.reset();
 }
@@ -215,7 +216,7 @@ TopicUse GroupCoordinatorActor::use_of(const std::string& group, bool has_member
   if (entry ? !entry->is.occupied : !has_members) return TopicUse::nobody_here;
   // While members come and go nobody knows what they will read.
   if (!entry || entry->is.state != GroupState::stable || !entry->is.subscribed_topics) return TopicUse::read;
-  return entry->is.subscribed_topics->count(topic) > 0 ? TopicUse::read : TopicUse::not_read;
+  return is_among(*entry->is.subscribed_topics, group, topic) ? TopicUse::read : TopicUse::not_read;
 }
 
 bool GroupCoordinatorActor::has_topic(const std::string& name, const CommittedOffset& committed) const {

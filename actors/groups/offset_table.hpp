@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "actors/groups/offsets_records.hpp"
-#include "actors/state_log.hpp"
+#include "actors/log/state_log.hpp"
 
 namespace braid {
 

@@ -146,7 +146,7 @@ OffsetsRecord read_offsets_record(const Bytes& key, const std::optional<Bytes>& 
     record.group = take_string(reader);
     if (value) record.generation = decode_group(*value);
     const bool sound = !reader.failed() && reader.remaining() == 0;
-    if (sound && value.has_value() == record.generation.has_value()) return record;
+    if (sound && value.has_value() == record.generation.has_value()) return OffsetsRecord(std::move(record));
   }
   return {};
 }

@@ -16,7 +16,7 @@
 #include <variant>
 
 #include "actors/groups/messages.hpp"
-#include "actors/state_log.hpp"
+#include "actors/log/state_log.hpp"
 
 namespace braid {
 

@@ -19,6 +19,13 @@ namespace braid {
 
 using TopicNames = std::unordered_set<std::string>;
 
+/// Members of a tenant's group `dev.g` say `orders` of the topic `dev.orders` (model/tenant.hpp).
+inline bool is_among(const TopicNames& said, std::string_view group, const std::string& topic) {
+  const std::string_view tenant = group.substr(0, group.find('.') + 1);
+  return said.contains(topic) ||
+         (!tenant.empty() && topic.starts_with(tenant) && said.contains(topic.substr(tenant.size())));
+}
+
 class SubscribedTopics {
  public:
   /// What a consumer says of itself in JoinGroup.

@@ -17,6 +17,7 @@
 #include <unordered_map>
 
 #include "codecs/kafka/messages/fetch.hpp"
+#include "config/settings.hpp"
 #include "runtime/memory_budget.hpp"
 
 namespace braid::kafka {
@@ -52,6 +53,7 @@ class FetchSession {
 
   const std::int32_t id;
   const bool by_id;
+  std::string owner;                 ///< to other users it is not there
   std::int32_t epoch = 1;            ///< of the next request
   std::unique_ptr<KeptMemory> kept;  ///< told by who changes it
 
@@ -77,6 +79,12 @@ class FetchSessions {
     /// Ids are the number of this loop among all of them, modulo their number: no two loops give out the same.
     std::size_t loop = 0, loops = 1;
   };
+  /// What the settings give for the node, shared out evenly over its loops.
+  static Limits share_of(const KafkaSettings& settings, std::size_t loop, std::size_t loops) {
+    const auto share = [loops](std::size_t all) { return (all + loops - 1) / loops; };
+    return {share(settings.fetch_session_slots), share(settings.fetch_session_partitions),
+            settings.fetch_session_idle_ms, loop, loops};
+  }
   FetchSessions(Limits limits, std::function<std::uint64_t()> random) : limits_(limits), random_(std::move(random)) {}
 
   /// Null when there is none; counts as its use.

@@ -50,15 +50,16 @@ void FetchWork::start() {
 // -- what is asked for ------------------------------------------------------------------------------------------------
 
 ErrorCode FetchWork::open_session(FetchWork* last) {
-  FetchSessions& sessions = session_.services().fetch_sessions;
+  FetchSessions& sessions = session_.fetch_sessions();
   const std::int64_t now_ms = session_.loop().now_ms();
+  FetchSessionRef kept = request_.session_id != 0 ? sessions.find(request_.session_id, now_ms) : nullptr;
+  if (kept && kept->owner != whole_name(session_.access().tenant(), session_.access().principal().name)) kept.reset();
   if (request_.session_epoch == kFinalEpoch || request_.session_epoch == kInitialEpoch) {
-    if (request_.session_id != 0) sessions.remove(request_.session_id);
+    if (kept) sessions.remove(request_.session_id);
     wants_session_ = request_.session_epoch == kInitialEpoch;
     take_from_request();
     return ErrorCode::none;
   }
-  const FetchSessionRef kept = sessions.find(request_.session_id, now_ms);
   if (!kept) return ErrorCode::fetch_session_id_not_found;
   if (kept->epoch != request_.session_epoch) return ErrorCode::invalid_fetch_session_epoch;
   if (kept->by_id != by_id()) return ErrorCode::fetch_session_topic_id_error;
@@ -75,10 +76,10 @@ ErrorCode FetchWork::open_session(FetchWork* last) {
 
 /// When memory is short the largest session goes. Its client is told that there is none of that id, and begins anew.
 void FetchWork::count_session(FetchSession& session) {
-  Services& services = session_.services();
+  LoopServices& services = session_.services();
   if (!session.kept) session.kept = std::make_unique<KeptMemory>(services.budget);
   session.kept->set(services.loop, session.memory_bytes(),
-                    [&sessions = services.fetch_sessions, id = session.id] { sessions.remove(id); });
+                    [&sessions = session_.fetch_sessions(), id = session.id] { sessions.remove(id); });
 }
 
 bool FetchWork::take_over(FetchWork& last) {
@@ -89,7 +90,7 @@ bool FetchWork::take_over(FetchWork& last) {
   if (last.kept_session_ != kept_session_ || last.expected_epoch_ != kept_session_->epoch ||
       last.request_.isolation_level != request_.isolation_level || last.call_.version != call_.version)
     return false;
-  if (last.directory_version_ != session_.services().directory.version() ||
+  if (last.directory_version_ != session_.access().version() ||
       session_.loop().now_ms() - last.oldest_read_ms_ >= ParkedReads::kTrustedForMs)
     return false;
   number_ = last.number_;
@@ -105,48 +106,51 @@ bool FetchWork::parked_everywhere() const {
                      [](const Source& source) { return source.parked && source.batches.empty(); });
 }
 
+OpenTopic FetchWork::open_topic(const TopicName& named) {
+  return by_id() ? session_.access().open_topic(Verb::read, named.id)
+                 : session_.access().open_topic(Verb::read, named.name.view());
+}
+
 void FetchWork::take_from_request() {
-  const ClientTopics topics = session_.topics();
   std::size_t count = 0;
   for (const FetchRequest::Topic& topic : request_.topics) count += topic.partitions.size();
   sources_.reserve(count);
   topics_.reserve(request_.topics.size());
   for (const FetchRequest::Topic& wanted : request_.topics) {
     topics_.push_back({wanted.topic, wanted.topic_id});
-    const TopicRef known = by_id() ? topics.find(wanted.topic_id) : topics.find(wanted.topic.view());
+    const OpenTopic known = open_topic(topics_.back());
     for (const FetchRequest::Partition& asked : wanted.partitions) add_source(known, asked, nullptr);
   }
 }
 
 void FetchWork::take_from_session() {
-  const ClientTopics topics = session_.topics();
   struct Known {
     std::size_t number;
-    TopicRef topic;
+    OpenTopic topic;
   };
   std::unordered_map<const FetchSession::Topic*, Known> known;
   sources_.reserve(kept_session_->size());
   for (FetchSession::Partition& partition : kept_session_->partitions()) {
     const FetchSession::Topic& named = *partition.topic;
-    const auto [at, added] = known.try_emplace(&named, Known{topics_.size(), nullptr});
+    const auto [at, added] = known.try_emplace(&named, Known{topics_.size(), {}});
     if (added) {
       topics_.push_back({named.name, named.id});
-      at->second.topic = by_id() ? topics.find(named.id) : topics.find(named.name.view());
+      at->second.topic = open_topic(topics_.back());
     }
     add_source(at->second.topic, partition.wanted, &partition);
     sources_.back().topic = at->second.number;
   }
 }
 
-void FetchWork::add_source(const TopicRef& known, const FetchRequest::Partition& asked, FetchSession::Partition* kept) {
+void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition& asked,
+                           FetchSession::Partition* kept) {
   Source& source = sources_.emplace_back();
   source.topic = topics_.size() - 1;
   source.kept = kept;
   source.place.partition_index = asked.partition;
   if (request_.isolation_level == 0) source.place.aborted_transactions.reset();
-  const PartitionPlacement* place = known ? known->partition(PartitionIndex{asked.partition}) : nullptr;
-  if (!place)
-    return fail(source, by_id() && !known ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
+  const auto place = known.partition(asked.partition);
+  if (!place) return fail(source, known.error());
   source.at = *place;
   if (asked.current_leader_epoch >= 0) source.epoch = LeaderEpoch{asked.current_leader_epoch};
   if (asked.last_fetched_epoch >= 0) source.last_read_epoch = LeaderEpoch{asked.last_fetched_epoch};
@@ -166,7 +170,7 @@ void FetchWork::fail(Source& source, ErrorCode error) {
 // -- reading ----------------------------------------------------------------------------------------------------------
 
 void FetchWork::begin_reads() {
-  directory_version_ = session_.services().directory.version();
+  directory_version_ = session_.access().version();
   ++reads_;  // so that no reply ends the round before it has begun everywhere
   in_slices(session_, [this, self = shared_from_this(), i = std::size_t{0}, first = true]() mutable -> Next {
     if (i < sources_.size()) {
@@ -175,9 +179,8 @@ void FetchWork::begin_reads() {
       return {};
     }
     // What an earlier fetch left parked elsewhere would keep its partitions from resting.
-    session_.parked().forget_others(number_, [this](PartitionId partition) {
-      session_.services().partitions.tell(&session_, partition, Unpark{session_.id()});
-    });
+    session_.parked().forget_others(number_,
+                                    [this](PartitionId partition) { session_.access().unpark(&session_, partition); });
     if (--reads_ == 0) go_on();
     if (!answered_) session_.count_fetch(this);
     session_.set_waiting(call_);
@@ -219,9 +222,8 @@ void FetchWork::read(std::size_t index, bool at_least_one) {
     request.park = WakeTarget(SessionActor(&session_));
     request.token = source.at.id.value;
   }
-  session_.services().partitions.request(
-      &session_, source.at.id, std::move(request),
-      [self = shared_from_this(), index](const BatchesRead& result) { self->have(index, result); });
+  source.at.request(&session_, std::move(request),
+                    [self = shared_from_this(), index](const BatchesRead& result) { self->have(index, result); });
 }
 
 void FetchWork::set_watermarks(Source& source, Offset high_watermark, Offset last_stable, Offset log_start) {
@@ -382,8 +384,9 @@ bool FetchWork::must_tell(Source& source) {
 
 /// The client has been told all of this answer when it sends the session's next fetch.
 void FetchWork::keep_new_session() {
-  const FetchSessionRef made = session_.services().fetch_sessions.create(request_, by_id(), session_.loop().now_ms());
+  const FetchSessionRef made = session_.fetch_sessions().create(request_, by_id(), session_.loop().now_ms());
   if (!made) return;
+  made->owner = whole_name(session_.access().tenant(), session_.access().principal().name);
   count_session(*made);
   response_.session_id = made->id;
   // Both are in the request's order, unless it named a partition twice.

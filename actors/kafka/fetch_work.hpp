@@ -14,9 +14,10 @@
 #include <memory>
 #include <vector>
 
+#include "actors/access/kafka_access.hpp"
 #include "actors/kafka/call.hpp"
 #include "actors/kafka/fetch_sessions.hpp"
-#include "actors/partition/interface.hpp"
+#include "actors/log/partition/interface.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 
 namespace braid::kafka {
@@ -52,7 +53,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     std::size_t topic = 0;                    ///< number in `topics_`
     FetchSession::Partition* kept = nullptr;  ///< in the session, where there is one
     FetchResponse::Partition place;
-    PartitionPlacement at;
+    OpenPartition at;
     std::optional<LeaderEpoch> epoch, last_read_epoch;
     Offset next;                 ///< what is read next
     Offset high_watermark{0};    ///< as of the last read
@@ -74,9 +75,10 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   /// partitions then costs the same however many they are.
   bool take_over(FetchWork& last);
   bool parked_everywhere() const;
+  OpenTopic open_topic(const TopicName& named);
   void take_from_request();
   void take_from_session();
-  void add_source(const TopicRef& known, const FetchRequest::Partition& asked, FetchSession::Partition* kept);
+  void add_source(const OpenTopic& known, const FetchRequest::Partition& asked, FetchSession::Partition* kept);
   void fail(Source& source, ErrorCode error);
 
   void begin_reads();

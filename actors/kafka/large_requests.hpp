@@ -54,7 +54,7 @@ template <class Topic, class Partition, class Begin, class Visit, class End>
 void visit_partitions(Session& session, std::vector<Topic> topics, std::vector<Partition> Topic::*partitions,
                       Begin begin, Visit visit, End end) {
   in_slices(session,
-            [=, topics = std::move(topics), t = std::size_t{0}, p = std::size_t{0}, known = TopicRef{},
+            [=, topics = std::move(topics), t = std::size_t{0}, p = std::size_t{0}, known = OpenTopic{},
              begun = false]() mutable -> Next {
               if (t == topics.size()) {
                 end();

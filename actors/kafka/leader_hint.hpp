@@ -17,7 +17,7 @@ template <class Response, class Partition>
 void add_leader_hint(const Session& session, const PartitionPlacement& partition, Response& response,
                      Partition& place) {
   place.current_leader.leader_id = session.node_id();
-  place.current_leader.leader_epoch = session.services().leader_epoch(partition).value;
+  place.current_leader.leader_epoch = session.access().leader_epoch(partition).value;
   if (!response.node_endpoints.empty()) return;
   typename Response::NodeEndpoint endpoint;
   endpoint.node_id = session.node_id();

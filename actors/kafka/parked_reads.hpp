@@ -9,7 +9,7 @@
 #include <optional>
 #include <unordered_map>
 
-#include "actors/partition/interface.hpp"
+#include "actors/log/partition/interface.hpp"
 
 namespace braid::kafka {
 

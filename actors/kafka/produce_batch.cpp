@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/kafka/produce_batch.hpp"
 
-#include "actors/partition/batch_check.hpp"
+#include "actors/log/partition/batch_check.hpp"
 #include "model/batch_walker.hpp"
 #include "model/recompression.hpp"
 

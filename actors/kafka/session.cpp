@@ -51,18 +51,20 @@ ApiVersionsResponse unknown_api_versions() {
 
 }  // namespace
 
-Session::Session(caf::actor_config& config, Loop& loop, Services& services, std::unique_ptr<Stream> stream,
-                 Admission admission)
+Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
+                 FetchSessions& fetch_sessions)
     : ConnectionActor(config, loop, std::move(stream)),
-      services_(services),
-      admission_(std::move(admission)),
-      budget_(services.budget),
-      kept_(services.budget) {}
+      services_(access.loop_services()),
+      access_(std::move(access)),
+      fetch_sessions_(fetch_sessions),
+      budget_(services_.budget),
+      kept_(services_.budget) {}
 
 Session::~Session() = default;
 
-void spawn_session(Services& services, std::unique_ptr<Stream> stream, Admission admission) {
-  spawn_on<Session>(services.loop, services, std::move(stream), std::move(admission));
+void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions) {
+  Loop& loop = access.loop_services().loop;
+  spawn_on<Session>(loop, std::move(access), std::move(stream), fetch_sessions);
 }
 
 Session::behavior_type Session::make_behavior() {
@@ -76,6 +78,7 @@ Session::behavior_type Session::make_behavior() {
   ++services_.metrics.kafka_connections;
   const std::uint64_t high = services_.settings.limits.max_send_buffer_bytes;
   stream().set_marks(high / 2, high);
+  enter_unnamed();
   last_active_ms_ = loop().now_ms();
   watch();
   return {
@@ -99,10 +102,11 @@ void Session::on_exit() {
     --services_.metrics.kafka_connections;
     services_.sessions.remove(id());
   }
-  parked_.forget_all([this](PartitionId partition) { services_.partitions.tell(this, partition, Unpark{id()}); });
+  parked_.forget_all([this](PartitionId partition) { access_.unpark(this, partition); });
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();
+  access_.leave();
   ConnectionActor::on_exit();
 }
 
@@ -125,7 +129,9 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
       std::min<std::uint64_t>({settings().max_request_bytes, services_.budget.largest_request_bytes(),
                                std::numeric_limits<std::int32_t>::max()}));
   while (!ended_) {
-    const FrameProbe probe = probe_frame(buffer.readable(), limit, first_frame_);
+    if (login_.bare_frames) return take_bare_frame(buffer);
+    const bool is_in = access_.is_in() && !access_.has_run_out();
+    const FrameProbe probe = probe_frame(buffer.readable(), is_in ? limit : security::kLoginFrameBytes, first_frame_);
     switch (probe.kind) {
       case FrameProbe::Kind::need_more:
         buffer.want(probe.bytes);
@@ -140,6 +146,10 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
             fmt::format("this is the Kafka port; the client speaks {}", to_string(probe.protocol)));
         break;
       case FrameProbe::Kind::too_large:
+        if (!is_in) {
+          end_after_protocol_error(fmt::format("a request of {} bytes before the log-in", probe.bytes));
+          break;
+        }
         end_after_protocol_error(
             fmt::format("a request of {} bytes; kafka.max_request_bytes and limits.memory_budget_bytes allow {}",
                         probe.bytes, limit));
@@ -181,6 +191,7 @@ void Session::start(Bytes frame) {
   if (!served)
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
+  if (!admits(call.key)) return;
   last_active_ms_ = loop().now_ms();
   ++services_.metrics.kafka_requests;
   services_.metrics.kafka_bytes_received += bytes + frame_prefix_bytes;
@@ -318,8 +329,8 @@ void Session::count_kept() {
 void Session::watch() {
   const LimitSettings& limits = services_.settings.limits;
   std::int64_t due_ms = queue_.next_deadline_ms();
-  if (queue_.empty() || first_frame_)
-    due_ms = std::min(due_ms, last_active_ms_ + (first_frame_ ? limits.handshake_timeout_ms : limits.idle_timeout_ms));
+  if (queue_.empty() || is_outside())
+    due_ms = std::min(due_ms, last_active_ms_ + (is_outside() ? limits.handshake_timeout_ms : limits.idle_timeout_ms));
   else
     due_ms = std::min(due_ms, loop().now_ms() + limits.idle_timeout_ms);
   if (timer_ && timer_due_ms_ <= due_ms) return;
@@ -332,7 +343,7 @@ void Session::tick() {
   while (const auto expired = queue_.take_expired(now_ms)) expired();
   if (ended_) return;
   const LimitSettings& limits = services_.settings.limits;
-  if (first_frame_ && now_ms - last_active_ms_ >= limits.handshake_timeout_ms)
+  if (is_outside() && now_ms - last_active_ms_ >= limits.handshake_timeout_ms)
     return disconnect("no request within limits.handshake_timeout");
   if (!first_frame_ && queue_.empty() && now_ms - last_active_ms_ >= limits.idle_timeout_ms)
     return disconnect("no request within limits.idle_timeout");

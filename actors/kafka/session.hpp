@@ -16,15 +16,13 @@
 #include <utility>
 #include <vector>
 
-#include "actors/client_topics.hpp"
-#include "actors/connection_gate.hpp"
-#include "actors/groups/coordinator_of.hpp"
+#include "actors/access/kafka_access.hpp"
+#include "actors/access/quotas.hpp"
 #include "actors/kafka/call.hpp"
+#include "actors/kafka/fetch_sessions.hpp"
 #include "actors/kafka/parked_reads.hpp"
 #include "actors/kafka/produce_batch.hpp"
-#include "actors/kafka/quotas.hpp"
 #include "actors/kafka/response_queue.hpp"
-#include "actors/services.hpp"
 #include "codecs/kafka/header.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/produce.hpp"
@@ -55,17 +53,19 @@ class AnswersOfParts : public PartsOfRequest {
 
 class Session : public ConnectionActor<SessionActor::base> {
  public:
-  Session(caf::actor_config& config, Loop& loop, Services& services, std::unique_ptr<Stream> stream,
-          Admission admission);
+  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
+          FetchSessions& fetch_sessions);
   ~Session() override;
   const char* name() const override { return "kafka-session"; }
   void on_exit() override;
 
   // For handlers.
 
-  Services& services() const { return services_; }
-  /// Whatever a client names is looked up here.
-  ClientTopics topics() const { return ClientTopics(services_.directory); }
+  LoopServices& services() const { return services_; }
+  /// Whatever a client names is opened here.
+  Access& access() { return access_; }
+  const Access& access() const { return access_; }
+  FetchSessions& fetch_sessions() const { return fetch_sessions_; }
   const KafkaSettings& settings() const { return services_.settings.kafka_protocol; }
   std::int32_t node_id() const { return services_.settings.node_id; }
   /// The address that the client dialled, unless the settings name another.
@@ -133,14 +133,19 @@ class Session : public ConnectionActor<SessionActor::base> {
   /// Ends the connection behind what was answered; `reason` completes the line "closed: ...".
   void disconnect(std::string_view reason);
 
-  /// Asks the coordinator of `group`; `finish` gets its reply, or `unavailable` when there is none to ask.
+  /// The two requests of SASL (session_login.cpp).
+  void begin_sasl(const Call& call, std::string_view mechanism);
+  void step_sasl(const Call& call, std::string_view message);
+
+  /// Asks the coordinator of `group`; `finish` gets its reply, or `unavailable` with why there is none to ask.
   template <class Reply, class Request, class Finish>
-  void ask_coordinator(std::string_view group, Request request, Reply unavailable, Finish finish) {
-    const auto coordinator = coordinator_of(services_, group);
-    if (!coordinator) return finish(unavailable);
+  void ask_coordinator(const OpenGroup& group, Request request, Reply unavailable, Finish finish) {
+    if constexpr (requires { unavailable.error; }) unavailable.error = group.error;
+    if (!group.coordinator) return finish(unavailable);
+    request.group = group.name;
     ask(
         // Nobody else has the answer, which may be about ten thousand members: it need not be copied.
-        this, *coordinator, std::move(request), [finish](Reply& reply) mutable { finish(std::move(reply)); },
+        this, *group.coordinator, std::move(request), [finish](Reply& reply) mutable { finish(std::move(reply)); },
         [finish, unavailable](const caf::error&) mutable { finish(unavailable); });
   }
 
@@ -172,7 +177,17 @@ class Session : public ConnectionActor<SessionActor::base> {
   void charge_fetch(const FetchResponse& response);
   /// Does not read the socket for as long as the client has drawn too much.
   void mute(std::int64_t pause_us);
-  bool has_quotas();
+
+  void enter_unnamed();
+  /// False, and the connection ends, when the client has to log in before such a request.
+  bool admits(ApiKey key);
+  bool take_bare_frame(ReceiveBuffer& buffer);
+  void answer_sasl(const Call& call, std::string_view message, std::int64_t lifetime_ms);
+  void refuse_sasl(const Call& call, ErrorCode error, std::string_view reason);
+  void rights_changed();
+  /// It has `limits.handshake_timeout` for its next request.
+  bool is_outside() const { return first_frame_ || (!access_.is_in() && !access_.is_logging_in()); }
+
   bool take_frames(ReceiveBuffer& buffer);
   /// False, and nothing is read for a moment, when others take the memory that the request needs.
   bool has_room_for(std::string_view frame);
@@ -192,8 +207,9 @@ class Session : public ConnectionActor<SessionActor::base> {
   void watch();
   void tick();
 
-  Services& services_;
-  Admission admission_;
+  LoopServices& services_;
+  Access access_;
+  FetchSessions& fetch_sessions_;
   BudgetShare budget_;
   Endpoint endpoint_;
   std::string peer_, peer_ip_, client_id_;
@@ -209,7 +225,13 @@ class Session : public ConnectionActor<SessionActor::base> {
   bool registered_ = false;
   bool first_frame_ = true;
   bool reading_frames_ = false;  ///< inside `received`: answers are written when it is through
-  SessionQuotas quotas_;
+  struct {
+    std::unique_ptr<security::SaslExchange> exchange = {};  ///< under way
+    std::int64_t ends_ms = INT64_MAX;
+    unsigned requests_outside = 0;
+    bool is_fixed = false;  ///< it cannot become another user any more
+    bool bare_frames = false;
+  } login_;
   std::int64_t muted_until_us_ = 0;
   Timer mute_timer_;
   Timer room_timer_;  ///< runs while the next request waits for memory
@@ -222,6 +244,14 @@ class Session : public ConnectionActor<SessionActor::base> {
   std::shared_ptr<FetchWork> quiet_fetch_;  ///< the last one, if it was
 };
 
-void spawn_session(Services& services, std::unique_ptr<Stream> stream, Admission admission);
+/// For a request whose answer has one error for all of it.
+template <class Response>
+void refuse(Session& session, const Call& call, ErrorCode error) {
+  Response response;
+  response.error_code = error;
+  session.respond(call, response);
+}
+
+void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions);
 
 }  // namespace braid::kafka

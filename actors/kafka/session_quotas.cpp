@@ -10,23 +10,14 @@
 namespace braid::kafka {
 
 namespace {
-/// Until clients say who they are they all are this user, as in Kafka.
-constexpr std::string_view kAnonymous = "ANONYMOUS";
 /// Who was refused for want of room on the disk sends the same records again at once, and some clients all day long.
 constexpr std::int64_t kNoRoomPauseUs = 1'000'000;
 }  // namespace
 
-/// Nothing is looked up while the cluster has no quotas.
-bool Session::has_quotas() {
-  const ClientQuotasRef& quotas = services_.directory.quotas();
-  if (quotas->empty()) return false;
-  quotas_.update(*services_.quota_buckets, quotas, kAnonymous, client_id_);
-  return true;
-}
-
 void Session::charge_produce(const Call& call) {
-  if (call.key != ApiKey::produce || !has_quotas() || !quotas_.produce()) return;
-  mute(quotas_.produce()->draw_us(static_cast<double>(call.request_bytes), loop().now_us()));
+  const SessionQuotas* quotas = call.key == ApiKey::produce ? access_.quotas_for(client_id_) : nullptr;
+  if (!quotas || !quotas->produce()) return;
+  mute(quotas->produce()->draw_us(static_cast<double>(call.request_bytes), loop().now_us()));
 }
 
 void Session::hold_back_producer() {
@@ -34,22 +25,24 @@ void Session::hold_back_producer() {
 }
 
 void Session::charge_fetch(const FetchResponse& response) {
-  if (!has_quotas() || !quotas_.consume()) return;
+  const SessionQuotas* quotas = access_.quotas_for(client_id_);
+  if (!quotas || !quotas->consume()) return;
   std::size_t bytes = 0;
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) bytes += partition.records ? partition.records->size() : 0;
-  if (bytes > 0) mute(quotas_.consume()->draw_us(static_cast<double>(bytes), loop().now_us()));
+  if (bytes > 0) mute(quotas->consume()->draw_us(static_cast<double>(bytes), loop().now_us()));
 }
 
 bool Session::take_mutations(std::size_t partitions, bool strict) {
-  if (!has_quotas() || !quotas_.mutate()) return true;
+  const SessionQuotas* quotas = access_.quotas_for(client_id_);
+  if (!quotas || !quotas->mutate()) return true;
   const std::int64_t now_us = loop().now_us();
-  const std::int64_t wait_us = quotas_.mutate()->wait_us(now_us);
+  const std::int64_t wait_us = quotas->mutate()->wait_us(now_us);
   if (strict && wait_us > 0) {
     mute(wait_us);
     return false;
   }
-  const std::int64_t pause_us = quotas_.mutate()->draw_us(static_cast<double>(partitions), now_us);
+  const std::int64_t pause_us = quotas->mutate()->draw_us(static_cast<double>(partitions), now_us);
   // A strict client learns of it by its next request's code.
   if (!strict) mute(pause_us);
   return true;

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/services.hpp"
+#include "actors/log/services.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid {
@@ -36,7 +36,7 @@ std::uint64_t count_topics(const Directory& directory) {
   return topics;
 }
 
-LoopFigures figures_of(const Services& services) {
+LoopFigures figures_of(const LogServices& services) {
   LoopFigures figures{services.metrics, {}, {}};
   if (const LoopTimes* const times = times_of(services.loop)) figures.times = *times;
   for (const auto* journal : services.journals) add(figures.journal, journal->statistics());
@@ -45,7 +45,7 @@ LoopFigures figures_of(const Services& services) {
 
 }  // namespace
 
-void gather_metrics(const std::vector<Services*>& all, Loop& home, std::function<void(const NodeFigures&)> done) {
+void gather_metrics(const std::vector<LogServices*>& all, Loop& home, std::function<void(const NodeFigures&)> done) {
   struct Gathering {
     NodeFigures figures;
     std::size_t missing;

@@ -6,14 +6,14 @@
 #include <functional>
 #include <vector>
 
-#include "actors/metrics.hpp"
+#include "actors/core/metrics.hpp"
 #include "persistence/journal/journal.hpp"
 #include "runtime/loop_times.hpp"
 
 namespace braid {
 
 class Loop;
-struct Services;
+struct LogServices;
 
 struct LoopFigures {
   LoopMetrics counted;
@@ -30,6 +30,6 @@ struct NodeFigures {
 };
 
 /// Calls `done` on the loop `home`. Never when a loop stops before it has answered.
-void gather_metrics(const std::vector<Services*>& all, Loop& home, std::function<void(const NodeFigures&)> done);
+void gather_metrics(const std::vector<LogServices*>& all, Loop& home, std::function<void(const NodeFigures&)> done);
 
 }  // namespace braid

@@ -5,7 +5,6 @@
 #include <iterator>
 #include <map>
 
-#include "actors/metrics/detail.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 #include "config/version.hpp"
 
@@ -68,6 +67,16 @@ const Metric kTable[] = {
     {"protocol_errors", kNone, kCounter, "", "Connections that were ended because a client broke its protocol",
      &LoopMetrics::protocol_errors, "connections/protocol errors"},
 
+    {"logins", kNone, kCounter, "outcome=\"accepted\"",
+     "Clients that said who they are, or should have. unavailable: a source did not answer, or too many had failed "
+     "before",
+     &LoopMetrics::logins_accepted},
+    {"logins", kNone, kCounter, "outcome=\"refused\"", "", &LoopMetrics::logins_refused},
+    {"logins", kNone, kCounter, "outcome=\"unavailable\"", "", &LoopMetrics::logins_unavailable},
+    {"access_denials", kNone, kCounter, "",
+     "What clients asked for and the rules forbid, dropped publishes of MQTT 3 included", &LoopMetrics::access_denied},
+    {"audit_events_left_out", kNone, kCounter, "",
+     "Events that `__audit` does not name: there were too many, or the disk had no room", &LoopMetrics::audit_left_out},
     {"tls_connections", kNone, kGauge, "", "Encrypted connections, those of the admin port included",
      &LoopMetrics::tls_connections},
     {"tls_open_handshakes", kNone, kGauge, "", "Connections to a TLS port whose handshake is not over",
@@ -286,7 +295,7 @@ std::string metrics_reference() {
     page += "| `" + full_name(first) + "` | " + labels + " | " + std::string(name_of(first.kind)) + " | " +
             std::string(first.text) + " |\n";
   }
-  return page + detail_reference();
+  return page;
 }
 
 }  // namespace braid

@@ -18,11 +18,12 @@ constexpr std::size_t kMaxUnacknowledged = 1u << 17;
 /// left.
 constexpr std::size_t kMostCursors = 1000, kFewCursors = 500;
 
-DecodeLimits decode_limits(const MqttSettings& settings) {
-  return {.max_packet_bytes = settings.max_packet_bytes,
-          .max_topic_levels = settings.max_topic_levels,
-          .max_user_properties = settings.max_user_properties,
-          .topic_alias_maximum = settings.topic_alias_maximum};
+DecodeLimits decode_limits(const MqttSettings& settings, bool needs_login) {
+  return {
+      .max_packet_bytes = std::min(settings.max_packet_bytes, needs_login ? security::kLoginFrameBytes : UINT32_MAX),
+      .max_topic_levels = settings.max_topic_levels,
+      .max_user_properties = settings.max_user_properties,
+      .topic_alias_maximum = settings.topic_alias_maximum};
 }
 
 /// What is answered by one packet, now or later.
@@ -42,17 +43,17 @@ bool wants_answer(const Packet& packet) {
 }
 }  // namespace
 
-Session::Session(caf::actor_config& config, Loop& loop, Services& services, std::unique_ptr<Stream> stream,
-                 Admission admission)
+Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream)
     : ConnectionActor(config, loop, std::move(stream)),
-      services_(services),
-      admission_(std::move(admission)),
-      decoder_(decode_limits(services.settings.mqtt_protocol)),
-      budget_(services.budget),
-      kept_(services.budget) {}
+      services_(access.loop_services()),
+      access_(std::move(access)),
+      decoder_(decode_limits(services_.settings.mqtt_protocol, access_.needs_login())),
+      budget_(services_.budget),
+      kept_(services_.budget) {}
 
-void spawn_session(Services& services, std::unique_ptr<Stream> stream, Admission admission) {
-  spawn_on<Session>(services.loop, services, std::move(stream), std::move(admission));
+void spawn_session(Access access, std::unique_ptr<Stream> stream) {
+  Loop& loop = access.loop_services().loop;
+  spawn_on<Session>(loop, std::move(access), std::move(stream));
 }
 
 Session::behavior_type Session::make_behavior() {
@@ -75,8 +76,9 @@ Session::behavior_type Session::make_behavior() {
       [this](const TakenOver& by) { taken_over(by); },
       [this](const DrainSession&) { drain(); },
       [this](const MessagesStored& message) {
-        if (!publisher_) return;
-        publisher_->stored(message, [this](const auto& receipts, ReasonCode reason) { finished(receipts, reason); });
+        if (!access_.publisher()) return;
+        access_.publisher()->stored(message,
+                                    [this](const auto& receipts, ReasonCode reason) { finished(receipts, reason); });
         flush();
       },
       [this](const RoutingDelayed& told) {
@@ -91,6 +93,8 @@ Session::behavior_type Session::make_behavior() {
 void Session::received(ReceiveBuffer& buffer) {
   last_received_ms_ = loop().now_ms();
   in_read_ = true;
+  const std::size_t offered = buffer.size();
+  const std::uint64_t published = services_.metrics.mqtt_published;
   while ((phase_ == Phase::handshake || phase_ == Phase::connected) && !said_goodbye_) {
     if (too_large_ && !pass_over(buffer)) break;
     Packet packet;
@@ -119,6 +123,7 @@ void Session::received(ReceiveBuffer& buffer) {
     if (phase_ == Phase::leaving || phase_ == Phase::ended) break;
     buffer.skip(step.bytes);
   }
+  if (services_.metrics.mqtt_published != published) charge(Direction::produce, offered - buffer.size());
   finish_read();
 }
 
@@ -170,18 +175,20 @@ void Session::publish_read() {
 }
 
 bool Session::is_publishing() const {
-  return (publisher_ && !publisher_->idle()) || (lasting_ && lasting_->noting);
+  return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting);
 }
 
 void Session::flush_publisher() {
-  if (!publisher_) return;
-  publisher_->flush(this, [this, began_us = turn_began_us](const auto& receipts, ReasonCode reason) {
+  if (!access_.publisher()) return;
+  access_.publisher()->flush(this, [this, began_us = turn_began_us](const auto& receipts, ReasonCode reason) {
     if (!receipts.empty()) services_.metrics.mqtt_publish.add_us(turn_began_us - began_us);
     finished(receipts, reason);
   });
 }
 
 void Session::handle_packet(const Packet& packet) {
+  if (phase_ == Phase::handshake && type_of(packet) != PacketType::connect && type_of(packet) != PacketType::auth)
+    return refuse(ReasonCode::protocol_error, "another packet than AUTH before the CONNACK [MQTT-3.1.2-30]");
   if (wants_answer(packet)) ++services_.metrics.mqtt_packets_sent;
   switch (type_of(packet)) {
     case PacketType::connect:
@@ -205,18 +212,18 @@ void Session::handle_packet(const Packet& packet) {
     case PacketType::disconnect:
       return handle(std::get<Disconnect>(packet));
     case PacketType::auth:
-      // No CONNECT with an authentication method is accepted, so there is nothing to continue [MQTT-4.12.1-1].
-      return end_after_protocol_error(ReasonCode::protocol_error, "AUTH without an authentication method in CONNECT");
+      return handle(std::get<Auth>(packet));
     default:
       return end_after_protocol_error(ReasonCode::protocol_error, "a packet that only a server may send");
   }
 }
 
 void Session::count_kept() {
-  const std::uint64_t bytes = state_.memory_bytes() + topic_alias_bytes_ + (will_ ? will_->memory_bytes() : 0) +
-                              (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) +
-                              early_.size() * sizeof(Delivery) +
-                              (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
+  const std::uint64_t bytes =
+      state_.memory_bytes() + topic_alias_bytes_ + (will_ ? will_->memory_bytes() : 0) +
+      (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
+      (access_.is_unlimited() ? 0 : access_.memory_bytes()) +
+      (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) + lasting_->shared_filters.memory_bytes() : 0);
   kept_.set(this, bytes, [this] {
     if (state_.shares_memory(kept_.bytes())) return count_kept();
     end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
@@ -231,6 +238,7 @@ void Session::put_back_pressure() {
   if (may_go()) return leave();
   const bool full = publishing_bytes() > limits.max_inflight_bytes || budget_.should_wait() ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || phase_ == Phase::claiming ||
+                    phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
                     (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting) || said_goodbye_ ||
                     routing_delayed_ != 0 || looking_up() || holds_enough() ||
                     acknowledger_.waiting() > kMaxUnacknowledged;
@@ -242,6 +250,10 @@ void Session::put_back_pressure() {
     stream().pause_reading();
   else
     stream().resume_reading();
+}
+
+void Session::charge(Direction direction, std::size_t bytes) {
+  access_.charge(this, direction, bytes, [this] { drained(); });
 }
 
 void Session::drained() {

@@ -4,9 +4,10 @@
 // bring in one go, and writes its answers and deliveries once per turn. What outlives the connection is kept by the
 // registry of clients, which is asked for every change, and by the queue host, which has the session's messages.
 //
-// Split by what a client does: session_connect.cpp (CONNECT, keep alive), session_leave.cpp (how a connection ends),
-// session_publish.cpp (messages from the client), session_hold.cpp (when the disk is full), session_deliver.cpp
-// (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session with an expiry).
+// Split by what a client does: session_connect.cpp (CONNECT, keep alive), session_login.cpp, session_leave.cpp (how a
+// connection ends), session_publish.cpp (messages from the client), session_hold.cpp (when the disk is full),
+// session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session
+// with an expiry).
 #pragma once
 
 #include <cstdint>
@@ -17,13 +18,12 @@
 #include <unordered_map>
 #include <vector>
 
-#include "actors/connection_gate.hpp"
-#include "actors/mqtt/acknowledger.hpp"
-#include "actors/mqtt/clients.hpp"
-#include "actors/mqtt/publisher.hpp"
-#include "actors/mqtt/session_state.hpp"
+#include "actors/access/mqtt_access.hpp"
 #include "actors/mqtt/stored_window.hpp"
-#include "actors/services.hpp"
+#include "actors/sessions/acknowledger.hpp"
+#include "actors/sessions/clients.hpp"
+#include "actors/sessions/publisher.hpp"
+#include "actors/sessions/session_state.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "codecs/mqtt/topic_alias.hpp"
@@ -37,8 +37,7 @@ using SessionActor = caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<Ta
 
 class Session : public ConnectionActor<SessionActor::base> {
  public:
-  Session(caf::actor_config& config, Loop& loop, Services& services, std::unique_ptr<Stream> stream,
-          Admission admission);
+  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream);
   const char* name() const override { return "mqtt-session"; }
   void on_exit() override;
   /// As routers know who has published something.
@@ -52,7 +51,8 @@ class Session : public ConnectionActor<SessionActor::base> {
 
  private:
   enum class Phase : std::uint8_t {
-    handshake,  ///< nothing but a CONNECT is welcome
+    handshake,  ///< nothing but a CONNECT is welcome, and the AUTH that it began
+    verifying,  ///< the client has said who it is
     claiming,   ///< the CONNECT is good; waits for the client identifier
     connected,
     leaving,  ///< the connection is over; what is in flight is finished, and the session handed over
@@ -63,6 +63,8 @@ class Session : public ConnectionActor<SessionActor::base> {
 
   // session_connect.cpp
   void handle(const Connect& connect);
+  /// Behind the log-in.
+  void claim_client();
   /// What a CONNACK tells an MQTT 5 client.
   PropertyWriter connack_properties() const;
   void claimed(const ClientClaimed& reply);
@@ -71,6 +73,17 @@ class Session : public ConnectionActor<SessionActor::base> {
   /// Adds the sentence to a packet without other properties, if the client takes the packet with it.
   void explain(PropertyWriter& properties, std::string_view sentence, std::size_t bytes_before) const;
   void watch_keep_alive();
+
+  // session_login.cpp
+  void log_in(const Connect& connect);
+  void handle(const Auth& auth);
+  void step_sasl(std::string_view data);
+  void add_authentication(PropertyWriter& properties, std::string_view data) const;
+  void write_auth(ReasonCode reason, std::string_view data);
+  void verify(security::Claim claim);
+  void verified(Login login);
+  void rights_changed();
+  void leave_forbidden_shares();
 
   // session_leave.cpp
   void handle(const Disconnect& disconnect);
@@ -89,7 +102,6 @@ class Session : public ConnectionActor<SessionActor::base> {
   void hand_over();
   void forget_subscriptions();
   bool session_ends() const { return discarded_ || !lasting_ || expiry_s_ == 0; }
-  const ClientRegistry& registry() const;
 
   // session.cpp
   /// The client's address, for the log.
@@ -103,7 +115,7 @@ class Session : public ConnectionActor<SessionActor::base> {
   bool is_publishing() const;
   void finish_read();
   std::size_t publishing_bytes() const {
-    return (publisher_ ? publisher_->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0);
+    return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0);
   }
   void put_back_pressure();
   /// What the client makes us keep; whoever keeps most of all ends when memory is short.
@@ -114,6 +126,8 @@ class Session : public ConnectionActor<SessionActor::base> {
   /// What was written to `out` since, mostly everything.
   Bytes take_out();
   void flush();
+  /// Draws from the quota of the user.
+  void charge(Direction direction, std::size_t bytes);
 
   // session_publish.cpp
   void handle(const Publish& publish);
@@ -135,7 +149,7 @@ class Session : public ConnectionActor<SessionActor::base> {
   void enqueue(const Delivery& delivery);
   void work_on_queue();
   void write_publish(const Delivery& delivery);
-  /// Fills in what comes from the message. False when the client takes no packet of that size.
+  /// Fills in what else than its name comes from the message. False when the client takes no packet of that size.
   bool fits(const Publication& publication, OutboundPublish& publish) const;
   void write(const Publication& publication, const OutboundPublish& publish);
   void tell_busy(bool busy);
@@ -160,7 +174,8 @@ class Session : public ConnectionActor<SessionActor::base> {
   /// Whether a packet has to wait for what the client sent before it.
   bool waits(PacketType type);
   std::size_t router_of(std::string_view filter) const;
-  void change_lasting(ChangeSubscriptions request, std::function<void(const SubscriptionsChanged& reply)> changed);
+  void change_lasting(const ClientRegistry& registry, ChangeSubscriptions request,
+                      std::function<void(const SubscriptionsChanged& reply)> changed);
   /// Their retained messages are not wanted any more.
   void forget_retained(const std::vector<Bytes>& filters);
 
@@ -182,6 +197,7 @@ class Session : public ConnectionActor<SessionActor::base> {
     std::vector<PacketId> received;  ///< PUBREC came: PUBREL goes out when that is stored
     bool consuming = false, busy = false;
     LoopSet share_loops;
+    FilterSet shared_filters;          ///< of a client whose rights may change
     std::size_t retained_waiting = 0;  ///< retained messages in the queue
     // QoS 2 publishes of the client:
     std::vector<std::pair<PacketId, std::uint64_t>> begun;
@@ -191,6 +207,7 @@ class Session : public ConnectionActor<SessionActor::base> {
     std::size_t answering = 0;        ///< packets that are answered when something is stored
   };
   void take_up(const LastingSession& session);
+  void note_shared(std::string_view filter);
   void consume();
   void deliver(const DeliverMessages& message);
   void send_stored();
@@ -212,8 +229,8 @@ class Session : public ConnectionActor<SessionActor::base> {
 
   bool v5() const { return level_ == ProtocolLevel::v5; }
 
-  Services& services_;
-  Admission admission_;
+  LoopServices& services_;
+  Access access_;
   Phase phase_ = Phase::handshake;
   Decoder decoder_;
   ProtocolLevel level_ = ProtocolLevel::v5;
@@ -235,7 +252,12 @@ class Session : public ConnectionActor<SessionActor::base> {
   std::shared_ptr<const WillMessage> will_;
 
   // What many connections never need is made when it is.
-  std::unique_ptr<Publisher> publisher_;
+  struct Enhanced {
+    security::Mechanism mechanism;
+    std::unique_ptr<security::SaslExchange> exchange;  ///< under way
+    std::string last_words = {};                       ///< for a client that is accepted
+  };
+  std::unique_ptr<Enhanced> enhanced_;  ///< authentication
   BudgetShare budget_;
   KeptMemory kept_;
   Acknowledger acknowledger_;
@@ -284,6 +306,6 @@ class Session : public ConnectionActor<SessionActor::base> {
   std::vector<Bytes> chunks_;      ///< written before `out_`
 };
 
-void spawn_session(Services& services, std::unique_ptr<Stream> stream, Admission admission);
+void spawn_session(Access access, std::unique_ptr<Stream> stream);
 
 }  // namespace braid::mqtt

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "actors/mqtt/session.hpp"
-#include "actors/mqtt/sys_values.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "runtime/log.hpp"
 
@@ -46,8 +46,10 @@ void Session::handle(const Connect& connect) {
   client_id_ = std::string(connect.client_id);
   client_max_packet_bytes_ = connect.properties.maximum_packet_size;
   asked_for_response_information_ = connect.properties.request_response_information == 1;
-  if (connect.properties.has(PropertyId::authentication_method))
-    return refuse(ReasonCode::bad_authentication_method, "there is no enhanced authentication");
+  if (services_.settings.tls.user_as_client_id && security::is_valid_name(access_.transport_user())) {
+    client_id_assigned_ = client_id_.empty();
+    client_id_ = access_.transport_user();
+  }
   if (client_id_.empty()) {
     // [MQTT-3.1.3-6]; before MQTT 5 a client without identifier must want a clean session [MQTT-3.1.3-8].
     if (!v5() && !connect.clean_start)
@@ -58,9 +60,9 @@ void Session::handle(const Connect& connect) {
   if (connect.will) {
     const auto& will = *connect.will;
     if (!is_open_to_clients(will.topic)) return refuse(ReasonCode::not_authorized, "a will under $SYS");
-    will_ = std::make_shared<WillMessage>(
-        WillMessage{Bytes::copy(will.topic), Bytes::copy(will.payload), Bytes::copy(will.properties.block), will.qos,
-                    will.retain, will.properties.will_delay_interval_s, client_number(client_id_)});
+    will_ = std::make_shared<WillMessage>(WillMessage{Bytes::copy(will.topic), Bytes::copy(will.payload),
+                                                      Bytes::copy(will.properties.block), will.qos, will.retain,
+                                                      will.properties.will_delay_interval_s});
   }
   const auto& settings = services_.settings.mqtt_protocol;
   clean_start_ = connect.clean_start;
@@ -77,6 +79,27 @@ void Session::handle(const Connect& connect) {
       connect.properties.has(PropertyId::receive_maximum) ? connect.properties.receive_maximum : settings.max_inflight;
   if (const auto aliases = std::min(connect.properties.topic_alias_maximum, settings.topic_alias_maximum); aliases != 0)
     outbound_aliases_ = std::make_unique<OutboundAliases>(aliases);
+  log_in(connect);
+}
+
+void Session::claim_client() {
+  access_.connect(client_id_);
+  access_.watch(this, [this] { rights_changed(); });
+  DecodeLimits limits = decoder_.limits();
+  limits.max_packet_bytes = services_.settings.mqtt_protocol.max_packet_bytes;
+  decoder_.set_limits(limits);
+  if (const auto said = std::exchange(will_, nullptr)) {
+    // Before MQTT 5 a forbidden will is dropped, as a forbidden publish is.
+    if (std::string_view name = said->topic.view(); access_.allow_publish(name)) {
+      WillMessage will = *said;
+      will.topic = Bytes::copy(name);
+      will.publisher = client_number(access_.whole_id());
+      will_ = std::make_shared<WillMessage>(std::move(will));
+    } else if (v5()) {
+      return refuse(ReasonCode::not_authorized, "the will may not be published");
+    }
+  }
+
   // What the client has to know does not fit what it takes [MQTT-3.1.2-24]. Found out before the client identifier is
   // claimed, so that neither its connection of now nor its session notices.
   if (packet_bytes(kConnackBytes + property_block_bytes(connack_properties().size())) > client_max_packet_bytes_)
@@ -86,8 +109,8 @@ void Session::handle(const Connect& connect) {
   claimed_ = true;
   timer_ = Timer();
   ask(
-      this, registry(),
-      ClaimClient{client_id_, id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this))},
+      this, access_.registry(),
+      ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this))},
       [this](const ClientClaimed& reply) { claimed(reply); },
       [this](caf::error) { refuse(ReasonCode::server_unavailable, "the registry of clients is gone"); });
 }
@@ -105,6 +128,7 @@ PropertyWriter Session::connack_properties() const {
   if (keep_alive_overridden_) properties.number(PropertyId::server_keep_alive, keep_alive_s_);
   if (asked_for_response_information_ && !settings.response_information.empty())
     properties.text(PropertyId::response_information, settings.response_information);
+  if (enhanced_) add_authentication(properties, enhanced_->last_words);
   return properties;
 }
 
@@ -150,6 +174,7 @@ void Session::accept(bool resumed) {
   work_on_queue();
   flush();
   put_back_pressure();
+  if (resumed) rights_changed();  // its subscriptions may be of another time, or of another user
 }
 
 void Session::watch_keep_alive() {

@@ -14,7 +14,8 @@ constexpr std::size_t kPumpedAtOnce = 2500;
 }  // namespace
 
 bool Session::may_send() const {
-  return const_cast<Session*>(this)->stream().unsent_bytes() < services_.settings.limits.max_send_buffer_bytes;
+  return const_cast<Session*>(this)->stream().unsent_bytes() < services_.settings.limits.max_send_buffer_bytes &&
+         !access_.is_over_quota(Direction::consume);
 }
 
 void Session::deliver(const Delivery& delivery) {
@@ -46,6 +47,8 @@ void Session::deliver(const Delivery& delivery) {
 }
 
 void Session::enqueue(const Delivery& delivery) {
+  // What it will not get takes no room from what it will.
+  if (std::string_view name = delivery.publication->topic.view(); delivery.share == 0 && !access_.receive(name)) return;
   const auto& settings = services_.settings.mqtt_protocol;
   if (delivery.qos != 0 || settings.queue_qos0) {
     if (!state_.queue) state_.queue = std::make_shared<DeliveryQueue>(queue_limits(settings), services_.budget);
@@ -58,7 +61,7 @@ void Session::enqueue(const Delivery& delivery) {
 void Session::work_on_queue() {
   if (!state_.queue || phase_ != Phase::connected) return;
   if (state_.queue->spilled() != busy_) tell_busy(!busy_);
-  state_.queue->work(this, services_, [this] {
+  access_.work_on(*state_.queue, this, [this] {
     const auto lost = state_.queue ? state_.queue->take_lost() : 0;
     state_.dropped += lost;
     services_.metrics.mqtt_dropped += lost;
@@ -72,13 +75,15 @@ void Session::tell_busy(bool busy) {
   busy_ = busy;
   if (!has_shared_filters(state_.filters)) return;
   state_.routers(services_.loops).each([&](std::size_t i) {
-    send(services_.routers[i], MemberBusy{state_.number, busy});
+    send(access_.router(i), MemberBusy{state_.number, busy});
   });
 }
 
 void Session::write_publish(const Delivery& delivery) {
   const auto& publication = *delivery.publication;
   OutboundPublish publish;
+  publish.topic = publication.topic.view();
+  if (!access_.receive(publish.topic)) return;
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
   publish.subscription_identifiers = delivery.subscription_identifiers;
@@ -102,11 +107,11 @@ void Session::write_publish(const Delivery& delivery) {
 }
 
 bool Session::fits(const Publication& publication, OutboundPublish& publish) const {
-  publish.topic = publication.topic.view();
   publish.payload_bytes = publication.payload.size();
   publish.application_properties = publication.properties.view();
   // Too large for the client: as if it had been sent [MQTT-3.1.2-25].
   if (!outbound_aliases_) return publish_bytes(level_, publish) <= client_max_packet_bytes_;
+  const std::string_view name = publish.topic;
   const auto use = outbound_aliases_->use(publish.topic);
   publish.topic_alias = use.alias;
   if (use.known) publish.topic = {};
@@ -114,7 +119,7 @@ bool Session::fits(const Publication& publication, OutboundPublish& publish) con
   if (use.alias == 0) return false;
   // The name alone is shorter than with its alias, and one of a letter or two is shorter than the alias.
   publish.topic_alias = 0;
-  publish.topic = publication.topic.view();
+  publish.topic = name;
   return publish_bytes(level_, publish) <= client_max_packet_bytes_;
 }
 
@@ -123,6 +128,7 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
     outbound_aliases_->sent(publish.topic, {publish.topic_alias, false});
   ++services_.metrics.mqtt_packets_sent;
   encode_publish_header(out(), level_, publish);
+  if (!access_.is_unlimited()) charge(Direction::consume, publish.topic.size() + publish.payload_bytes);
   if (publication.payload.size() <= kCopiedPayloadBytes) {
     out().raw(publication.payload);
     return;
@@ -198,7 +204,7 @@ void Session::advance_retained() {
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();
   ask(
-      this, services_.retained, FindRetained{cursor.filter, cursor.position, kRetainedAtOnce, cursor.as_of},
+      this, access_.retained(), FindRetained{cursor.filter, cursor.position, kRetainedAtOnce, cursor.as_of},
       [this](const RetainedFound& found) {
         asking_retained_ = false;
         if (phase_ != Phase::connected || state_.retained.empty()) return;

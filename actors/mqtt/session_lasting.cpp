@@ -8,7 +8,7 @@
 //   QoS 2   PUBREC: received, and that is stored before PUBREL goes out; PUBCOMP: finished
 //
 // What a client publishes at QoS 2 gets a name that is stored before anything else is done with it, and is released
-// before PUBCOMP goes out (actors/queues/publish_names.hpp).
+// before PUBCOMP goes out (actors/log/publish_names.hpp).
 #include <algorithm>
 
 #include "actors/mqtt/session.hpp"
@@ -26,10 +26,17 @@ void Session::take_up(const LastingSession& session) {
   lasting_ = std::make_unique<Lasting>();
   lasting_->queue = queue_of_session(session.number);
   lasting_->consuming = session.may_have_messages;
-  lasting_->share_loops = session.share_loops;
+  for (const std::string& filter : session.shared_filters) note_shared(filter);
   state_.number = session.number;
   state_.unreleased = std::move(*session.unreleased);
   state_.retained = std::move(*session.retained);
+}
+
+void Session::note_shared(std::string_view filter) {
+  lasting_->share_loops.insert(router_of(filter));
+  FilterSet& known = lasting_->shared_filters;
+  if (!access_.is_unlimited() && !known.contains(filter) && known.has_room_for(filter))
+    known.insert(filter, loop().random());
 }
 
 // -- messages to the client -------------------------------------------------------------------------------------------
@@ -42,7 +49,7 @@ void Session::consume() {
   request.granted = true;
   request.window_bytes = services_.settings.mqtt_protocol.queue_memory_bytes;
   ask(
-      this, services_.queues[services_.loop_of(shard_of(lasting_->queue))], std::move(request),
+      this, access_.host_of(lasting_->queue), std::move(request),
       [this](const ConsumeStarted& started) {
         if (phase_ != Phase::connected) return;
         if (started.error != QueueErrc::none)
@@ -93,6 +100,12 @@ void Session::send_stored(const Lasting::Message& message) {
   const auto& publication = *delivery.publication;
   if (delivery.retain && lasting_->retained_waiting != 0) --lasting_->retained_waiting;
   OutboundPublish publish;
+  publish.topic = publication.topic.view();
+  if (!access_.receive(publish.topic)) {
+    // A connection that is about to end leaves it for the next.
+    if (!access_.rights().is_revoked()) settle(message.offset, Settlement::acknowledge);
+    return;
+  }
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
   publish.subscription_identifiers = delivery.subscription_identifiers;
@@ -146,7 +159,7 @@ void Session::finish_stored(PacketId id, Settlement settlement) {
 
 void Session::tell_queue() {
   if (!lasting_->consuming || phase_ != Phase::connected) return;
-  const auto& host = services_.queues[services_.loop_of(shard_of(lasting_->queue))];
+  const SessionQueue host = access_.host_of(lasting_->queue);
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   // What the socket does not take yet holds up what comes next.
   const std::uint64_t bytes = may_send() ? std::exchange(lasting_->written_bytes, 0) : 0;
@@ -215,7 +228,7 @@ void Session::tell_share_busy() {
   const std::size_t open = lasting_->window.size();
   const bool busy = lasting_->busy ? open > receive_maximum_ / 2u : open >= receive_maximum_;
   if (busy == std::exchange(lasting_->busy, busy)) return;
-  lasting_->share_loops.each([&](std::size_t i) { send(services_.routers[i], MemberBusy{state_.number, busy}); });
+  lasting_->share_loops.each([&](std::size_t i) { send(access_.router(i), MemberBusy{state_.number, busy}); });
 }
 
 void Session::store_retained(const RetainedFound& found) {
@@ -226,6 +239,7 @@ void Session::store_retained(const RetainedFound& found) {
   BatchBuilder builder;
   std::size_t stored = 0;
   for (const auto& publication : found.messages) {
+    if (std::string_view name = publication->topic.view(); !access_.receive(name)) continue;
     Delivery delivery{publication, std::min(current.qos, publication->qos), true, {}, 0};
     if (current.subscription_identifier != 0)
       delivery.subscription_identifiers.push_back(current.subscription_identifier);
@@ -246,14 +260,14 @@ void Session::store_retained(const RetainedFound& found) {
   else
     state_.retained.pop_front();
   const auto sent = [this, filter, more = found.more] {
-    if (!more) send(registry(), RetainedSent{client_id_, state_.number, filter});
+    if (!more) send(access_.registry(), RetainedSent{access_.whole_id(), state_.number, filter});
   };
   if (stored == 0) {
     sent();
     advance_retained();
   } else {
     ask(
-        this, services_.queues[services_.loop_of(shard_of(lasting_->queue))], std::move(request),
+        this, access_.host_of(lasting_->queue), std::move(request),
         [this, sent, stored](const StoredForSessions& reply) {
           if (reply.error == QueueErrc::none) sent();
           if (reply.error == QueueErrc::none && reply.refused == 0) return;
@@ -272,13 +286,14 @@ void Session::store_retained(const RetainedFound& found) {
 
 void Session::note_begun() {
   lasting_->noting = true;
-  NoteIds request{client_id_, state_.number, std::exchange(lasting_->begun, {}), std::exchange(lasting_->released, {})};
+  NoteIds request{access_.whole_id(), state_.number, std::exchange(lasting_->begun, {}),
+                  std::exchange(lasting_->released, {})};
   const auto noted = [this, begun = request.begun](bool stored) {
     lasting_->noting = false;
     if (!stored) {
       // They were not published: the client sends them again, as if for the first time.
       for (const auto& [id, name] : begun) state_.unreleased.erase(id);
-      if (publisher_) publisher_->discard();
+      if (access_.publisher()) access_.publisher()->discard();
       end(ReasonCode::unspecified_error, "a publish could not be stored");
       return go_on_leaving();
     }
@@ -289,18 +304,18 @@ void Session::note_begun() {
     put_back_pressure();
   };
   ask(
-      this, registry(), std::move(request), [noted](const IdsNoted& reply) { noted(reply.stored); },
+      this, access_.registry(), std::move(request), [noted](const IdsNoted& reply) { noted(reply.stored); },
       [noted](caf::error) { noted(false); });
 }
 
 void Session::note_released() {
   if (lasting_->completed.empty() && lasting_->released.empty()) return;
-  NoteIds request{client_id_, state_.number, {}, std::exchange(lasting_->released, {})};
+  NoteIds request{access_.whole_id(), state_.number, {}, std::exchange(lasting_->released, {})};
   const std::vector<PacketId> completed = std::exchange(lasting_->completed, {});
   request.released.insert(request.released.end(), completed.begin(), completed.end());
   ++lasting_->answering;
   ask(
-      this, registry(), std::move(request),
+      this, access_.registry(), std::move(request),
       [this, completed](const IdsNoted& reply) {
         --lasting_->answering;
         if (phase_ != Phase::connected) return;
@@ -336,7 +351,7 @@ void Session::leave_lasting() {
   for (auto& [share, offer] : offers) {
     ++awaited_;
     ask(
-        this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
+        this, access_.router(routing::SharedGroups::loop_of(share, services_.loops)),
         Redispatch{share, state_.number, true, std::move(offer.deliveries)},
         [this, one_done, offsets = std::move(offer.offsets)](const Redispatched& reply) {
           if (reply.taken)
@@ -350,7 +365,7 @@ void Session::leave_lasting() {
 
 void Session::stop_consuming() {
   if (!lasting_->consuming) return release_lasting();
-  const auto& host = services_.queues[services_.loop_of(shard_of(lasting_->queue))];
+  const SessionQueue host = access_.host_of(lasting_->queue);
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   ask(
       this, host, StopConsuming{lasting_->queue, id(), 0, true, false},
@@ -366,7 +381,7 @@ void Session::release_lasting() {
   departure->retained = std::move(state_.retained);
   departure->retained.erase_if([](const RetainedCursor& cursor) { return cursor.filter.empty(); });
   departure->unreleased = std::move(state_.unreleased);
-  send(registry(), ReleaseClient{client_id_, id(), nullptr, std::move(departure)});
+  send(access_.registry(), ReleaseClient{access_.whole_id(), id(), nullptr, std::move(departure)});
   claimed_ = false;
   phase_ = Phase::ended;
   quit();

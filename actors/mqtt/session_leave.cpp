@@ -41,10 +41,6 @@ void Session::end_after_decode_error(ReceiveBuffer& buffer) {
   end_after_protocol_error(error.reason, error.sentence);
 }
 
-const ClientRegistry& Session::registry() const {
-  return services_.clients[services_.loop_of(client_shard(services_, client_id_))];
-}
-
 void Session::handle(const Disconnect& disconnect) {
   if (disconnect.properties.has(PropertyId::session_expiry_interval)) {
     const std::uint32_t wanted_s = disconnect.properties.session_expiry_interval_s;
@@ -64,7 +60,8 @@ void Session::handle(const Disconnect& disconnect) {
     put_back_pressure();
   };
   ask(
-      this, registry(), ClaimClient{client_id_, id(), false, expiry_s_, will_, TakeoverTarget(SessionActor(this))},
+      this, access_.registry(),
+      ClaimClient{access_.whole_id(), id(), false, expiry_s_, will_, TakeoverTarget(SessionActor(this))},
       [stored](const ClientClaimed&) { stored(); }, [stored](caf::error) { stored(); });
 }
 
@@ -171,7 +168,7 @@ void Session::go_on_leaving() {
     case Leaving::rebinding:
       if (awaited_ != 0) return;
       leaving_ = Leaving::settling;
-      if (state_.queue) state_.queue->work(this, services_, [this] { go_on_leaving(); });
+      if (state_.queue) access_.work_on(*state_.queue, this, [this] { go_on_leaving(); });
       [[fallthrough]];
     case Leaving::settling:
       if (state_.queue && !state_.queue->quiet()) return;
@@ -186,7 +183,7 @@ void Session::settle_will() {
   // Of a connection that was never accepted there is none, and that of the one before it still counts.
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
-    send(services_.clients[loop().index().value], PublishWill{std::move(will_)});
+    send(access_.registry_of_loop(), PublishWill{std::move(will_)});
   } else {
     will_waits_ = !taken_over_;
   }
@@ -201,13 +198,14 @@ void Session::rebind_to_registry() {
   state_.routers(services_.loops).each([&](std::size_t i) {
     ++awaited_;
     ask(
-        this, services_.routers[i], Rebind{state_.number, SubscriberActor(registry()), false},
+        this, access_.router(i), Rebind{state_.number, SubscriberActor(access_.registry()), false},
         [answered](const Rebound&) { answered(); }, [answered](caf::error) { answered(); });
   });
 }
 
 void Session::hand_over() {
-  send(registry(), ReleaseClient{client_id_, id(), std::make_shared<SessionState>(std::move(state_)), nullptr});
+  send(access_.registry(),
+       ReleaseClient{access_.whole_id(), id(), std::make_shared<SessionState>(std::move(state_)), nullptr});
   state_ = SessionState{};
   claimed_ = false;
   phase_ = Phase::ended;
@@ -216,21 +214,22 @@ void Session::hand_over() {
 
 void Session::forget_subscriptions() {
   for (auto& [router, request] : state_.forget_requests(services_.loops))
-    send(services_.routers[router], std::move(request));
+    send(access_.router(router), std::move(request));
   state_.filters.clear();
 }
 
 void Session::on_exit() {
   // An actor that failed takes a session that does not last with it.
   if (phase_ != Phase::ended) {
-    if (will_) send(services_.clients[loop().index().value], PublishWill{std::move(will_)});
+    if (will_) send(access_.registry_of_loop(), PublishWill{std::move(will_)});
     if (!lasting_) forget_subscriptions();
   }
   phase_ = Phase::ended;
-  if (claimed_) send(registry(), ReleaseClient{client_id_, id(), nullptr, nullptr});
+  if (claimed_) send(access_.registry(), ReleaseClient{access_.whole_id(), id(), nullptr, nullptr});
   --services_.metrics.connections;
   if (accepted_) --services_.metrics.mqtt_connections;
   services_.sessions.remove(id());
+  access_.leave();
   ConnectionActor::on_exit();
 }
 

@@ -2,7 +2,7 @@
 //
 // Messages from the client.
 #include "actors/mqtt/session.hpp"
-#include "actors/mqtt/sys_values.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::mqtt {
@@ -65,12 +65,11 @@ void Session::handle(const Publish& publish) {
   const auto opened = open_receipt(publish);
   if (!opened) return;
   const auto receipt = *opened;
-  if (!is_open_to_clients(topic)) {
+  if (!is_open_to_clients(topic) ||
+      !access_.publish(topic, publish, acknowledger_, receipt, loop().wall_clock(), once_)) {
     // MQTT 3 has no word for it, and a client that is told nothing would send it again (3.1.1: [MQTT-3.3.5-2]).
     return acknowledger_.finish(receipt, v5() ? ReasonCode::not_authorized : ReasonCode::success);
   }
-  if (!publisher_) publisher_ = std::make_unique<Publisher>(services_, client_number(client_id_));
-  publisher_->add(topic, publish, acknowledger_, receipt, loop().wall_clock(), once_);
   acknowledger_.finish(receipt, ReasonCode::success);
 }
 

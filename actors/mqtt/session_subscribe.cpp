@@ -14,8 +14,8 @@
 #include <unordered_set>
 
 #include "actors/mqtt/session.hpp"
-#include "actors/mqtt/subscription_requests.hpp"
 #include "actors/routing/shared_groups.hpp"
+#include "actors/sessions/subscription_requests.hpp"
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::mqtt {
@@ -94,6 +94,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   const auto& settings = services_.settings.mqtt_protocol;
   SubscriptionRequests<braid::Subscribe, Line> requests(services_.loops);
   SubscriptionRequests<ChangeSubscriptions, Line> changes(1);
+  Access::Subscriber subscriber;
   const auto take = [&](const SubscriptionRequest& request) {
     const std::size_t number = work->reasons.size();
     const auto answer = [&](ReasonCode reason) { work->reasons.push_back(static_cast<char>(reason)); };
@@ -101,10 +102,14 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     const bool shared = is_shared(request.filter);
     if (shared && request.options.no_local)
       return end_after_protocol_error(ReasonCode::protocol_error, "No Local on a shared subscription [MQTT-3.8.3-4]");
-    if (!lasting_ && !state_.filters.contains(request.filter)) {
-      if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(request.filter))
+    const Access::Subscriber granted = access_.subscribe(request.filter);
+    if (!granted) return answer(ReasonCode::not_authorized);
+    subscriber = granted;
+    const Bytes filter = access_.whole_filter(request.filter);
+    if (!lasting_ && !state_.filters.contains(filter.view())) {
+      if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);
-      state_.filters.insert(request.filter, state_.filters.empty() ? loop().random() : 0);
+      state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
     answer(static_cast<ReasonCode>(request.options.maximum_qos));
     // Retained messages are not for shared subscriptions (4.8.2).
@@ -117,14 +122,14 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     options.retain_as_published = request.options.retain_as_published || bridge_;
     options.subscription_identifier = work->subscription_identifier;
     if (lasting_) {
-      if (shared) lasting_->share_loops.insert(router_of(request.filter));
+      if (shared) note_shared(filter.view());
       changes.add({number, retain_handling}, 0)
-          .lines.push_back({Bytes::copy(request.filter), options, retain_handling != RetainHandling::do_not_send,
+          .lines.push_back({filter, options, retain_handling != RetainHandling::do_not_send,
                             retain_handling == RetainHandling::send_if_new});
       return;
     }
-    auto& to_router = requests.add({number, retain_handling}, router_of(request.filter));
-    to_router.filters.emplace_back(Bytes::copy(request.filter), options);
+    auto& to_router = requests.add({number, retain_handling}, router_of(filter.view()));
+    to_router.filters.emplace_back(filter, options);
     to_router.wants_retained = to_router.wants_retained || retain_handling != RetainHandling::do_not_send;
   };
   const bool all = take_lines<SubscriptionRequest>(
@@ -134,29 +139,31 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     ++work->missing;
     part.request.subscriber = SubscriberActor(SessionActor(this));
     const auto wanted = part.request.lines;
-    change_lasting(std::move(part.request), [this, work, wanted,
-                                             lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
-      for (std::size_t i = 0; i < lines.size(); ++i) {
-        const auto& [refused, existed, as_of] = reply.lines[i];
-        if (refused) work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
-        const RetainHandling handling = lines[i].retain_handling;
-        if (refused || handling == RetainHandling::do_not_send || (handling == RetainHandling::send_if_new && existed))
-          continue;
-        const auto& [filter, options, wants, if_new] = wanted[i];
-        if (existed) work->anew.push_back(filter);
-        work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, as_of});
-      }
-      subscribed(*work);
-    });
+    change_lasting(*subscriber.registry, std::move(part.request),
+                   [this, work, wanted, lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
+                     for (std::size_t i = 0; i < lines.size(); ++i) {
+                       const auto& [refused, existed, as_of] = reply.lines[i];
+                       if (refused) work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
+                       const RetainHandling handling = lines[i].retain_handling;
+                       if (refused || handling == RetainHandling::do_not_send ||
+                           (handling == RetainHandling::send_if_new && existed))
+                         continue;
+                       const auto& [filter, options, wants, if_new] = wanted[i];
+                       if (existed) work->anew.push_back(filter);
+                       work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, as_of});
+                     }
+                     subscribed(*work);
+                   });
   }
   for (auto& part : requests.parts()) {
     ++work->missing;
     part.request.session = state_.number;
-    part.request.client = client_number(client_id_);
+    part.request.client = client_number(access_.whole_id());
+    part.request.tenant = tenant_number_of_client(access_.whole_id());
     part.request.subscriber = SubscriberActor(SessionActor(this));
     const auto filters = part.request.filters;
     ask(
-        this, services_.routers[part.receiver], std::move(part.request),
+        this, (*subscriber.routers)[part.receiver], std::move(part.request),
         [this, work, filters, lines = std::move(part.lines)](const Subscribed& reply) {
           for (std::size_t i = 0; i < lines.size(); ++i) {
             const RetainHandling handling = lines[i].retain_handling;
@@ -175,12 +182,12 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
 }
 
 /// Of a session that outlives its connection the registry of clients has the subscriptions.
-void Session::change_lasting(ChangeSubscriptions request,
+void Session::change_lasting(const ClientRegistry& registry, ChangeSubscriptions request,
                              std::function<void(const SubscriptionsChanged& reply)> changed) {
-  request.client_id = client_id_;
+  request.client_id = access_.whole_id();
   request.session = state_.number;
   ask(
-      this, registry(), std::move(request),
+      this, registry, std::move(request),
       [this, changed = std::move(changed)](const SubscriptionsChanged& reply) {
         if (!reply.stored) return end(ReasonCode::unspecified_error, "the subscriptions cannot be stored");
         changed(reply);
@@ -231,13 +238,14 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
     const bool good = request.fault == TopicFault::none;
     work->reasons.push_back(static_cast<char>(good ? ReasonCode::success : ReasonCode::topic_filter_invalid));
     if (!good) return;
-    const Bytes filter = Bytes::copy(request.filter);
+    const Bytes filter = access_.whole_filter(request.filter);
     if (lasting_) {
       changes.add(work->reasons.size() - 1, 0).lines.push_back({filter});
+      lasting_->shared_filters.erase(filter.view());
       return forgotten.push_back(filter);
     }
-    requests.add(work->reasons.size() - 1, router_of(request.filter)).filters.push_back(filter);
-    if (state_.filters.erase(request.filter)) forgotten.push_back(filter);
+    requests.add(work->reasons.size() - 1, router_of(filter.view())).filters.push_back(filter);
+    if (state_.filters.erase(filter.view())) forgotten.push_back(filter);
   };
   const bool all = take_lines<UnsubscriptionRequest>(
       kept, lines, take, [this, work](const Bytes& rest) { this->unsubscribe(work, rest, rest.view()); });
@@ -245,7 +253,7 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   for (auto& part : changes.parts()) {
     ++work->missing;
     part.request.removes = true;
-    change_lasting(std::move(part.request),
+    change_lasting(access_.unsubscribe(), std::move(part.request),
                    [this, work, lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
                      for (std::size_t i = 0; i < lines.size(); ++i)
                        if (!reply.lines[i].existed)
@@ -257,7 +265,7 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
     ++work->missing;
     part.request.session = state_.number;
     ask(
-        this, services_.routers[part.receiver], std::move(part.request),
+        this, access_.router(part.receiver), std::move(part.request),
         [this, work, lines = std::move(part.lines)](const Unsubscribed& reply) {
           for (std::size_t i = 0; i < lines.size(); ++i)
             if (!reply.existed[i]) work->reasons[lines[i]] = static_cast<char>(ReasonCode::no_subscription_existed);

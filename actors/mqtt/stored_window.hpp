@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "actors/mqtt/outbound.hpp"
 #include "actors/routing/interface.hpp"
+#include "actors/sessions/outbound.hpp"
 #include "model/ids.hpp"
 
 namespace braid::mqtt {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "actors/health/node_health.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -23,7 +23,7 @@ constexpr std::size_t kStepsPerEnd = 20;
 
 }  // namespace
 
-QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, Services& services)
+QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services)
     : Pinned(config, loop),
       services_(services),
       loaded_memory_(services.budget, true),
@@ -32,11 +32,11 @@ QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, Services& 
   services_.health->reads("queues");
 }
 
-QueueHost spawn_queue_host(Services& services) {
+QueueHost spawn_queue_host(QueueServices& services) {
   return spawn_on<QueueHostActor>(services.loop, services);
 }
 
-void drain_queues(Services& services, std::function<void()> drained) {
+void drain_queues(QueueServices& services, std::function<void()> drained) {
   class Drainer final : public Pinned<caf::event_based_actor> {
    public:
     Drainer(caf::actor_config& config, Loop& loop, QueueHost host, std::function<void()> drained)

@@ -27,10 +27,10 @@
 #include <unordered_set>
 #include <vector>
 
+#include "actors/log/state_log.hpp"
 #include "actors/queues/interface.hpp"
+#include "actors/queues/services.hpp"
 #include "actors/queues/state_codec.hpp"
-#include "actors/services.hpp"
-#include "actors/state_log.hpp"
 #include "persistence/queue/queue.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/request_gate.hpp"
@@ -39,7 +39,7 @@ namespace braid {
 
 class QueueHostActor : public Pinned<QueueHost::base> {
  public:
-  QueueHostActor(caf::actor_config& config, Loop& loop, Services& services);
+  QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services);
   const char* name() const override { return "queue-host"; }
   /// Sessions and listeners have a handle of this actor and it has theirs: none of them would ever be destroyed.
   void on_exit() override;
@@ -247,7 +247,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   bool add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice);
   void restore(Row& row, Queue& queue, bool& sound) const;
 
-  Services& services_;
+  QueueServices& services_;
   std::map<ShardId, Shard> shards_;
   RequestGate gate_;  ///< open when the state has been read
 
@@ -285,10 +285,10 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::list<Arriving> arriving_;
 };
 
-QueueHost spawn_queue_host(Services& services);
+QueueHost spawn_queue_host(QueueServices& services);
 /// For the ordered end: calls `drained` on the loop when what was settled in its queues is on the disk.
-void drain_queues(Services& services, std::function<void()> drained);
+void drain_queues(QueueServices& services, std::function<void()> drained);
 /// The shard that has, or will have, the queue of this name.
-ShardId queue_shard(const Services& services, std::string_view name);
+ShardId queue_shard(const QueueServices& services, std::string_view name);
 
 }  // namespace braid

@@ -4,7 +4,7 @@
 // Queues are pumped at the end of the turn, once for all that the turn brought.
 #include <algorithm>
 
-#include "actors/health/health_watch.hpp"
+#include "actors/log/health/health_watch.hpp"
 #include "actors/queues/host.hpp"
 #include "runtime/log.hpp"
 

@@ -4,8 +4,8 @@
 // the disk; one that was lost with the power only means that the message comes again.
 #include <algorithm>
 
-#include "actors/health/health_watch.hpp"
-#include "actors/health/node_health.hpp"
+#include "actors/log/health/health_watch.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"

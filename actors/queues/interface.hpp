@@ -26,10 +26,10 @@
 
 namespace braid {
 
-struct Services;
+struct QueueServices;
 
 /// The loop whose host has (or will have) the queue of this name.
-std::size_t queue_loop(const Services&, std::string_view name);
+std::size_t queue_loop(const QueueServices&, std::string_view name);
 
 enum class QueueErrc : std::uint8_t {
   none = 0,

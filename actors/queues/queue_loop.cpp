@@ -7,12 +7,12 @@
 
 namespace braid {
 
-ShardId queue_shard(const Services& services, std::string_view name) {
+ShardId queue_shard(const QueueServices& services, std::string_view name) {
   const auto shards = static_cast<std::int32_t>(services.shard_homes.size());
   return ShardId(static_cast<std::uint32_t>(partition_for_key(name, shards).value));
 }
 
-std::size_t queue_loop(const Services& services, std::string_view name) {
+std::size_t queue_loop(const QueueServices& services, std::string_view name) {
   return services.loop_of(queue_shard(services, name));
 }
 

@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
+#include "actors/log/state_log.hpp"
 #include "actors/queues/interface.hpp"
-#include "actors/state_log.hpp"
 #include "persistence/queue/queue.hpp"
 
 namespace braid {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/routing/messages.hpp"
+#include "actors/log/published.hpp"
 #include "model/bytes.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -71,6 +71,11 @@ struct Subscribe {
   SubscriberActor subscriber;
   std::vector<std::pair<Bytes, SubscribeOptions>> filters;
   bool connected = true;
+  std::uint32_t tenant = 0;  ///< it gets names of this number only (model/tenant.hpp); 0: all
+};
+/// Those of many sessions at the start, when there may be a million and nobody wants to know what became of each.
+struct RestoreSubscriptions {
+  std::shared_ptr<std::vector<Subscribe>> requests;
 };
 struct Subscribed {
   std::vector<bool> existed;  ///< per filter: replaced a subscription
@@ -127,23 +132,14 @@ using RouterActor =
                      caf::replies_to<InterestChanged>::with<InterestNoted>,
                      caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
                      caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
-                     caf::replies_to<Redispatch>::with<Redispatched>>;
+                     caf::replies_to<Redispatch>::with<Redispatched>,
+                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>>;
 
 /// What No Local compares: the same for all connections and sessions of a client identifier [MQTT-3.8.3-3]. Never 0.
 inline std::uint64_t client_number(std::string_view client_id) {
   return std::hash<std::string_view>{}(client_id) | 1;
 }
 
-/// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so
-/// that the keeper's messages to a router are in the order of what it keeps. A record with an empty value clears its
-/// topic name [MQTT-3.3.1-6].
-struct Retain {
-  PublishBatch published;
-  StoreReceipt receipt;  ///< for its retained messages; without a waiter it has none
-};
-struct Retained {
-  std::uint32_t routers = 0;  ///< of loops that have subscribers near one of the names
-};
 /// How far the keeper has come; asked by routers for new subscriptions. All that it kept before is in front of the
 /// answer, all that it keeps later behind it: a subscription that comes into force with the answer gets every retained
 /// message once, from a look-up or live.
@@ -183,8 +179,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Redispatch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Redispatched)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindSubscribers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::SubscribersFound)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retain)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retained)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RestoreSubscriptions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MarkRetained)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RetainedMarked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindRetained)

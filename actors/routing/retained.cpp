@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 #include "actors/routing/retained.hpp"
 
-#include "actors/health/health_watch.hpp"
-#include "actors/mqtt/mapping.hpp"
-#include "actors/mqtt/sys_values.hpp"
+#include "actors/log/health/health_watch.hpp"
+#include "actors/routing/broker_names.hpp"
+#include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
@@ -259,7 +259,7 @@ bool RetainedKeeper::add_live(routing::RetainedIndex<Kept>::Place& at, StateSlic
   return at != index_.last;
 }
 
-RetainedActor spawn_retained(Services& services) {
+RetainedActor spawn_retained(RoutingServices& services) {
   return spawn_on<RetainedKeeper>(services.loop, services);
 }
 

@@ -18,12 +18,12 @@
 #include <memory>
 #include <vector>
 
-#include "actors/health/node_health.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/log/state_log.hpp"
 #include "actors/routing/interface.hpp"
 #include "actors/routing/retained_index.hpp"
+#include "actors/routing/services.hpp"
 #include "actors/routing/unsettled_messages.hpp"
-#include "actors/services.hpp"
-#include "actors/state_log.hpp"
 #include "model/batch_walker.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/request_gate.hpp"
@@ -32,7 +32,7 @@ namespace braid {
 
 class RetainedKeeper : public Pinned<RetainedActor::base> {
  public:
-  RetainedKeeper(caf::actor_config& config, Loop& loop, Services& services)
+  RetainedKeeper(caf::actor_config& config, Loop& loop, RoutingServices& services)
       : Pinned(config, loop),
         services_(services),
         index_(loop.random()),
@@ -96,7 +96,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   bool add_live(routing::RetainedIndex<Kept>::Place& at, StateSlice& slice) const;
   void count();
 
-  Services& services_;
+  RoutingServices& services_;
   routing::RetainedIndex<Kept> index_;
   DefinedMemory memory_;
   Unsettled unsettled_;
@@ -106,6 +106,6 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   Timer retry_;
 };
 
-RetainedActor spawn_retained(Services& services);
+RetainedActor spawn_retained(RoutingServices& services);
 
 }  // namespace braid

@@ -7,7 +7,7 @@
 
 namespace braid {
 
-Router::Router(caf::actor_config& config, Loop& loop, Services& services)
+Router::Router(caf::actor_config& config, Loop& loop, RoutingServices& services)
     : Pinned(config, loop), services_(services), index_(loop.random()), budget_(services.budget) {}
 
 Router::behavior_type Router::make_behavior() {
@@ -37,6 +37,7 @@ Router::behavior_type Router::make_behavior() {
         changes_at_once() ? work() : change_later(work);
         return later;
       },
+      [this](const RestoreSubscriptions& request) { return restore(request); },
   };
 }
 
@@ -87,7 +88,7 @@ void Router::go_on() {
   work_off();
 }
 
-RouterActor spawn_router(Loop& loop, Services& services) {
+RouterActor spawn_router(Loop& loop, RoutingServices& services) {
   return spawn_on<Router>(loop, services);
 }
 

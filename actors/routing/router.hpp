@@ -26,17 +26,18 @@
 #include <vector>
 
 #include "actors/routing/interface.hpp"
+#include "actors/routing/services.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/routing/subscription_index.hpp"
-#include "actors/services.hpp"
 #include "model/batch_walker.hpp"
+#include "model/tenant.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
 
 class Router : public Pinned<RouterActor::base> {
  public:
-  Router(caf::actor_config& config, Loop& loop, Services& services);
+  Router(caf::actor_config& config, Loop& loop, RoutingServices& services);
   static constexpr std::size_t steps_per_turn = 8192;
   const char* name() const override { return "router"; }
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
@@ -55,9 +56,14 @@ class Router : public Pinned<RouterActor::base> {
     std::uint32_t subscriptions = 0;
     bool connected = true;
     bool busy = false;
+    std::uint32_t tenant = 0;
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
     std::uint64_t last_record = 0;  ///< record whose delivery is the last of `pending`
+
+    bool is_foreign(const Bytes& name) const {
+      return tenant != 0 && tenant != tenant_number_of_mqtt_name(name.view());
+    }
   };
 
   // router.cpp
@@ -155,6 +161,11 @@ class Router : public Pinned<RouterActor::base> {
     std::deque<std::function<void(std::uint64_t as_of)>> changes;
   };
   caf::result<Subscribed> subscribe(const Subscribe& request);
+  caf::result<Subscribed> restore(const RestoreSubscriptions& request);
+  void announce(const Subscribe& request, InterestChanged& news);
+  /// Adds to the newest changes, which come into force when all loops have the news.
+  caf::result<Subscribed> put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
+                                         std::function<Subscribed(std::uint64_t)> change);
   Subscribed put(const Subscribe& request, std::uint64_t as_of);
   /// Runs `change(request)` when all that came before it is in force.
   template <class Reply, class Request, class Change>
@@ -180,7 +191,7 @@ class Router : public Pinned<RouterActor::base> {
   static std::uint32_t high_half(std::uint64_t number) { return static_cast<std::uint32_t>(number >> 32); }
   static std::uint32_t low_half(std::uint64_t number) { return static_cast<std::uint32_t>(number); }
 
-  Services& services_;
+  RoutingServices& services_;
   routing::SubscriptionIndex index_;
   routing::SharedGroups groups_;
   std::vector<std::uint32_t> matched_groups_;  ///< of the record that is being matched
@@ -215,6 +226,6 @@ caf::result<Reply> Router::in_order(const Request& request, Change change) {
   return later;
 }
 
-RouterActor spawn_router(Loop& loop, Services& services);
+RouterActor spawn_router(Loop& loop, RoutingServices& services);
 
 }  // namespace braid

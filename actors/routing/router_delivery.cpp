@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 //
 // From a published batch to one message for each session that gets any of it.
-#include "actors/damaged_batch.hpp"
-#include "actors/inflation.hpp"
-#include "actors/mqtt/mapping.hpp"
+#include "actors/core/damaged_batch.hpp"
+#include "actors/core/inflation.hpp"
+#include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "runtime/turn_time.hpp"
@@ -173,6 +173,7 @@ void Router::deliver(Routing& routing, std::span<const routing::Posting> posting
       continue;
     }
     auto& subscriber = subscribers_[posting.subscriber()];
+    if (subscriber.is_foreign(routing.topic)) continue;
     if (routing.name != 0 && is_lasting(subscriber.session)) {
       const ShardId shard = shard_of(queue_of_session(subscriber.session));
       if (!is_wanted_once(routing, shard.value, shard)) continue;
@@ -196,7 +197,7 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
   const routing::Posting* chosen = groups_.choose(group, [&](const routing::Posting& member) {
     const auto& subscriber = subscribers_[member.subscriber()];
     spend(1);
-    if (member.subscriber() == besides) return Standing::unfit;
+    if (member.subscriber() == besides || subscriber.is_foreign(publication->topic)) return Standing::unfit;
     if (subscriber.connected) return subscriber.busy ? Standing::busy : Standing::ready;
     // Who is away gets what a session keeps.
     const bool kept = std::min(member.qos(), publication->qos) != 0 || services_.settings.mqtt_protocol.queue_qos0;

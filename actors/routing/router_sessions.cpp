@@ -5,7 +5,7 @@
 // a few hundred entries in the journal.
 #include <algorithm>
 
-#include "actors/mqtt/delivery_record.hpp"
+#include "actors/routing/delivery_record.hpp"
 #include "actors/routing/router.hpp"
 #include "runtime/log.hpp"
 

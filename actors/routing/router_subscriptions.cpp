@@ -38,8 +38,9 @@ const std::shared_ptr<Router::Changes>& Router::newest_changes() {
 }
 
 void Router::change_later(std::function<void()> change) {
-  newest_changes()->only_new = false;
-  newest_changes()->changes.push_back([change = std::move(change)](std::uint64_t) { change(); });
+  Changes& lot = *newest_changes();
+  lot.only_new = false;
+  lot.changes.push_back([change = std::move(change)](std::uint64_t) { change(); });
   go_on_changing();
 }
 
@@ -83,19 +84,38 @@ bool Router::change_subscriptions() {
 
 // -- changes ----------------------------------------------------------------------------------------------------------
 
-caf::result<Subscribed> Router::subscribe(const Subscribe& request) {
-  InterestChanged news{loop().index(), true};
+void Router::announce(const Subscribe& request, InterestChanged& news) {
   for (const auto& [filter, options] : request.filters) {
     const auto wanted = indexed(filter.view());
     note(news, wanted, index_.announce(wanted));
   }
+}
+
+caf::result<Subscribed> Router::subscribe(const Subscribe& request) {
+  InterestChanged news{loop().index(), true};
+  announce(request, news);
   if (changes_at_once() && news.empty() && !request.wants_retained) return put(request, 0);
-  const auto promise = std::make_shared<Promise<Subscribed>>(this);
-  const auto later = promise->later();
   const auto lot = newest_changes();
   lot->wants_retained = lot->wants_retained || request.wants_retained;
   if (request.subscriber) lot->sessions.push_back(request.subscriber.id());
-  lot->changes.push_back([this, promise, request](std::uint64_t as_of) { promise->deliver(put(request, as_of)); });
+  return put_when_known(lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); });
+}
+
+caf::result<Subscribed> Router::restore(const RestoreSubscriptions& request) {
+  InterestChanged news{loop().index(), true};
+  for (const Subscribe& each : *request.requests) announce(each, news);
+  return put_when_known(newest_changes(), news, [this, request](std::uint64_t) {
+    for (const Subscribe& each : *request.requests) put(each, 0);
+    return Subscribed{};
+  });
+}
+
+caf::result<Subscribed> Router::put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
+                                               std::function<Subscribed(std::uint64_t)> change) {
+  const auto promise = std::make_shared<Promise<Subscribed>>(this);
+  const auto later = promise->later();
+  lot->changes.push_back(
+      [promise, change = std::move(change)](std::uint64_t as_of) { promise->deliver(change(as_of)); });
   if (!news.empty()) lot->awaited += services_.routers.size();
   tell_interest(news, [this, lot] {
     --lot->awaited;
@@ -198,6 +218,7 @@ std::uint32_t Router::slot_for(const Subscribe& request) {
   const std::uint32_t slot = subscribers_.take();
   subscribers_[slot].session = request.session;
   subscribers_[slot].client = request.client;
+  subscribers_[slot].tenant = request.tenant;
   subscribers_[slot].actor = request.subscriber;
   subscribers_[slot].connected = request.connected;
   slots_.insert(high_half(request.session), low_half(request.session), slot);

@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 
-#include "actors/connection_gate.hpp"
+#include "actors/core/connection_gate.hpp"
 #include "actors/tls/certificate_watch.hpp"
 #include "actors/tls/handshake_queue.hpp"
 #include "runtime/stream.hpp"

@@ -105,7 +105,8 @@ void CertificateWatch::warn_of_expiry() {
     for (const std::int64_t news_s : {warn_from_s, each.until_s})
       if (news_s > now_s) next_warning_s_ = std::min(next_warning_s_, news_s);
   }
-  metrics_.tls_expiry_s = static_cast<std::uint64_t>(std::max<std::int64_t>(first_end_s, 0));
+  if (!current->validities().empty())
+    metrics_.tls_expiry_s = static_cast<std::uint64_t>(std::max<std::int64_t>(first_end_s, 0));
 }
 
 }  // namespace braid::tls

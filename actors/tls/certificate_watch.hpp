@@ -8,7 +8,7 @@
 #include <mutex>
 #include <string>
 
-#include "actors/metrics.hpp"
+#include "actors/core/metrics.hpp"
 #include "actors/tls/files.hpp"
 #include "runtime/loop.hpp"
 

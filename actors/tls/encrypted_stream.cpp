@@ -33,7 +33,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
         metrics_(metrics),
         tcp_(std::move(tcp)),
         engine_(std::move(engine)),
-        facts_{engine_->server_name()},
+        facts_{engine_->server_name(), engine_->take_user()},
         engine_bytes_(kEngineBytes + kBytesPerHandshakeByte * handshake_bytes) {
     tcp_->local_address();  // it is remembered, and the socket may be gone when the session asks
     tcp_->set_marks(0, 0);

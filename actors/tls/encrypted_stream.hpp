@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "actors/metrics.hpp"
+#include "actors/core/metrics.hpp"
 #include "codecs/tls/engine.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/stream.hpp"

@@ -42,6 +42,9 @@ Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
   if (!settings.client_ca.empty()) credentials.client_ca = read("tls.client_ca", settings.client_ca);
   if (!settings.crl.empty()) credentials.crl = read("tls.crl", settings.crl);
   credentials.client_certificate_required = settings.client_certificates != ClientCertificates::wanted;
+  static_assert(static_cast<int>(UserField::none) == static_cast<int>(CertificateUser::none));
+  credentials.user_field = static_cast<UserField>(settings.user_from);
+  if (!settings.psk_file.empty()) credentials.shared_keys = read("tls.psk_file", settings.psk_file);
   if (!first_error.empty()) return Unexpected{first_error};
   return credentials;
 }

@@ -5,8 +5,8 @@
 #include <memory>
 #include <unordered_map>
 
-#include "actors/topic_bridge/names.hpp"
 #include "actors/topic_bridge/records.hpp"
+#include "actors/vhosts/topic_names.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/batch_builder.hpp"
 #include "model/murmur2.hpp"
@@ -30,7 +30,7 @@ bool passing(Errc error) {
 
 class Bridge : public Pinned<TopicBridge::base> {
  public:
-  Bridge(caf::actor_config& config, Loop& loop, Services& services)
+  Bridge(caf::actor_config& config, Loop& loop, VhostServices& services)
       : Pinned(config, loop), services_(services), client_(bridge_client()) {}
   const char* name() const override { return "amqp-topic-bridge"; }
 
@@ -328,7 +328,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     }
   }
 
-  Services& services_;
+  VhostServices& services_;
   std::uint64_t client_;
   std::unordered_map<std::uint64_t, StartBridge> sources_;  ///< by the number of their consumer
   std::uint64_t next_source_ = 1;
@@ -344,7 +344,7 @@ class Bridge : public Pinned<TopicBridge::base> {
 
 }  // namespace
 
-TopicBridge spawn_topic_bridge(Services& services) {
+TopicBridge spawn_topic_bridge(VhostServices& services) {
   return spawn_on<Bridge>(services.loop, services);
 }
 

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "actors/record_headers.hpp"
+#include "actors/core/record_headers.hpp"
 #include "codecs/mqtt/properties.hpp"
 
 namespace braid::amqp {

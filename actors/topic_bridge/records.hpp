@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/amqp/message_record.hpp"
 #include "actors/routing/interface.hpp"
+#include "actors/vhosts/message_record.hpp"
 #include "model/batch_builder.hpp"
 #include "model/record_format.hpp"
 

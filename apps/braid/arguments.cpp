@@ -25,12 +25,15 @@ class Parser {
         "  braid serve --config braid.yaml --set listeners.mqtt.port=1884\n"
         "  braid topic create sensors --partitions 3\n"
         "  braid topic list -o json\n\n"
+        "Commands log in with BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN.\n"
         "Exit codes: 0 ok, 1 error, 2 usage, 3 unhealthy, 4 not found.");
     add_serve();
     add_health();
     add_topic();
     add_vhost();
     add_policy();
+    add_user();
+    add_acl();
     add_settings();
     command(app_, "version", "Print the version", Command::version, "");
   }
@@ -180,6 +183,95 @@ class Parser {
       sub->add_option("--vhost", arguments_.vhost, "The virtual host (default /)")->type_name("NAME");
       sub->add_flag("--operator", arguments_.policy_of_operator,
                     "Operator policies: limits that other policies and arguments cannot go beyond");
+      add_broker(sub);
+      add_output(sub);
+    }
+  }
+
+  void add_user() {
+    UserArguments& given = arguments_.user;
+    auto* user = group("user", "Create, change, list and delete the users of all protocols");
+    auto* create = command(*user, "create", "Create a user", Command::user_create,
+                           "  braid user create ada --password-file ada.txt --role operators\n"
+                           "  braid user create pump-7 --no-password --tenant plant");
+    auto* set = command(*user, "set", "Change a user; what is not named stays", Command::user_set,
+                        "  braid user set ada --password-file -");
+    auto* list = command(*user, "list", "List the users", Command::user_list, "  braid user list -o yaml");
+    auto* remove = command(*user, "delete", "Delete a user and its rules, and end its connections",
+                           Command::user_delete, "  braid user delete ada");
+    auto* token = command(*user, "token", "Print a new token for a user's scripts; the one before ends",
+                          Command::user_token, "  export BRAID_TOKEN=$(braid user token deploy)");
+    token->add_flag("--revoke", given.revoke_token, "End it, and make no other");
+    auto* take = command(*user, "import", "Take over Mosquitto's password file", Command::user_import,
+                         "  braid user import /etc/mosquitto/passwd");
+    take->add_option("FILE", arguments_.file)->required()->type_name("");
+    auto* reset = command(*user, "reset", "On a stopped broker's data: make an administrator with a new password",
+                          Command::user_reset, "  braid user reset --config braid.yaml");
+    reset->add_option("NAME", given.name, "The user's name (default admin)")->type_name("");
+    add_settings_sources(reset);
+    for (auto* sub : {create, set, remove, token})
+      sub->add_option("NAME", given.name, "The user's name")->required()->type_name("");
+    for (auto* sub : {create, set, reset})
+      sub->add_option("--password-file", given.password_file,
+                      "Its first line is the password; - reads the standard input")
+          ->type_name("FILE");
+    for (auto* sub : {create, set}) {
+      sub->add_flag("--no-password", given.no_password, "It has a certificate, a key or a token instead")
+          ->excludes("--password-file");
+      sub->add_option("--role", given.roles, "Once for each; administrator and monitoring need no rules")
+          ->type_name("NAME")
+          ->expected(1)
+          ->take_all()
+          ->allow_extra_args(false);
+      sub->add_option("--tenant", given.tenant, "It sees this virtual host and its names only")->type_name("NAME");
+    }
+    set->add_flag("--no-roles", given.no_roles, "Take all of its roles")->excludes("--role");
+    set->add_flag("--no-tenant", given.no_tenant, "Bind it to none")->excludes("--tenant");
+    for (auto* sub : {create, set, list, remove, token, take}) {
+      add_broker(sub);
+      add_output(sub);
+    }
+  }
+
+  void add_acl() {
+    RuleArguments& given = arguments_.rule;
+    auto* acl = group("acl", "Say who may do what, over all protocols");
+    auto* allow = command(*acl, "allow", "Add a rule that allows", Command::acl_allow,
+                          "  braid acl allow ada read,write 'topic:orders*'\n"
+                          "  braid acl allow role:devices write 'mqtt:sensors/%u/#' --from 10.0.0.0/8\n"
+                          "  braid acl allow worker all 'queue:~^jobs' --vhost dev");
+    auto* deny = command(*acl, "deny", "Add a rule that denies; it wins over all others", Command::acl_deny,
+                         "  braid acl deny '*' delete 'topic:*'");
+    auto* remove = command(*acl, "remove", "Remove a rule", Command::acl_remove,
+                           "  braid acl remove allow ada write 'topic:orders*'");
+    remove->add_option("EFFECT", given.effect, "allow or deny")->required()->type_name("");
+    auto* list = command(*acl, "list", "List the rules", Command::acl_list, "  braid acl list -o json");
+    auto* test = command(*acl, "test", "Say whether a user may, and which rule decides; exit code 1 if not",
+                         Command::acl_test, "  braid acl test ada write topic:orders");
+    test->add_option("USER", given.subject)->required()->type_name("");
+    test->add_option("--client-id", given.client_id, "For rules with %c")->type_name("ID");
+    auto* take = command(*acl, "import", "Add the rules of Mosquitto's ACL file", Command::acl_import,
+                         "  braid acl import /etc/mosquitto/acl");
+    take->add_option("FILE", arguments_.file)->required()->type_name("");
+    auto* give =
+        command(*acl, "export", "Print MQTT's rules as such a file", Command::acl_export, "  braid acl export > acl");
+    for (auto* sub : {allow, deny, remove})
+      sub->add_option("SUBJECT", given.subject, "A user, role:NAME, or * for everybody")->required()->type_name("");
+    for (auto* sub : {allow, deny, remove, test}) {
+      sub->add_option("VERB", given.verbs,
+                      "read, write, create, delete, alter, describe, describe_configs, alter_configs, configure, all")
+          ->required()
+          ->type_name("");
+      sub->add_option("RESOURCE", given.resource,
+                      "cluster, or KIND:NAME of topic, group, transactional_id, mqtt, queue, exchange, routing_key")
+          ->required()
+          ->type_name("");
+      sub->add_option("--from", given.from, "Where the client is")->type_name("ADDRESS[/BITS]");
+      sub->add_option("--vhost", given.vhost, "Of a queue, an exchange or a routing key (default /)")
+          ->type_name("NAME");
+      sub->add_option("--exchange", given.exchange, "Of a routing key")->type_name("NAME");
+    }
+    for (auto* sub : {allow, deny, remove, list, test, take, give}) {
       add_broker(sub);
       add_output(sub);
     }

@@ -25,6 +25,20 @@ enum class Command {
   policy_set,
   policy_list,
   policy_delete,
+  user_create,
+  user_set,
+  user_list,
+  user_delete,
+  user_token,
+  user_reset,
+  user_import,
+  acl_import,
+  acl_allow,
+  acl_deny,
+  acl_remove,
+  acl_list,
+  acl_test,
+  acl_export,
   settings_show,
   settings_reference,
   metrics_reference,
@@ -37,6 +51,18 @@ enum class OutputForm { table, json, yaml };
 struct ClientTlsFiles {
   std::string ca;                ///< empty: the system's authorities
   std::string certificate, key;  ///< of this client; empty: it has none
+};
+
+struct UserArguments {
+  std::string name = "admin";
+  std::string password_file, tenant;
+  std::vector<std::string> roles;
+  bool no_password = false, no_roles = false, no_tenant = false, revoke_token = false;
+};
+
+/// Empty: not said.
+struct RuleArguments {
+  std::string effect, subject, verbs, resource, from, vhost, exchange, client_id;
 };
 
 struct Arguments {
@@ -58,6 +84,10 @@ struct Arguments {
   std::int32_t policy_priority = 0;
   bool policy_of_operator = false;
   std::vector<std::string> policy_definition;  ///< name=value
+
+  UserArguments user;
+  RuleArguments rule;
+  std::string file;  ///< to import
 };
 
 struct ParsedArguments {

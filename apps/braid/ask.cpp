@@ -1,6 +1,9 @@
 // Braid, Apache-2.0.
 #include "apps/braid/ask.hpp"
 
+#include <fstream>
+#include <iostream>
+
 #include "apps/braid/exit_codes.hpp"
 #include "apps/braid/output.hpp"
 
@@ -9,6 +12,19 @@ namespace braid {
 int complain(std::ostream& err, const ClientError& error) {
   err << "braid: " << error.text << '\n';
   return error.exit_code;
+}
+
+Result<std::string, ClientError> read_input(const std::string& file) {
+  constexpr std::size_t most_bytes = 16 << 20;
+  std::ifstream named;
+  if (file != "-") named.open(file, std::ios::binary);
+  std::istream& in = file == "-" ? std::cin : named;
+  std::string text;
+  for (char part[4096]; text.size() <= most_bytes && in.read(part, sizeof part).gcount() > 0;)
+    text.append(part, static_cast<std::size_t>(in.gcount()));
+  if (!in.eof())
+    return Unexpected{ClientError{exit_code::error, "'" + file + "' cannot be read, or is larger than 16MiB"}};
+  return text;
 }
 
 std::string text_of(const Json& object, std::string_view name) {

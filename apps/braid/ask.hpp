@@ -16,6 +16,9 @@ namespace braid {
 /// Says what went wrong; returns the exit code.
 int complain(std::ostream& err, const ClientError& error);
 
+/// A file of up to 16 MiB; "-" is the standard input.
+Result<std::string, ClientError> read_input(const std::string& file);
+
 /// A member as text, for a table.
 std::string text_of(const Json& object, std::string_view name);
 

@@ -35,8 +35,10 @@ ClientError refused(int status, const std::string& body) {
     }
   }
   if (message.empty()) message = "the broker answered with status " + std::to_string(status);
+  if (status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
   // A path that does not exist is not a topic that does not exist: then this is no broker, or another version.
-  const bool not_found = code == "unknown_topic" || code == "unknown_partition";
+  const bool not_found =
+      code == "unknown_topic" || code == "unknown_partition" || code == "unknown_user" || code == "unknown_rule";
   return {not_found       ? exit_code::not_found
           : status == 503 ? exit_code::unhealthy
                           : exit_code::error,
@@ -86,10 +88,15 @@ Result<Json, ClientError> AdminClient::request(const std::string& method, const 
         ClientError{exit_code::usage, "--certificate and --key: expected a certificate and its key in PEM form"}};
   client->set_connection_timeout(connect_timeout_s);
   client->set_read_timeout(answer_timeout_s);
+  const char *user = std::getenv("BRAID_USER"), *password = std::getenv("BRAID_PASSWORD");
+  if (const char* token = std::getenv("BRAID_TOKEN"); token && *token)
+    client->set_bearer_token_auth(token);
+  else if (user && *user)
+    client->set_basic_auth(user, password ? password : "");
   httplib::Request request;
   request.method = method;
   request.path = path;
-  if (method == "POST" || method == "PUT") {
+  if (method == "POST" || method == "PUT" || method == "PATCH") {
     request.body = body;
     request.set_header("Content-Type", "application/json");
   }

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "actors/admin/json.hpp"
 #include "apps/braid/arguments.hpp"
+#include "config/json.hpp"
 #include "model/result.hpp"
 
 namespace braid {
@@ -22,7 +22,7 @@ class AdminClient {
   /// `broker` is "host:port" or "https://host:port"; the error is for the user.
   static Result<AdminClient, ClientError> to(const std::string& broker, const ClientTlsFiles& tls);
 
-  /// The body of a 2xx answer. `path` begins with '/'; `body` is sent when `method` is POST or PUT.
+  /// The body of a 2xx answer. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH.
   Result<Json, ClientError> request(const std::string& method, const std::string& path,
                                     const std::string& body = {}) const;
 

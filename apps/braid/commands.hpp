@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include "apps/braid/arguments.hpp"
+#include "config/load.hpp"
 
 namespace braid {
 
@@ -24,6 +25,20 @@ int vhost_delete(const Arguments& arguments, std::ostream& out, std::ostream& er
 int policy_set(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int policy_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int policy_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
+
+int user_put(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int user_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int user_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int user_token(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int user_reset(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int mosquitto_import(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int acl_change(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int acl_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int acl_test(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int acl_export(const Arguments& arguments, std::ostream& out, std::ostream& err);
+
+/// The settings, or nothing after the mistakes have been printed.
+std::optional<LoadedSettings> load_or_complain(const Arguments& arguments, std::ostream& err);
 
 /// Reads the command line and runs what it names.
 int run(int count, const char* const* words, std::ostream& out, std::ostream& err);

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/admin/json.hpp"
 #include "apps/braid/arguments.hpp"
+#include "config/json.hpp"
 
 namespace braid {
 

@@ -1,4 +1,5 @@
 // Braid, Apache-2.0.
+#include "actors/admin/metrics_detail.hpp"
 #include "actors/metrics/table.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/exit_codes.hpp"
@@ -37,13 +38,37 @@ int run(int count, const char* const* words, std::ostream& out, std::ostream& er
       return policy_list(arguments, out, err);
     case Command::policy_delete:
       return policy_delete(arguments, out, err);
+    case Command::user_create:
+    case Command::user_set:
+      return user_put(arguments, out, err);
+    case Command::user_list:
+      return user_list(arguments, out, err);
+    case Command::user_delete:
+      return user_delete(arguments, out, err);
+    case Command::user_token:
+      return user_token(arguments, out, err);
+    case Command::user_reset:
+      return user_reset(arguments, out, err);
+    case Command::user_import:
+    case Command::acl_import:
+      return mosquitto_import(arguments, out, err);
+    case Command::acl_allow:
+    case Command::acl_deny:
+    case Command::acl_remove:
+      return acl_change(arguments, out, err);
+    case Command::acl_list:
+      return acl_list(arguments, out, err);
+    case Command::acl_test:
+      return acl_test(arguments, out, err);
+    case Command::acl_export:
+      return acl_export(arguments, out, err);
     case Command::settings_show:
       return settings_show(arguments, out, err);
     case Command::settings_reference:
       out << settings_reference();
       return exit_code::ok;
     case Command::metrics_reference:
-      out << metrics_reference();
+      out << metrics_reference() + detail_reference();
       return exit_code::ok;
     case Command::version:
       out << "braid " << version << "\n";

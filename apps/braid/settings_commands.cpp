@@ -8,7 +8,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "actors/broker.hpp"
+#include "actors/node/broker.hpp"
 #include "actors/tls/files.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/exit_codes.hpp"
@@ -44,8 +44,9 @@ std::map<std::string, std::string> read_environment() {
   return environment;
 }
 
-/// The settings, or nothing after the mistakes have been printed.
-std::optional<LoadedSettings> load(const Arguments& arguments, std::ostream& err) {
+}  // namespace
+
+std::optional<LoadedSettings> load_or_complain(const Arguments& arguments, std::ostream& err) {
   SettingsSources sources;
   sources.environment = read_environment();
   sources.flags = arguments.settings;
@@ -66,13 +67,11 @@ std::optional<LoadedSettings> load(const Arguments& arguments, std::ostream& err
   return std::nullopt;
 }
 
-}  // namespace
-
 int serve(const Arguments& arguments, std::ostream& out, std::ostream& err) {
-  const auto loaded = load(arguments, err);
+  const auto loaded = load_or_complain(arguments, err);
   if (!loaded) return exit_code::error;
   if (arguments.check_only) {
-    if (const TlsSettings& files = loaded->settings.tls; !files.certificate.empty()) {
+    if (const TlsSettings& files = loaded->settings.tls; files.is_set()) {
       if (const auto fit = tls::load_files(files); !fit) {
         err << "braid: " << fit.error() << '\n';
         return exit_code::error;
@@ -85,7 +84,7 @@ int serve(const Arguments& arguments, std::ostream& out, std::ostream& err) {
 }
 
 int settings_show(const Arguments& arguments, std::ostream& out, std::ostream& err) {
-  const auto loaded = load(arguments, err);
+  const auto loaded = load_or_complain(arguments, err);
   if (!loaded) return exit_code::error;
   const auto shown = show_settings(*loaded);
   if (arguments.output == OutputForm::table) {

@@ -10,12 +10,16 @@
 #include "codecs/kafka/api_keys.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/alter_configs.hpp"
+#include "codecs/kafka/messages/alter_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
+#include "codecs/kafka/messages/create_acls.hpp"
 #include "codecs/kafka/messages/create_partitions.hpp"
 #include "codecs/kafka/messages/create_topics.hpp"
+#include "codecs/kafka/messages/delete_acls.hpp"
 #include "codecs/kafka/messages/delete_groups.hpp"
 #include "codecs/kafka/messages/delete_records.hpp"
 #include "codecs/kafka/messages/delete_topics.hpp"
+#include "codecs/kafka/messages/describe_acls.hpp"
 #include "codecs/kafka/messages/describe_client_quotas.hpp"
 #include "codecs/kafka/messages/describe_cluster.hpp"
 #include "codecs/kafka/messages/describe_configs.hpp"
@@ -23,6 +27,7 @@
 #include "codecs/kafka/messages/describe_log_dirs.hpp"
 #include "codecs/kafka/messages/describe_producers.hpp"
 #include "codecs/kafka/messages/describe_topic_partitions.hpp"
+#include "codecs/kafka/messages/describe_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/elect_leaders.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/find_coordinator.hpp"
@@ -41,6 +46,8 @@
 #include "codecs/kafka/messages/offset_fetch.hpp"
 #include "codecs/kafka/messages/offset_for_leader_epoch.hpp"
 #include "codecs/kafka/messages/produce.hpp"
+#include "codecs/kafka/messages/sasl_authenticate.hpp"
+#include "codecs/kafka/messages/sasl_handshake.hpp"
 #include "codecs/kafka/messages/sync_group.hpp"
 
 namespace braid::kafka {
@@ -87,15 +94,20 @@ using Apis = ApiList<
     Api<ApiKey::sync_group, SyncGroupRequest, SyncGroupResponse>,
     Api<ApiKey::describe_groups, DescribeGroupsRequest, DescribeGroupsResponse>,
     Api<ApiKey::list_groups, ListGroupsRequest, ListGroupsResponse>,
+    Api<ApiKey::sasl_handshake, SaslHandshakeRequest, SaslHandshakeResponse>,
     Api<ApiKey::api_versions, ApiVersionsRequest, ApiVersionsResponse>,
     Api<ApiKey::create_topics, CreateTopicsRequest, CreateTopicsResponse>,
     Api<ApiKey::delete_topics, DeleteTopicsRequest, DeleteTopicsResponse>,
     Api<ApiKey::delete_records, DeleteRecordsRequest, DeleteRecordsResponse>,
     Api<ApiKey::init_producer_id, InitProducerIdRequest, InitProducerIdResponse>,
     Api<ApiKey::offset_for_leader_epoch, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>,
+    Api<ApiKey::describe_acls, DescribeAclsRequest, DescribeAclsResponse>,
+    Api<ApiKey::create_acls, CreateAclsRequest, CreateAclsResponse>,
+    Api<ApiKey::delete_acls, DeleteAclsRequest, DeleteAclsResponse>,
     Api<ApiKey::describe_configs, DescribeConfigsRequest, DescribeConfigsResponse>,
     Api<ApiKey::alter_configs, AlterConfigsRequest, AlterConfigsResponse>,
     Api<ApiKey::describe_log_dirs, DescribeLogDirsRequest, DescribeLogDirsResponse>,
+    Api<ApiKey::sasl_authenticate, SaslAuthenticateRequest, SaslAuthenticateResponse>,
     Api<ApiKey::create_partitions, CreatePartitionsRequest, CreatePartitionsResponse>,
     Api<ApiKey::delete_groups, DeleteGroupsRequest, DeleteGroupsResponse>,
     Api<ApiKey::elect_leaders, ElectLeadersRequest, ElectLeadersResponse>,
@@ -104,6 +116,9 @@ using Apis = ApiList<
     Api<ApiKey::offset_delete, OffsetDeleteRequest, OffsetDeleteResponse>,
     Api<ApiKey::describe_client_quotas, DescribeClientQuotasRequest, DescribeClientQuotasResponse>,
     Api<ApiKey::alter_client_quotas, AlterClientQuotasRequest, AlterClientQuotasResponse>,
+    Api<ApiKey::describe_user_scram_credentials, DescribeUserScramCredentialsRequest,
+        DescribeUserScramCredentialsResponse>,
+    Api<ApiKey::alter_user_scram_credentials, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
     Api<ApiKey::describe_cluster, DescribeClusterRequest, DescribeClusterResponse>,
     Api<ApiKey::describe_producers, DescribeProducersRequest, DescribeProducersResponse>,
     Api<ApiKey::list_config_resources, ListConfigResourcesRequest, ListConfigResourcesResponse>,

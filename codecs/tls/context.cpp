@@ -13,6 +13,9 @@ namespace {
 // Only what has forward secrecy and authenticates what it encrypts. Named here, so that no openssl.cnf adds to it.
 constexpr const char* kCiphers12 = "ECDHE+AESGCM:ECDHE+CHACHA20";
 constexpr const char* kCiphers13 = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+/// With pre-shared keys. They come first, since a client offers them only if it has one. The last two have no forward
+/// secrecy, and are all that the smallest devices can do.
+constexpr const char* kSharedKeyCiphers12 = "ECDHE-PSK-CHACHA20-POLY1305:PSK-AES128-GCM-SHA256:PSK-AES128-CCM:";
 /// No finite fields: with the largest a client would choose to cost a hundred handshakes.
 constexpr const char* kGroups = "X25519:P-256:P-384:P-521";
 /// 112 bits: RSA from 2048 bits, no SHA-1.
@@ -71,6 +74,8 @@ struct Context::Parts {
   std::vector<Owned<X509>> authorities;
   Owned<X509_STORE> trusted = own(X509_STORE_new());
   std::vector<Validity> validities;
+  std::optional<SharedKeys> shared_keys;
+  UserField user_field = UserField::none;
 
   const Identity* identity_named(std::string_view name) const {
     // To OpenSSL a dot in front means any name below.
@@ -82,6 +87,7 @@ struct Context::Parts {
 
   static int choose_identity(SSL* ssl, void* self) {
     const auto& parts = *static_cast<const Parts*>(self);
+    if (parts.identities.empty()) return 1;
     const char* const dialled = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
     const Identity* const named = dialled ? parts.identity_named(dialled) : nullptr;
     return (named ? *named : parts.identities.front()).show_on(ssl) ? 1 : 0;
@@ -120,6 +126,18 @@ struct Context::Parts {
     return ok;
   }
 
+  Outcome<std::string> add_shared_keys(const PemFile& file) {
+    auto keys = parse_shared_keys(file);
+    if (!keys) return Unexpected{keys.error()};
+    shared_keys = std::move(*keys);
+    // To TLS 1.3 a key is a session, and where certificates are asked for OpenSSL takes none without this.
+    constexpr unsigned char sessions[] = "braid";
+    if (SSL_CTX_set_session_id_context(common.get(), sessions, sizeof sessions) != 1 ||
+        SSL_CTX_set_cipher_list(common.get(), (std::string(kSharedKeyCiphers12) + kCiphers12).c_str()) != 1)
+      return Unexpected{file.name + " cannot be used (" + take_error() + ")"};
+    return ok;
+  }
+
   Outcome<std::string> add_revocation_lists(const PemFile& file) {
     const auto lists = parse_revocation_lists(file);
     if (!lists) return Unexpected{lists.error()};
@@ -145,7 +163,7 @@ Context::Context() : parts_(std::make_unique<Parts>()) {}
 Context::~Context() = default;
 
 Result<std::shared_ptr<const Context>, std::string> Context::make(const Credentials& credentials) {
-  if (credentials.identities.empty()) return Unexpected{"no certificate is named"};
+  if (credentials.identities.empty() && !credentials.shared_keys) return Unexpected{"no certificate is named"};
   std::shared_ptr<const Context> context(new Context);
   Parts& parts = *context->parts_;
   if (!set_policy(parts.common.get())) return Unexpected{"this OpenSSL lacks what Braid needs (" + take_error() + ")"};
@@ -155,6 +173,8 @@ Result<std::shared_ptr<const Context>, std::string> Context::make(const Credenti
   if (added && credentials.client_ca)
     added = parts.add_authorities(*credentials.client_ca, credentials.client_certificate_required);
   if (added && credentials.crl) added = parts.add_revocation_lists(*credentials.crl);
+  if (added && credentials.shared_keys) added = parts.add_shared_keys(*credentials.shared_keys);
+  parts.user_field = credentials.user_field;
   ERR_clear_error();
   if (!added) return Unexpected{added.error()};
   return context;
@@ -170,6 +190,14 @@ ssl_st* Context::new_connection() const {
   SSL_set1_verify_cert_store(ssl.get(), parts_->trusted.get());
   SSL_set_accept_state(ssl.get());
   return ssl.release();
+}
+
+const SharedKeys* Context::shared_keys() const {
+  return parts_->shared_keys ? &*parts_->shared_keys : nullptr;
+}
+
+UserField Context::user_field() const {
+  return parts_->user_field;
 }
 
 bool Context::has_name(std::string_view server_name) const {

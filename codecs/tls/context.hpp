@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "codecs/tls/peer.hpp"
 #include "codecs/tls/types.hpp"
 #include "model/result.hpp"
 
@@ -30,6 +31,9 @@ class Context {
   /// The caller owns it, and keeps the context until its handshake is over.
   ssl_st* new_connection() const;
   bool has_name(std::string_view server_name) const;
+  /// Null when none are set.
+  const SharedKeys* shared_keys() const;
+  UserField user_field() const;
 
   const std::unique_ptr<Parts> parts_;
 };

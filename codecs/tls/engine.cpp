@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "codecs/tls/engine.hpp"
 
+#include <openssl/rand.h>
 #include <cassert>
 
 #include "codecs/tls/openssl.hpp"
@@ -69,6 +70,7 @@ void Engine::shake_hands(std::string_view& input) try {
     ssl_ = context_->new_connection();
     BIO* const wire = Wire::make(*this);
     SSL_set_bio(ssl_, wire, wire);
+    if (context_->shared_keys()) SSL_set_psk_server_callback(ssl_, find_shared_key);
   }
   while (state_ == State::handshake && next_record(input)) {
     if (const int returned = SSL_do_handshake(ssl_); returned == 1)
@@ -81,7 +83,24 @@ void Engine::shake_hands(std::string_view& input) try {
   fail("no memory");
 }
 
+unsigned Engine::find_shared_key(SSL* ssl, const char* user, unsigned char* key, unsigned room) try {
+  Engine& engine = Wire::engine_of(SSL_get_rbio(ssl));
+  engine.user_ = user ? user : "";
+  const SharedKeys& keys = *engine.context_->shared_keys();
+  if (const auto known = keys.find(engine.user_); known != keys.end())
+    return static_cast<unsigned>(known->second.copy(reinterpret_cast<char*>(key), room));
+  // An unknown name fails as a wrong key does (RFC 4279, section 2).
+  constexpr unsigned unguessable = 32;
+  return room >= unguessable && RAND_bytes(key, unguessable) == 1 ? unguessable : 0;
+} catch (const std::bad_alloc&) {
+  return 0;
+}
+
 void Engine::leave_handshake() {
+  // A key that was only offered proves nothing. No session is resumed, so TLS 1.3 can have reused nothing but one.
+  const bool by_key =
+      SSL_session_reused(ssl_) == 1 || SSL_CIPHER_get_auth_nid(SSL_get_current_cipher(ssl_)) == NID_auth_psk;
+  if (!by_key) user_ = user_of(SSL_get0_peer_certificate(ssl_), context_->user_field());
   const char* const dialled = SSL_get_servername(ssl_, TLSEXT_NAMETYPE_host_name);
   if (dialled && context_->has_name(dialled)) server_name_ = dialled;
   // A connection may last for months, and must not keep what was replaced meanwhile.

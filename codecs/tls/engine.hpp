@@ -34,6 +34,8 @@ class Engine {
   const std::string& failure() const { return failure_; }
   /// What the client dialled, if a certificate has that name. Behind the handshake.
   const std::string& server_name() const { return server_name_; }
+  /// Whom the client has proved to be, by certificate or pre-shared key; empty: nobody. Behind the handshake, once.
+  std::string take_user() { return std::exchange(user_, {}); }
 
   /// Takes whole records off the front of `input`, up to the handshake's last. Signs and verifies: not for a loop.
   void shake_hands(std::string_view& input);
@@ -52,6 +54,7 @@ class Engine {
  private:
   struct Wire;
   bool next_record(std::string_view& input);
+  static unsigned find_shared_key(ssl_st* ssl, const char* user, unsigned char* key, unsigned room);
   void leave_handshake();
   void note_stop(int returned);
   void fail(std::string why);
@@ -60,7 +63,7 @@ class Engine {
   ssl_st* ssl_ = nullptr;
   std::string_view record_;  ///< what OpenSSL may read, within one call
   std::vector<Bytes> output_;
-  std::string server_name_, failure_;
+  std::string server_name_, user_, failure_;
   State state_ = State::handshake;
 };
 

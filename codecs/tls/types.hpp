@@ -21,10 +21,15 @@ struct IdentityFiles {
   friend bool operator==(const IdentityFiles&, const IdentityFiles&) = default;
 };
 
+/// What in a client's certificate names its user.
+enum class UserField : std::uint8_t { common_name, dns, email, uri, none };
+
 struct Credentials {
   std::vector<IdentityFiles> identities;  ///< the first is for clients that dial none of their names
   std::optional<PemFile> client_ca, crl;
   bool client_certificate_required = true;  ///< with a client_ca
+  UserField user_field = UserField::common_name;
+  std::optional<PemFile> shared_keys = {};  ///< no PEM: "USER:HEX" in each line
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 

@@ -19,8 +19,9 @@ enum class DefinitionKind : std::uint8_t {
   amqp_binding = 2,
   amqp_policy = 3,
   amqp_operator_policy = 4,
+  account = 5,  ///< a user or a rule (security/stored_accounts.hpp)
 };
-inline constexpr std::uint8_t kDefinitionKinds = 5;
+inline constexpr std::uint8_t kDefinitionKinds = 6;
 
 struct DefinitionEdit {
   DefinitionKind kind = DefinitionKind::amqp_vhost;

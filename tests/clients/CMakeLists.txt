@@ -91,6 +91,13 @@ foreach(part clients certificates stream)
   braid_python_suite("tls ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES tls_${part}_test
     ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
+# Log-in and rules, likewise. The table is walked with the clients of all three languages.
+foreach(part login login_sources rules access_table)
+  braid_python_suite("security ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+endforeach()
+set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
+  FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
 # The matrix of docs/protocol-mapping.md.

@@ -338,6 +338,34 @@ TEST_CASE("a method of enhanced authentication that the broker does not know is 
         0x8c);
 }
 
+TEST_CASE("an exchange of AUTH packets names its method throughout, and one that fails ends the connection",
+          "[5.0 MQTT-4.12.0-2][5.0 MQTT-4.12.0-4][5.0 MQTT-4.12.0-5][5.0 MQTT-4.12.1-2][5.0 MQTT-3.15.2-2]"
+          "[5.0 MQTT-3.15.2-3]") {
+  const auto method = property(authentication_method, "PLAIN");
+  const auto body = [&](char reason, const std::string& more = {}) {
+    return reason + varint(static_cast<unsigned>(method.size() + more.size())) + method + more;
+  };
+  const auto good = property(authentication_data, std::string("\0ada\0secret", 11));
+  const auto bad = property(authentication_data, "no name, no password");
+  const auto answered_with = [&](const std::string& data) {
+    Client client(port());
+    client.send(encode(Connect{.client_id = unique("auth"), .properties = method}));
+    CHECK(client.expect(AUTH).body == body(0x18));  // no reason string or user property, whatever the client's limit
+    client.send(packet(AUTH << 4, body(0x18, data)));
+    client.connack = client.expect_connack();
+    return client;
+  };
+  auto refused = answered_with(bad);
+  CHECK(refused.connack.reason == 0x87);
+  CHECK(refused.ends());
+
+  auto client = answered_with(good);
+  REQUIRE(find(client.connack.properties, authentication_method));
+  CHECK(find(client.connack.properties, authentication_method)->text == "PLAIN");
+  CHECK(client.send(packet(AUTH << 4, body(0x19, good))).expect(AUTH).body == body(0));
+  CHECK(client.send(packet(AUTH << 4, body(0x19, bad))).expect_disconnect() == 0x87);
+}
+
 TEST_CASE("without an authentication method there is none in CONNACK, and AUTH is a protocol error",
           "[5.0 MQTT-4.12.0-6][5.0 MQTT-4.12.0-7][5.0 MQTT-3.15.1-1][5.0 MQTT-3.15.2-1]") {
   auto client = connected(5);

@@ -31,7 +31,9 @@ class FakeAdmin final : public AdminApi {
     if (topics.erase(name) == 0) return reply(Unexpected{unknown(name)});
     reply(ok);
   }
-  void list_topics(const std::string& after, std::size_t limit, AdminReply<std::vector<TopicInfo>> reply) override {
+  std::string topic_keeping(std::string_view) override { return {}; }
+  void list_topics(const security::Rights&, const std::string& after, std::size_t limit,
+                   AdminReply<std::vector<TopicInfo>> reply) override {
     const std::scoped_lock lock(mutex);
     if (failing) return reply(Unexpected{AdminError{Errc::shutting_down, "the broker is stopping"}});
     std::vector<TopicInfo> list;
@@ -87,7 +89,7 @@ class FakeAdmin final : public AdminApi {
   void import_definitions(std::shared_ptr<const Json> all, const std::optional<std::string>&,
                           AdminReply<std::vector<std::string>> reply) override {
     definitions = *all;
-    reply(definitions.find("users") ? std::vector<std::string>{"users"} : std::vector<std::string>{});
+    reply(definitions.find("parameters") ? std::vector<std::string>{"parameters"} : std::vector<std::string>{});
   }
   void probe(Probe probe, std::function<void(const HealthReport&)> reply) override {
     const std::scoped_lock lock(mutex);

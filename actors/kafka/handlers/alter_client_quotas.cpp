@@ -46,6 +46,7 @@ std::string translate(const AlterClientQuotasRequest::Entry& entry, QuotaChange&
 
 void alter_client_quotas(Session& session, const Call& call, AlterClientQuotasRequest request) {
   const auto work = std::make_shared<AlterQuotasWork>(AlterQuotasWork{session, call, {}, {}});
+  const CatalogActor* catalog = session.access().change(Verb::alter_configs, kCluster);
   AlterClientQuotas alter;
   alter.validate_only = request.validate_only;
   std::set<QuotaEntity> seen;
@@ -53,6 +54,10 @@ void alter_client_quotas(Session& session, const Call& call, AlterClientQuotasRe
   for (std::size_t i = 0; i < request.entries.size(); ++i) {
     for (const AlterClientQuotasRequest::Entity& entity : request.entries[i].entity)
       work->response.entries[i].entity.push_back({entity.entity_type, entity.entity_name});
+    if (!catalog) {
+      work->refuse(i, ErrorCode::cluster_authorization_failed, "the cluster's settings may not be altered");
+      continue;
+    }
     QuotaChange change;
     std::string problem = translate(request.entries[i], change);
     if (problem.empty() && !seen.insert(change.entity).second) problem = "the request names the entity twice";
@@ -65,7 +70,7 @@ void alter_client_quotas(Session& session, const Call& call, AlterClientQuotasRe
   }
   if (alter.changes.empty()) return session.respond(call, work->response);
   ask(
-      &session, session.services().catalog, std::move(alter),
+      &session, *catalog, std::move(alter),
       [work](const ClientQuotasAltered& altered) {
         if (altered.error != Errc::none) return work->refuse_all(to_error_code(altered.error), altered.reason);
         for (std::size_t i = 0; i < work->places.size() && i < altered.changes.size(); ++i)

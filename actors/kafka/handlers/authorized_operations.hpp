@@ -1,42 +1,23 @@
 // Braid, Apache-2.0.
 //
-// What a client may do to a resource, as a set of bits (KIP-430). Everybody may do everything until there are rules, so
-// these are all operations that make sense for the kind of resource.
+// What a client may do to a resource, as a set of bits (KIP-430).
 #pragma once
 
-#include <cstdint>
-#include <initializer_list>
+#include "actors/door/caller.hpp"
 
 namespace braid::kafka {
 
-/// Kafka's numbers of operations.
-enum class AclOperation : int {
-  read = 3,
-  write = 4,
-  create = 5,
-  remove = 6,
-  alter = 7,
-  describe = 8,
-  cluster_action = 9,
-  describe_configs = 10,
-  alter_configs = 11,
-  idempotent_write = 12
-};
-
-constexpr std::int32_t operation_bits(std::initializer_list<AclOperation> operations) {
-  std::int32_t bits = 0;
-  for (const AclOperation operation : operations) bits |= 1 << static_cast<int>(operation);
-  return bits;
+inline std::int32_t authorized_operations(const security::Rights& rights, const Resource& resource) {
+  const auto bits_of = [&](std::initializer_list<Verb> verbs) {
+    std::int32_t bits = 0;
+    for (const Verb verb : verbs) bits |= rights.decide(verb, resource) ? 1 << static_cast<int>(verb) : 0;
+    return bits;
+  };
+  const std::int32_t of_all = bits_of({Verb::describe, Verb::describe_configs, Verb::alter_configs});
+  if (resource.kind == Kind::group) return of_all | bits_of({Verb::read, Verb::remove});
+  if (resource.kind == Kind::topic)
+    return of_all | bits_of({Verb::read, Verb::write, Verb::create, Verb::remove, Verb::alter});
+  return of_all | bits_of({Verb::create, Verb::alter, Verb::cluster_action, Verb::idempotent_write});
 }
-
-constexpr std::int32_t kTopicOperations = operation_bits(
-    {AclOperation::read, AclOperation::write, AclOperation::create, AclOperation::remove, AclOperation::alter,
-     AclOperation::describe, AclOperation::describe_configs, AclOperation::alter_configs});
-constexpr std::int32_t kClusterOperations =
-    operation_bits({AclOperation::create, AclOperation::alter, AclOperation::describe, AclOperation::cluster_action,
-                    AclOperation::describe_configs, AclOperation::alter_configs, AclOperation::idempotent_write});
-constexpr std::int32_t kGroupOperations =
-    operation_bits({AclOperation::read, AclOperation::remove, AclOperation::describe, AclOperation::describe_configs,
-                    AclOperation::alter_configs});
 
 }  // namespace braid::kafka

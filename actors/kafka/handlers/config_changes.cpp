@@ -74,16 +74,19 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
   const auto work = std::make_shared<ChangeWork>();
   work->done = std::move(done);
   work->refusals.resize(changes.size());
+  const CatalogActor* catalog = nullptr;
   AlterTopicConfig topics;
   topics.validate_only = validate_only;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     ConfigChange& change = changes[i];
     ConfigRefusal& refusal = work->refusals[i];
-    refusal = change.refusal;
-    if (!refusal) refusal = check_config_resource(session, change.resource_type, change.resource_name);
+    const OpenResource open =
+        open_config_resource(session, Verb::alter_configs, change.resource_type, change.resource_name);
+    refusal = change.refusal ? change.refusal : open.refusal;
     if (refusal) continue;
+    catalog = open.catalog;
     if (change.resource_type == static_cast<std::int8_t>(ConfigResource::topic)) {
-      topics.topics.push_back({change.resource_name, std::move(change.edits), change.replace});
+      topics.topics.push_back({open.topic->name, std::move(change.edits), change.replace});
       work->topic_places.push_back(i);
       continue;
     }
@@ -98,11 +101,11 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
     }
     SetClusterSettings settings;
     settings.validate_only = validate_only;
-    refusal = translate(change, session.services().directory.settings()->topic_defaults, settings);
+    refusal = translate(change, session.access().cluster_settings()->topic_defaults, settings);
     if (refusal) continue;
     ++work->left;
     ask(
-        &session, session.services().catalog, std::move(settings),
+        &session, *catalog, std::move(settings),
         [work, i](const ClusterSettingsApplied& applied) {
           if (applied.error != Errc::none) work->refusals[i] = refusal_of(applied.error, applied.reason);
           work->one_done();
@@ -115,7 +118,7 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
   if (!topics.topics.empty()) {
     ++work->left;
     ask(
-        &session, session.services().catalog, std::move(topics),
+        &session, *catalog, std::move(topics),
         [work](const TopicsApplied& applied) {
           for (std::size_t i = 0; i < work->topic_places.size(); ++i) {
             ConfigRefusal& refusal = work->refusals[work->topic_places[i]];

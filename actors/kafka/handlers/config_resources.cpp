@@ -14,14 +14,11 @@ ConfigRefusal check_broker(const Session& session, std::string_view name, bool m
   return {ErrorCode::invalid_request, "the only broker is " + own};
 }
 
-}  // namespace
-
-ConfigRefusal check_config_resource(const Session& session, std::int8_t type, std::string_view name) {
+ConfigRefusal check_name(const Session& session, std::int8_t type, std::string_view name) {
   switch (static_cast<ConfigResource>(type)) {
     case ConfigResource::topic:
       if (const auto problem = topic_name_problem(name); !problem.empty())
         return {ErrorCode::invalid_topic_exception, std::string(problem)};
-      if (!session.topics().find(name)) return {ErrorCode::unknown_topic_or_partition, "there is no such topic"};
       return {};
     case ConfigResource::broker:
       return check_broker(session, name, true);
@@ -33,6 +30,24 @@ ConfigRefusal check_config_resource(const Session& session, std::int8_t type, st
       return {};
   }
   return {ErrorCode::invalid_request, "there is no such kind of resource"};
+}
+
+}  // namespace
+
+OpenResource open_config_resource(Session& session, Verb verb, std::int8_t type, std::string_view name) {
+  if (ConfigRefusal refusal = check_name(session, type, name)) return {std::move(refusal)};
+  Access& access = session.access();
+  if (type == static_cast<std::int8_t>(ConfigResource::topic)) {
+    const OpenTopic topic = access.open_topic(verb, name);
+    if (!topic) return {{topic.error(), topic.is_denied() ? "no rule allows that" : "there is no such topic"}};
+    return {{}, topic, access.change(topic)};
+  }
+  const bool of_group = type == static_cast<std::int8_t>(ConfigResource::group);
+  const CatalogActor* catalog = access.change(verb, of_group ? Resource{Kind::group, name} : kCluster);
+  if (!catalog)
+    return {{of_group ? ErrorCode::group_authorization_failed : ErrorCode::cluster_authorization_failed,
+             "no rule allows that"}};
+  return {{}, {}, catalog};
 }
 
 }  // namespace braid::kafka

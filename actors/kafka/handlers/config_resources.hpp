@@ -25,8 +25,13 @@ struct ConfigRefusal {
   explicit operator bool() const { return error != ErrorCode::none; }
 };
 
-/// Is there such a resource? The type is a peer's and may be no ConfigResource.
-ConfigRefusal check_config_resource(const Session&, std::int8_t type, std::string_view name);
+struct OpenResource {
+  ConfigRefusal refusal;
+  OpenTopic topic = {};                   ///< if it is one
+  const CatalogActor* catalog = nullptr;  ///< for Verb::alter_configs
+};
+/// May the client, and is there such a resource? The type is a peer's and may be no ConfigResource.
+OpenResource open_config_resource(Session&, Verb, std::int8_t type, std::string_view name);
 
 /// The broker without a name: the defaults of the whole cluster.
 inline bool is_whole_cluster(std::int8_t type, std::string_view name) {

@@ -52,17 +52,18 @@ void create_partitions(Session& session, const Call& call, CreatePartitionsReque
   std::map<std::string_view, int> named;
   for (const CreatePartitionsRequest::Topic& wanted : request.topics) ++named[wanted.name.view()];
 
+  const CatalogActor* catalog = nullptr;
   CreatePartitions create;
   create.validate_only = request.validate_only;
   work->response.results.resize(request.topics.size());
   for (std::size_t i = 0; i < request.topics.size(); ++i) {
     const CreatePartitionsRequest::Topic& wanted = request.topics[i];
     work->response.results[i].name = wanted.name;
-    const TopicRef topic = session.topics().find(wanted.name.view());
+    const OpenTopic topic = session.access().open_topic(Verb::alter, wanted.name.view());
     if (named[wanted.name.view()] > 1) {
       work->refuse(i, ErrorCode::invalid_request, "the request names the topic twice");
     } else if (!topic) {
-      work->refuse(i, ErrorCode::unknown_topic_or_partition, "there is no such topic");
+      work->refuse(i, topic.error(), topic.is_denied() ? "" : "there is no such topic");
     } else if (const std::string problem = assignment_problem(wanted, *topic, session.node_id()); !problem.empty()) {
       work->refuse(i, ErrorCode::invalid_replica_assignment, problem);
     } else if (const auto added =
@@ -74,6 +75,7 @@ void create_partitions(Session& session, const Call& call, CreatePartitionsReque
     } else {
       create.topics.push_back({topic->name, wanted.count, {}});
       work->places.push_back(i);
+      catalog = session.access().change(topic);
     }
   }
   if (create.topics.empty()) return session.respond(call, work->response);
@@ -82,7 +84,7 @@ void create_partitions(Session& session, const Call& call, CreatePartitionsReque
     session.set_deadline(call, request.timeout_ms,
                          [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
   ask(
-      &session, session.services().catalog, std::move(create),
+      &session, *catalog, std::move(create),
       [work](const TopicsApplied& applied) {
         if (applied.error != Errc::none) return work->refuse_all(to_error_code(applied.error), applied.reason);
         for (std::size_t i = 0; i < work->places.size() && i < applied.topics.size(); ++i)

@@ -52,7 +52,6 @@ Refusal check(const CreateTopicsRequest::Topic& wanted, std::int32_t node_id) {
 
 NewTopic translate(const CreateTopicsRequest::Topic& wanted, const KafkaSettings& settings) {
   NewTopic topic;
-  topic.name = wanted.name.str();
   if (!wanted.assignments.empty())
     topic.partitions = static_cast<std::int32_t>(wanted.assignments.size());
   else
@@ -69,6 +68,7 @@ struct CreateWork {
   std::unordered_map<std::string_view, int> named = {};
   CreateTopicsResponse response = {};
   CreateTopics create = {};
+  const CatalogActor* catalog = nullptr;
   std::vector<std::size_t> places = {};  ///< of the topics that go to the catalog
 
   CreateWork(Session& its_session, const Call& its_call, CreateTopicsRequest its_request)
@@ -93,10 +93,14 @@ struct CreateWork {
   void take(std::size_t i) {
     const CreateTopicsRequest::Topic& wanted = request.topics[i];
     response.topics[i].name = wanted.name;
+    const CatalogActor* granted = session.access().create_topic(wanted.name.view());
+    if (!granted) return refuse(i, ErrorCode::topic_authorization_failed, {});
+    catalog = granted;
     Refusal refusal = check(wanted, session.node_id());
     if (named[wanted.name.view()] > 1) refusal = {ErrorCode::invalid_request, "the request names the topic twice"};
     if (refusal.error != ErrorCode::none) return refuse(i, refusal.error, refusal.reason);
     NewTopic topic = translate(wanted, session.settings());
+    topic.name = session.access().whole_topic(wanted.name.view());
     if (!request.validate_only && !session.take_mutations(static_cast<std::size_t>(topic.partitions),
                                                           call.version >= kFirstCreateTopicsWithQuotaError))
       return refuse(i, ErrorCode::throttling_quota_exceeded, "the quota controller_mutation_rate is used up");
@@ -137,10 +141,10 @@ void respond(const std::shared_ptr<CreateWork>& work, const std::vector<std::int
   }
   // From here on the answer may be on another thread.
   work->session.drop_deadline(work->call);
-  const Services& services = work->session.services();
+  const LoopServices& services = work->session.services();
   respond_with(work->session, work->call, created.size() * topic_config_table().size(),
                [response = std::move(work->response), places = work->places, created = std::move(created), partitions,
-                &settings = services.settings, cluster = services.directory.settings()]() mutable {
+                &settings = services.settings, cluster = work->session.access().cluster_settings()]() mutable {
                  for (const auto& [i, outcome] : created)
                    describe(response.topics[places[i]], outcome, partitions[i], settings.topic_defaults,
                             cluster->topic_defaults);
@@ -157,7 +161,7 @@ void create(const std::shared_ptr<CreateWork>& work) {
     session.set_deadline(work->call, work->request.timeout_ms,
                          [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
   ask(
-      &session, session.services().catalog, std::move(work->create),
+      &session, *work->catalog, std::move(work->create),
       [work, partitions = std::move(partitions)](const TopicsApplied& applied) { respond(work, partitions, applied); },
       [work](const caf::error&) { work->refuse_all(ErrorCode::request_timed_out, "the catalog did not answer"); });
 }

@@ -33,7 +33,7 @@ void delete_groups(Session& session, const Call& call, DeleteGroupsRequest reque
     const Text& group = request.groups_names[i];
     work->response.results[i].group_id = group;
     ++work->left;
-    session.ask_coordinator(group.view(), DeleteGroup{group.str()}, GroupError{ErrorCode::coordinator_not_available},
+    session.ask_coordinator(session.access().open_group(Verb::remove, group.view()), DeleteGroup{}, GroupError{},
                             [work, i](const GroupError& result) {
                               work->response.results[i].error_code = result.error;
                               work->one_done();

@@ -15,15 +15,15 @@ void delete_records(Session& session, const Call& call, DeleteRecordsRequest req
       [work](std::size_t t, const Asked::Topic& asked) {
         work->response.topics[t].name = asked.name;
         work->response.topics[t].partitions.resize(asked.partitions.size());
-        return work->session.topics().find(asked.name.view());
+        return work->session.access().open_topic(Verb::remove, asked.name.view());
       },
-      [work](std::size_t t, std::size_t p, const TopicRef& known, const Asked::Partition& wanted) {
+      [work](std::size_t t, std::size_t p, const OpenTopic& known, const Asked::Partition& wanted) {
         DeleteRecordsResponse::Partition& place = work->response.topics[t].partitions[p];
         place.partition_index = wanted.partition_index;
         place.low_watermark = -1;
-        const PartitionPlacement* partition = find_partition(known, wanted.partition_index);
+        const auto partition = known.partition(wanted.partition_index);
         if (!partition || known->internal) {
-          place.error_code = partition ? ErrorCode::invalid_topic_exception : ErrorCode::unknown_topic_or_partition;
+          place.error_code = partition ? ErrorCode::invalid_topic_exception : known.error();
           return;
         }
         // As with Kafka: where records go by their keys, nobody cuts off the beginning.

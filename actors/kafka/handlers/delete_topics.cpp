@@ -43,7 +43,8 @@ std::vector<DeleteTopicsRequest::Topic> wanted_topics(DeleteTopicsRequest& reque
 void delete_topics(Session& session, const Call& call, DeleteTopicsRequest request) {
   const auto work = std::make_shared<DeleteWork>(DeleteWork{session, call, {}, {}});
   const std::vector<DeleteTopicsRequest::Topic> wanted = wanted_topics(request, call.version);
-  const ClientTopics topics = session.topics();
+  Access& access = session.access();
+  const CatalogActor* catalog = nullptr;
   DeleteTopics remove;
   std::set<TopicId> seen;
   work->response.responses.resize(wanted.size());
@@ -56,12 +57,14 @@ void delete_topics(Session& session, const Call& call, DeleteTopicsRequest reque
       work->refuse(i, ErrorCode::invalid_request, "a topic is named either by its name or by its id");
       continue;
     }
-    const TopicRef topic = by_id ? topics.find(wanted[i].topic_id) : topics.find(wanted[i].name->view());
+    const OpenTopic topic = by_id ? access.open_topic(Verb::remove, wanted[i].topic_id)
+                                  : access.open_topic(Verb::remove, wanted[i].name->view());
     if (!topic) {
-      work->refuse(i, by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition, {});
+      work->refuse(i, topic.error(), {});
       continue;
     }
-    place.name = Text(topic->name);
+    catalog = access.change(topic);
+    place.name = Text(access.name_of(*topic));
     place.topic_id = topic->id;
     if (!seen.insert(topic->id).second) {
       work->refuse(i, ErrorCode::invalid_request, "the request names the topic twice");
@@ -80,7 +83,7 @@ void delete_topics(Session& session, const Call& call, DeleteTopicsRequest reque
     session.set_deadline(call, request.timeout_ms,
                          [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
   ask(
-      &session, session.services().catalog, std::move(remove),
+      &session, *catalog, std::move(remove),
       [work](const TopicsApplied& applied) {
         if (applied.error != Errc::none) return work->refuse_all(to_error_code(applied.error), applied.reason);
         for (std::size_t i = 0; i < work->places.size() && i < applied.topics.size(); ++i) {

@@ -50,6 +50,8 @@ bool matches(const QuotaEntity& entity, const Components& components, bool stric
 }  // namespace
 
 void describe_client_quotas(Session& session, const Call& call, DescribeClientQuotasRequest request) {
+  const ClientQuotasRef quotas = session.access().read_quotas();
+  if (!quotas) return refuse<DescribeClientQuotasResponse>(session, call, ErrorCode::cluster_authorization_failed);
   DescribeClientQuotasResponse response;
   Components components;
   if (const auto [error, reason] = check(request, components); error != ErrorCode::none) {
@@ -58,7 +60,7 @@ void describe_client_quotas(Session& session, const Call& call, DescribeClientQu
     response.entries.reset();
     return session.respond(call, response);
   }
-  for (const auto& [entity, values] : *session.services().directory.quotas()) {
+  for (const auto& [entity, values] : *quotas) {
     if (!matches(entity, components, request.strict)) continue;
     DescribeClientQuotasResponse::Entry& entry = response.entries->emplace_back();
     for (const auto& [type, name] : entity) entry.entity.push_back({Text(type), text(name)});

@@ -28,7 +28,8 @@ void describe_cluster(Session& session, const Call& call, DescribeClusterRequest
   broker.host = Text(session.endpoint().host);
   broker.port = session.endpoint().port;
   response.brokers.push_back(std::move(broker));
-  if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = kClusterOperations;
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = authorized_operations(session.access().rights(), kCluster);
   session.respond(call, response);
 }
 

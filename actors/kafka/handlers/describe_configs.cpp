@@ -19,16 +19,13 @@ using DescribedConfigs = DescribeConfigsResponse;
 /// thread.
 class Describer {
  public:
-  Describer(const Session& session, DescribeConfigsRequest request)
+  Describer(Session& session, DescribeConfigsRequest request)
       : settings_(session.services().settings),
-        cluster_(session.services().directory.settings()),
+        cluster_(session.access().cluster_settings()),
         request_(std::move(request)) {
-    for (const DescribeConfigsRequest::Resource& wanted : request_.resources) {
-      Found& found = found_.emplace_back();
-      found.refused = check_config_resource(session, wanted.resource_type, wanted.resource_name.view());
-      if (!found.refused && static_cast<ConfigResource>(wanted.resource_type) == ConfigResource::topic)
-        found.topic = session.topics().find(wanted.resource_name.view());
-    }
+    for (const DescribeConfigsRequest::Resource& wanted : request_.resources)
+      found_.push_back(
+          open_config_resource(session, Verb::describe_configs, wanted.resource_type, wanted.resource_name.view()));
   }
 
   DescribedConfigs describe() const {
@@ -39,18 +36,13 @@ class Describer {
   }
 
  private:
-  struct Found {
-    ConfigRefusal refused;
-    TopicRef topic;
-  };
-
-  DescribedConfigs::Result describe(const DescribeConfigsRequest::Resource& wanted, const Found& found) const {
+  DescribedConfigs::Result describe(const DescribeConfigsRequest::Resource& wanted, const OpenResource& found) const {
     DescribedConfigs::Result result;
     result.resource_type = wanted.resource_type;
     result.resource_name = wanted.resource_name;
-    if (found.refused) {
-      result.error_code = found.refused.error;
-      result.error_message = Text(found.refused.reason);
+    if (found.refusal) {
+      result.error_code = found.refusal.error;
+      result.error_message = Text(found.refusal.reason);
       return result;
     }
     const auto type = static_cast<ConfigResource>(wanted.resource_type);
@@ -120,7 +112,7 @@ class Describer {
   const Settings& settings_;
   std::shared_ptr<const ClusterSettings> cluster_;
   DescribeConfigsRequest request_;
-  std::vector<Found> found_;  ///< by resource
+  std::vector<OpenResource> found_;  ///< by resource
 };
 
 }  // namespace

@@ -19,6 +19,7 @@ constexpr std::int16_t kFirstDescribeGroupsWithNotFound = 6;
 struct DescribeGroupsWork {
   Session& session;
   Call call;
+  const security::Rights rights = session.access().rights();
   bool include_operations;
   std::vector<Text> names;
   std::vector<GroupDescription> groups;
@@ -46,7 +47,8 @@ struct DescribeGroupsWork {
     place.group_state = Text(to_string(group.state));
     place.protocol_type = Text(group.protocol_type);
     place.protocol_data = Text(group.protocol);
-    if (include_operations) place.authorized_operations = kGroupOperations;
+    if (include_operations)
+      place.authorized_operations = authorized_operations(rights, {Kind::group, place.group_id.view()});
     if (group.state == GroupState::dead && call.version >= kFirstDescribeGroupsWithNotFound) {
       place.error_code = ErrorCode::group_id_not_found;
       place.error_message = Text("there is no group \"" + place.group_id.str() + "\"");
@@ -71,10 +73,8 @@ void describe_groups(Session& session, const Call& call, DescribeGroupsRequest r
   const auto work = std::make_shared<DescribeGroupsWork>(session, call, std::move(request));
   for (std::size_t i = 0; i < work->names.size(); ++i) {
     ++work->left;
-    GroupDescription unavailable;
-    unavailable.error = ErrorCode::coordinator_not_available;
-    session.ask_coordinator(work->names[i].view(), DescribeGroup{work->names[i].str()}, unavailable,
-                            [work, i](GroupDescription group) {
+    session.ask_coordinator(session.access().open_group(Verb::describe, work->names[i].view()), DescribeGroup{},
+                            GroupDescription{}, [work, i](GroupDescription group) {
                               work->groups[i] = std::move(group);
                               one_done(work);
                             });

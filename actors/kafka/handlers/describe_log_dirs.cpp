@@ -64,25 +64,28 @@ struct LogDirsWork {
 }  // namespace
 
 void describe_log_dirs(Session& session, const Call& call, DescribeLogDirsRequest request) {
-  const Services& services = session.services();
+  Access& access = session.access();
+  const auto hosts = access.measure_logs();
+  if (hosts.empty()) return refuse<DescribeLogDirsResponse>(session, call, ErrorCode::cluster_authorization_failed);
+  const LoopServices& services = session.services();
   const auto work = std::make_shared<LogDirsWork>(LogDirsWork{session, call, {}, {}, 2, {}});
   if (request.topics) {
     for (const DescribeLogDirsRequest::Topic& topic : *request.topics)
-      work->want(session.topics().find(topic.topic.view()), &topic.partitions);
+      work->want(access.open_topic(Verb::describe, topic.topic.view()).ref(), &topic.partitions);
   } else {
-    session.topics().for_each([&](const TopicRef& topic) { work->want(topic, nullptr); });
+    access.list_topics().for_each([&](std::string_view, const TopicRef& topic) { work->want(topic, nullptr); });
   }
   std::vector<MeasureLogs> by_loop(services.loops);
   for (const auto& [topic, indexes] : work->wanted)
     for (const std::int32_t index : indexes) {
       const PartitionPlacement& partition = *topic->partition(PartitionIndex{index});
-      by_loop[services.loop_of(partition.shard)].partitions.push_back(partition.id);
+      by_loop[access.loop_of(partition.shard)].partitions.push_back(partition.id);
     }
   for (std::size_t i = 0; i < by_loop.size(); ++i) {
     if (by_loop[i].partitions.empty()) continue;
     ++work->left;
     ask(
-        &session, services.hosts[i], std::move(by_loop[i]),
+        &session, hosts[i], std::move(by_loop[i]),
         [work](const LogsMeasured& measured) {
           for (const LogsMeasured::Log& log : measured.logs) work->bytes[log.partition] = log.bytes;
           work->one_done();

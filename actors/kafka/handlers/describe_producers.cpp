@@ -30,14 +30,14 @@ void describe_producers(Session& session, const Call& call, DescribeProducersReq
       [work](std::size_t t, const Asked::Topic& asked) {
         work->response.topics[t].name = asked.name;
         work->response.topics[t].partitions.resize(asked.partition_indexes.size());
-        return work->session.topics().find(asked.name.view());
+        return work->session.access().open_topic(Verb::read, asked.name.view());
       },
-      [work](std::size_t t, std::size_t p, const TopicRef& known, std::int32_t index) {
+      [work](std::size_t t, std::size_t p, const OpenTopic& known, std::int32_t index) {
         DescribeProducersResponse::Partition& place = work->response.topics[t].partitions[p];
         place.partition_index = index;
-        const PartitionPlacement* partition = find_partition(known, index);
+        const auto partition = known.partition(index);
         if (!partition) {
-          place.error_code = ErrorCode::unknown_topic_or_partition;
+          place.error_code = known.error();
           return;
         }
         work->ask(*partition, DescribeProducers{},

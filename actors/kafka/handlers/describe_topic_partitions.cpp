@@ -19,22 +19,18 @@ using DescribedTopics = DescribeTopicPartitionsResponse;
 /// So many names are sorted here and now.
 constexpr std::size_t kSortedOnLoop = 1000;
 
-/// Names at or behind the cursor.
-std::vector<std::string> wanted_names(const ClientTopics& topics, const DescribeTopicPartitionsRequest& request) {
+/// Names at or behind the cursor, in order.
+std::vector<std::string> wanted_names(const TopicList& topics, const DescribeTopicPartitionsRequest& request) {
   const std::string_view from = request.cursor ? request.cursor->topic_name.view() : std::string_view();
   std::vector<std::string> names;
-  if (request.topics.empty())
-    topics.for_each([&](const TopicRef& topic) {
-      if (topic->name >= from) names.push_back(topic->name);
-    });
+  topics.for_each([&](std::string_view name, const TopicRef&) {
+    if (name >= from) names.emplace_back(name);
+  });
   for (const auto& topic : request.topics)
     if (topic.name.view() >= from) names.push_back(topic.name.str());
-  return names;
-}
-
-void sort_names(std::vector<std::string>& names) {
   std::sort(names.begin(), names.end());
   names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
 }
 
 bool is_valid_cursor(const DescribeTopicPartitionsRequest& request) {
@@ -55,15 +51,16 @@ DescribedTopics::Topic failed(std::string_view name, ErrorCode error) {
 DescribedTopics::Topic describe(const Session& session, const Topic& topic, std::int32_t first, std::int32_t end) {
   const std::int32_t node_id = session.node_id();
   DescribedTopics::Topic place;
-  place.name = Text(topic.name);
+  place.name = Text(session.access().name_of(topic));
   place.topic_id = topic.id;
   place.is_internal = topic.internal;
-  place.topic_authorized_operations = kTopicOperations;
+  place.topic_authorized_operations =
+      authorized_operations(session.access().rights(), {Kind::topic, place.name->view()});
   for (std::int32_t index = first; index < end; ++index) {
     DescribedTopics::Partition& partition = place.partitions.emplace_back();
     partition.partition_index = index;
     partition.leader_id = node_id;
-    partition.leader_epoch = session.services().leader_epoch(*topic.partition(PartitionIndex{index})).value;
+    partition.leader_epoch = session.access().leader_epoch(*topic.partition(PartitionIndex{index})).value;
     partition.replica_nodes = {node_id};
     partition.isr_nodes = {node_id};
     partition.eligible_leader_replicas.emplace();
@@ -73,20 +70,19 @@ DescribedTopics::Topic describe(const Session& session, const Topic& topic, std:
 }
 
 /// The page that begins with the first of the names. What is not there takes as much room as a partition.
-DescribedTopics describe(const Session& session, const DescribeTopicPartitionsRequest& request,
+DescribedTopics describe(Session& session, const DescribeTopicPartitionsRequest& request,
                          const std::vector<std::string>& names) {
   DescribedTopics response;
-  const ClientTopics topics = session.topics();
   std::int32_t room = std::clamp(request.response_partition_limit, 1, session.settings().max_described_partitions);
   for (const std::string& name : names) {
     if (room == 0) {
       response.next_cursor = DescribedTopics::Cursor{Text(name), 0};
       break;
     }
-    const TopicRef topic = topics.find(name);
+    const OpenTopic topic = session.access().open_topic(Verb::describe, name);
     if (!topic) {
-      response.topics.push_back(failed(name, is_valid_topic_name(name) ? ErrorCode::unknown_topic_or_partition
-                                                                       : ErrorCode::invalid_topic_exception));
+      response.topics.push_back(
+          failed(name, is_valid_topic_name(name) ? topic.error() : ErrorCode::invalid_topic_exception));
       --room;
       continue;
     }
@@ -112,12 +108,18 @@ void describe_topic_partitions(Session& session, const Call& call, DescribeTopic
       response.topics.push_back(failed(topic.name.view(), ErrorCode::invalid_request));
     return session.respond(call, response);
   }
-  const auto names = std::make_shared<std::vector<std::string>>(wanted_names(session.topics(), request));
-  const bool many = names->size() > kSortedOnLoop;
-  if (!many) sort_names(*names);
-  in_slices(session, [&session, call, request = std::move(request), names, unsorted = many]() mutable -> Next {
-    if (std::exchange(unsorted, false)) return {.elsewhere = [names] { sort_names(*names); }};
-    session.respond(call, describe(session, request, *names));
+  struct Work {
+    TopicList topics;
+    DescribeTopicPartitionsRequest request;
+    std::optional<std::vector<std::string>> names = {};
+  };
+  const auto work = std::make_shared<Work>(
+      Work{request.topics.empty() ? session.access().list_topics() : TopicList(), std::move(request)});
+  const auto find_names = [work] { work->names = wanted_names(work->topics, work->request); };
+  if (work->topics.things() + work->request.topics.size() <= kSortedOnLoop) find_names();
+  in_slices(session, [&session, call, work, find_names]() -> Next {
+    if (!work->names) return {.elsewhere = find_names};
+    session.respond(call, describe(session, work->request, *work->names));
     return {.more = false};
   });
 }

@@ -21,10 +21,10 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
 
   /// Sends `question` to the partition; `fill(response, reply)` puts the reply into its place.
   template <class Request, class Fill>
-  void ask(const PartitionPlacement& partition, Request question, Fill fill) {
+  void ask(const OpenPartition& partition, Request question, Fill fill) {
     ++left_;
-    session.services().partitions.request(
-        &session, partition.id, std::move(question),
+    partition.request(
+        &session, std::move(question),
         [self = this->shared_from_this(), fill = std::move(fill)](const PartitionReply<Request>& reply) mutable {
           fill(self->response, reply);
           self->one_done();
@@ -49,11 +49,6 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   }
   std::size_t left_ = 1;  ///< questions without a reply, and the handler itself
 };
-
-/// A partition that a client named, or null.
-inline const PartitionPlacement* find_partition(const TopicRef& topic, std::int32_t index) {
-  return topic ? topic->partition(PartitionIndex{index}) : nullptr;
-}
 
 inline std::optional<LeaderEpoch> epoch_or_none(std::int32_t epoch) {
   return epoch >= 0 ? std::optional(LeaderEpoch{epoch}) : std::nullopt;

@@ -12,7 +12,7 @@ namespace {
 constexpr std::int8_t kGroup = 0, kTransaction = 1;
 constexpr std::int16_t kFirstFindCoordinatorBatched = 4;
 
-FindCoordinatorResponse::Coordinator find(const Session& session, std::int8_t key_type, const Text& key) {
+FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type, const Text& key) {
   FindCoordinatorResponse::Coordinator found;
   found.key = key;
   found.node_id = -1;
@@ -23,6 +23,8 @@ FindCoordinatorResponse::Coordinator find(const Session& session, std::int8_t ke
   } else if (key_type != kGroup) {
     found.error_code = ErrorCode::invalid_request;
     found.error_message = Text::literal("this kind of coordinator is not served by this broker");
+  } else if (!session.access().allow(Verb::describe, {Kind::group, key.view()})) {
+    found.error_code = ErrorCode::group_authorization_failed;
   } else {
     found.node_id = session.node_id();
     found.host = Text(session.endpoint().host);

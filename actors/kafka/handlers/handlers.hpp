@@ -46,5 +46,12 @@ void list_config_resources(Session&, const Call&, ListConfigResourcesRequest);
 void describe_client_quotas(Session&, const Call&, DescribeClientQuotasRequest);
 void alter_client_quotas(Session&, const Call&, AlterClientQuotasRequest);
 void list_partition_reassignments(Session&, const Call&, ListPartitionReassignmentsRequest);
+void alter_user_scram_credentials(Session&, const Call&, AlterUserScramCredentialsRequest);
+void describe_user_scram_credentials(Session&, const Call&, DescribeUserScramCredentialsRequest);
+void sasl_authenticate(Session&, const Call&, SaslAuthenticateRequest);
+void delete_acls(Session&, const Call&, DeleteAclsRequest);
+void create_acls(Session&, const Call&, CreateAclsRequest);
+void describe_acls(Session&, const Call&, DescribeAclsRequest);
+void sasl_handshake(Session&, const Call&, SaslHandshakeRequest);
 
 }  // namespace braid::kafka

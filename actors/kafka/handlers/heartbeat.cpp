@@ -20,12 +20,11 @@ void respond(Session& session, const Call& call, const GroupError& result) {
 void heartbeat(Session& session, const Call& call, HeartbeatRequest request) {
   if (request.group_id.empty()) return respond(session, call, {ErrorCode::invalid_group_id});
   GroupHeartbeat beat;
-  beat.group = request.group_id.str();
   beat.member = request.member_id.str();
   beat.instance = string(request.group_instance_id);
   beat.generation = request.generation_id;
-  session.ask_coordinator(request.group_id.view(), std::move(beat), GroupError{ErrorCode::coordinator_not_available},
-                          [&session, call](const GroupError& result) { respond(session, call, result); });
+  session.ask_coordinator(session.access().open_group(Verb::read, request.group_id.view()), std::move(beat),
+                          GroupError{}, [&session, call](const GroupError& result) { respond(session, call, result); });
 }
 
 }  // namespace braid::kafka

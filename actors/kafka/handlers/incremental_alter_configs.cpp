@@ -18,10 +18,11 @@ enum class Operation : std::int8_t { set = 0, remove = 1, append = 2, subtract =
 using DefaultConfig = std::vector<TopicConfigEntry>;
 
 /// The present value of a list, under the name that the resource has for it; nothing when it is no list.
-std::optional<std::string> present_list(const Session& session, const DefaultConfig& defaults,
-                                        const ConfigChange& change, const std::string& name) {
+std::optional<std::string> present_list(Session& session, const DefaultConfig& defaults, const ConfigChange& change,
+                                        const std::string& name) {
   const bool of_topic = change.resource_type == static_cast<std::int8_t>(ConfigResource::topic);
-  const TopicRef topic = of_topic ? session.topics().find(change.resource_name) : nullptr;
+  const OpenTopic topic =
+      of_topic ? session.access().open_topic(Verb::alter_configs, change.resource_name) : OpenTopic();
   for (const TopicConfigEntry& entry : defaults) {
     if (entry.info->type != ConfigType::list ||
         name != (of_topic ? entry.info->name : broker_name_of(entry.info->name)))
@@ -33,7 +34,7 @@ std::optional<std::string> present_list(const Session& session, const DefaultCon
 }
 
 /// One operation as the value that it leads to.
-ConfigRefusal translate(const Session& session, const DefaultConfig& defaults,
+ConfigRefusal translate(Session& session, const DefaultConfig& defaults,
                         const IncrementalAlterConfigsRequest::Config& config, ConfigChange& change) {
   const std::string name = config.name.str();
   const auto operation = static_cast<Operation>(config.config_operation);
@@ -66,7 +67,7 @@ ConfigRefusal translate(const Session& session, const DefaultConfig& defaults,
 
 void incremental_alter_configs(Session& session, const Call& call, IncrementalAlterConfigsRequest request) {
   const DefaultConfig defaults = describe_topic_config({}, session.services().settings.topic_defaults,
-                                                       session.services().directory.settings()->topic_defaults);
+                                                       session.access().cluster_settings()->topic_defaults);
   std::vector<ConfigChange> changes;
   IncrementalAlterConfigsResponse response;
   for (const IncrementalAlterConfigsRequest::Resource& resource : request.resources) {

@@ -31,14 +31,16 @@ void init_producer_id(Session& session, const Call& call, InitProducerIdRequest 
     refused.error_code = ErrorCode::invalid_request;
     return session.respond(call, refused);
   }
-  session.services().producer_ids.take(&session, session.services().catalog,
-                                       [&session, call, refused](Errc error, ProducerId id) {
-                                         InitProducerIdResponse response = refused;
-                                         response.error_code = allocation_error(error);
-                                         response.producer_id = id.value;
-                                         if (error == Errc::none) response.producer_epoch = 0;
-                                         session.respond(call, response);
-                                       });
+  const bool allowed =
+      session.access().take_producer_id(&session, [&session, call, refused](Errc error, ProducerId id) {
+        InitProducerIdResponse response = refused;
+        response.error_code = allocation_error(error);
+        response.producer_id = id.value;
+        if (error == Errc::none) response.producer_epoch = 0;
+        session.respond(call, response);
+      });
+  refused.error_code = ErrorCode::cluster_authorization_failed;
+  if (!allowed) session.respond(call, refused);
 }
 
 }  // namespace braid::kafka

@@ -45,7 +45,6 @@ void join_group(Session& session, const Call& call, JoinGroupRequest request) {
   if (request.group_id.empty()) return respond(session, call, refused);
 
   JoinGroup join;
-  join.group = request.group_id.str();
   join.member = request.member_id.str();
   join.instance = string(request.group_instance_id);
   join.protocol_type = request.protocol_type.str();
@@ -61,8 +60,7 @@ void join_group(Session& session, const Call& call, JoinGroupRequest request) {
     join.protocols.push_back({protocol.name.str(), std::move(protocol.metadata)});
 
   session.set_patient(call);
-  refused.error = ErrorCode::coordinator_not_available;
-  session.ask_coordinator(request.group_id.view(), std::move(join), refused,
+  session.ask_coordinator(session.access().open_group(Verb::read, request.group_id.view()), std::move(join), refused,
                           [&session, call](JoinedGroup joined) { respond(session, call, std::move(joined)); });
 }
 

@@ -18,7 +18,6 @@ void leave_group(Session& session, const Call& call, LeaveGroupRequest request) 
     return session.respond(call, response);
   }
   LeaveGroup leave;
-  leave.group = request.group_id.str();
   if (call.version >= kFirstLeaveGroupBatched) {
     leave.members.reserve(request.members.size());
     response.members.reserve(request.members.size());
@@ -30,10 +29,8 @@ void leave_group(Session& session, const Call& call, LeaveGroupRequest request) 
     leave.members.push_back({request.member_id.str(), {}, {}});
   }
 
-  LeftGroup unavailable;
-  unavailable.error = ErrorCode::coordinator_not_available;
   session.ask_coordinator(
-      request.group_id.view(), std::move(leave), unavailable,
+      session.access().open_group(Verb::read, request.group_id.view()), std::move(leave), LeftGroup{},
       [&session, call, response = std::move(response)](const LeftGroup& left) mutable {
         response.error_code = left.error;
         if (call.version < kFirstLeaveGroupBatched && left.error == ErrorCode::none)

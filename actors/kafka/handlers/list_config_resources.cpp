@@ -14,6 +14,8 @@ constexpr std::int16_t kFirstListConfigResourcesWithTypes = 1;
 }
 
 void list_config_resources(Session& session, const Call& call, ListConfigResourcesRequest request) {
+  if (!session.access().allow(Verb::describe_configs, kCluster))
+    return refuse<ListConfigResourcesResponse>(session, call, ErrorCode::cluster_authorization_failed);
   ListConfigResourcesResponse response;
   if (call.version < kFirstListConfigResourcesWithTypes) return session.respond(call, response);
   constexpr ConfigResource all[] = {ConfigResource::topic, ConfigResource::broker, ConfigResource::broker_logger,
@@ -31,7 +33,8 @@ void list_config_resources(Session& session, const Call& call, ListConfigResourc
     response.config_resources.push_back({Text(name), static_cast<std::int8_t>(type)});
   };
   if (wants(ConfigResource::topic))
-    session.topics().for_each([&](const TopicRef& topic) { add(ConfigResource::topic, topic->name); });
+    session.access().list_topics().for_each(
+        [&](std::string_view name, const TopicRef&) { add(ConfigResource::topic, name); });
   for (const ConfigResource type : {ConfigResource::broker, ConfigResource::broker_logger})
     if (wants(type)) add(type, std::to_string(session.node_id()));
   session.respond(call, response);

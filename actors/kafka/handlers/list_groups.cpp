@@ -73,19 +73,10 @@ void list_groups(Session& session, const Call& call, ListGroupsRequest request) 
   const auto work = std::make_shared<ListGroupsWork>(session, call, request);
   const std::set<std::string> types = lower(request.types_filter);
   if (types.empty() || types.count(std::string(kClassic)) > 0) {
-    for (const GroupCoordinator& coordinator : session.services().coordinators) {
-      ++work->left;
-      ask(
-          &session, coordinator, ListGroups{},
-          [work](const GroupsListed& listed) {
-            work->add(listed);
-            work->one_done();
-          },
-          [work](const caf::error&) {
-            work->response.error_code = ErrorCode::coordinator_not_available;
-            work->one_done();
-          });
-    }
+    work->left += session.access().list_groups(&session, [work](const GroupsListed& listed) {
+      work->add(listed);
+      work->one_done();
+    });
   }
   work->one_done();
 }

@@ -50,15 +50,15 @@ void list_offsets(Session& session, const Call& call, ListOffsetsRequest request
       [work](std::size_t t, const Asked::Topic& asked) {
         work->response.topics[t].name = asked.name;
         work->response.topics[t].partitions.resize(asked.partitions.size());
-        return work->session.topics().find(asked.name.view());
+        return work->session.access().open_topic(Verb::describe, asked.name.view());
       },
       [work, seen = std::unordered_map<PartitionId, std::pair<std::size_t, std::size_t>>{}](
-          std::size_t t, std::size_t p, const TopicRef& known, const Asked::Partition& wanted) mutable {
+          std::size_t t, std::size_t p, const OpenTopic& known, const Asked::Partition& wanted) mutable {
         ListOffsetsResponse::Partition& place = work->response.topics[t].partitions[p];
         place.partition_index = wanted.partition_index;
-        const PartitionPlacement* partition = find_partition(known, wanted.partition_index);
+        const auto partition = known.partition(wanted.partition_index);
         if (!partition) {
-          place.error_code = ErrorCode::unknown_topic_or_partition;
+          place.error_code = known.error();
           return;
         }
         // Kafka answers a partition that is named twice with an error, since the answers could not be told apart.

@@ -7,6 +7,8 @@
 namespace braid::kafka {
 
 void list_partition_reassignments(Session& session, const Call& call, ListPartitionReassignmentsRequest) {
+  if (!session.access().allow(Verb::describe, kCluster))
+    return refuse<ListPartitionReassignmentsResponse>(session, call, ErrorCode::cluster_authorization_failed);
   session.respond(call, ListPartitionReassignmentsResponse{});
 }
 

@@ -22,10 +22,13 @@ constexpr std::size_t kMostCreatedAtOnce = 1000;
 
 struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   Session& session;
-  const Services& services;
+  const LoopServices& services;
   const Call call;
   const MetadataRequest request;
-  std::vector<TopicRef> topics = {};              ///< that the answer is about; null: there is none
+  const security::Rights rights = session.access().rights();
+  const LeaderEpoch start_epoch = session.access().start_epoch();
+  TopicList all = {};  ///< that the answer is about, or else these:
+  std::vector<OpenTopic> topics = {};
   std::map<std::string, ErrorCode> missing = {};  ///< to be created, and what came of it
 
   MetadataWork(Session& its_session, const Call& its_call, MetadataRequest its_request)
@@ -36,8 +39,9 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   /// The id decides: the Java client sends an empty name beside it, others none.
   static bool is_by_id(const MetadataRequest::Topic& wanted) { return !wanted.name || !wanted.topic_id.is_zero(); }
 
-  TopicRef find(const MetadataRequest::Topic& wanted) const {
-    return is_by_id(wanted) ? session.topics().find(wanted.topic_id) : session.topics().find(wanted.name->view());
+  OpenTopic find(const MetadataRequest::Topic& wanted) const {
+    return is_by_id(wanted) ? session.access().open_topic(Verb::describe, wanted.topic_id)
+                            : session.access().open_topic(Verb::describe, wanted.name->view());
   }
   bool may_create(const MetadataRequest::Topic& wanted) const {
     return session.settings().auto_create_topics && !is_by_id(wanted) && is_valid_topic_name(wanted.name->view()) &&
@@ -46,7 +50,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
 
   void look_up(const MetadataRequest::Topic& wanted) {
     topics.push_back(find(wanted));
-    if (!topics.back() && missing.size() < kMostCreatedAtOnce && may_create(wanted))
+    if (!topics.back() && !topics.back().is_denied() && missing.size() < kMostCreatedAtOnce && may_create(wanted))
       missing.emplace(wanted.name->str(), ErrorCode::none);
   }
   void look_up_created() {
@@ -64,9 +68,10 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     response.brokers.push_back(std::move(broker));
     response.cluster_id = Text(services.cluster_id);
     response.controller_id = session.node_id();
-    if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = kClusterOperations;
-    std::size_t things = topics.size();
-    for (const TopicRef& topic : topics) things += topic ? topic->partitions.size() : 0;
+    if (request.include_cluster_authorized_operations)
+      response.cluster_authorized_operations = authorized_operations(rights, kCluster);
+    std::size_t things = all.things() + topics.size();
+    for (const OpenTopic& topic : topics) things += topic ? topic->partitions.size() : 0;
     respond_with(session, call, things, [self = shared_from_this(), response = std::move(response)]() mutable {
       self->add_topics(response);
       return std::move(response);
@@ -77,34 +82,37 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
 
   void add_topics(MetadataResponse& response) const {
     response.topics.reserve(topics.size());
+    all.for_each([&](std::string_view, const TopicRef& topic) { response.topics.push_back(describe(*topic)); });
     for (std::size_t i = 0; i < topics.size(); ++i)
-      response.topics.push_back(topics[i] ? describe(*topics[i]) : describe_missing(request.topics->at(i)));
+      response.topics.push_back(topics[i] ? describe(*topics[i])
+                                          : describe_missing(request.topics->at(i), topics[i].error()));
   }
 
   MetadataResponse::Topic describe(const Topic& topic) const {
     const std::int32_t node_id = services.settings.node_id;
     MetadataResponse::Topic place;
-    place.name = Text(topic.name);
+    place.name = Text(name_within(rights.principal().tenant, topic.name).value());
     place.topic_id = topic.id;
     place.is_internal = topic.internal;
-    if (request.include_topic_authorized_operations) place.topic_authorized_operations = kTopicOperations;
+    if (request.include_topic_authorized_operations)
+      place.topic_authorized_operations = authorized_operations(rights, {Kind::topic, place.name->view()});
     place.partitions.resize(topic.partitions.size());
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = place.partitions[i];
       partition.partition_index = static_cast<std::int32_t>(i);
       partition.leader_id = node_id;
-      partition.leader_epoch = services.leader_epoch(topic.partitions[i]).value;
+      partition.leader_epoch = std::max(topic.partitions[i].epoch, start_epoch).value;
       partition.replica_nodes = {node_id};
       partition.isr_nodes = {node_id};
     }
     return place;
   }
 
-  MetadataResponse::Topic describe_missing(const MetadataRequest::Topic& wanted) const {
+  MetadataResponse::Topic describe_missing(const MetadataRequest::Topic& wanted, ErrorCode error) const {
     MetadataResponse::Topic place;
     place.topic_id = wanted.topic_id;
     if (is_by_id(wanted)) {
-      place.error_code = ErrorCode::unknown_topic_id;
+      place.error_code = error;
       if (call.version < kFirstMetadataWithNullName) place.name = Text();
       return place;
     }
@@ -113,7 +121,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     if (why != missing.end() && why->second != ErrorCode::none)
       place.error_code = why->second;
     else if (is_valid_topic_name(wanted.name->view()))
-      place.error_code = ErrorCode::unknown_topic_or_partition;
+      place.error_code = error;
     else
       place.error_code = ErrorCode::invalid_topic_exception;
     return place;
@@ -138,23 +146,34 @@ ErrorCode creation_error(Errc error) {
 void create_missing(const std::shared_ptr<MetadataWork>& work) {
   Session& session = work->session;
   CreateTopics create;
-  for (const auto& [name, error] : work->missing) {
+  const CatalogActor* catalog = nullptr;
+  for (auto& [name, error] : work->missing) {
+    const CatalogActor* granted = session.access().create_topic(name);
+    if (!granted) {
+      error = ErrorCode::topic_authorization_failed;
+      continue;
+    }
+    catalog = granted;
     NewTopic topic;
-    topic.name = name;
+    topic.name = session.access().whole_topic(name);
     topic.partitions = session.settings().default_partitions;
     session.take_mutations(static_cast<std::size_t>(topic.partitions), false);
     create.topics.push_back(std::move(topic));
   }
+  if (!catalog) return work->respond();
   const auto fail_all = [work](ErrorCode error) {
-    for (auto& [name, outcome] : work->missing) outcome = error;
+    for (auto& [name, outcome] : work->missing)
+      if (outcome == ErrorCode::none) outcome = error;
     work->look_up_created();
     work->respond();
   };
   ask(
-      &session, session.services().catalog, std::move(create),
+      &session, *catalog, std::move(create),
       [work, fail_all](const TopicsApplied& applied) {
         if (applied.error != Errc::none) return fail_all(creation_error(applied.error));
-        for (const TopicOutcome& outcome : applied.topics) work->missing[outcome.name] = creation_error(outcome.error);
+        for (const TopicOutcome& outcome : applied.topics)
+          work->missing[std::string(name_within(work->session.access().tenant(), outcome.name).value_or(""))] =
+              creation_error(outcome.error);
         work->look_up_created();
         work->respond();
       },
@@ -166,7 +185,7 @@ void create_missing(const std::shared_ptr<MetadataWork>& work) {
 void metadata(Session& session, const Call& call, MetadataRequest request) {
   const auto work = std::make_shared<MetadataWork>(session, call, std::move(request));
   if (work->wants_all()) {
-    session.topics().for_each([&](const TopicRef& topic) { work->topics.push_back(topic); });
+    work->all = session.access().list_topics();
     return work->respond();
   }
   in_slices(session, [work, i = std::size_t{0}]() mutable -> Next {

@@ -24,6 +24,7 @@ struct CommitWork : std::enable_shared_from_this<CommitWork> {
   Session& session;
   const Call call;
   OffsetCommitResponse response;
+  OpenGroup group;
   CommitOffsets commit;  ///< of all partitions that there are
   /// Where in the response they belong.
   std::vector<std::pair<std::size_t, std::size_t>> places;
@@ -36,13 +37,13 @@ struct CommitWork : std::enable_shared_from_this<CommitWork> {
     asked += count;
     const bool is_first = from == 0, is_last = asked == places.size();
     if (is_first && !is_last) session.hold_requests();
-    CommitOffsets part{commit.group, commit.member, commit.instance, commit.generation, {}};
+    CommitOffsets part{{}, commit.member, commit.instance, commit.generation, {}};
     const auto begin = commit.offsets.begin() + static_cast<std::ptrdiff_t>(from);
     part.offsets.assign(std::make_move_iterator(begin),
                         std::make_move_iterator(begin + static_cast<std::ptrdiff_t>(count)));
     OffsetsCommitted unavailable;
-    unavailable.errors.assign(count, ErrorCode::coordinator_not_available);
-    session.ask_coordinator(commit.group, std::move(part), std::move(unavailable),
+    unavailable.errors.assign(count, group.error);
+    session.ask_coordinator(group, std::move(part), std::move(unavailable),
                             [self = shared_from_this(), from, count](const OffsetsCommitted& committed) {
                               for (std::size_t i = 0; i < count; ++i) {
                                 const auto [t, p] = self->places[from + i];
@@ -65,7 +66,7 @@ void offset_commit(Session& session, const Call& call, OffsetCommitRequest reque
   const bool by_id = call.version >= kFirstOffsetCommitWithIds;
   const auto work = std::make_shared<CommitWork>(session, call);
   CommitOffsets& commit = work->commit;
-  commit.group = request.group_id.str();
+  work->group = session.access().open_group(Verb::read, request.group_id.view());
   commit.member = request.member_id.str();
   commit.instance = string(request.group_instance_id);
   if (call.version >= kFirstOffsetCommitWithMember) commit.generation = request.generation_id_or_member_epoch;
@@ -79,15 +80,15 @@ void offset_commit(Session& session, const Call& call, OffsetCommitRequest reque
         topic.name = asked.name;
         topic.topic_id = asked.topic_id;
         topic.partitions.resize(asked.partitions.size());
-        const auto topics = work->session.topics();
-        return by_id ? topics.find(asked.topic_id) : topics.find(asked.name.view());
+        Access& access = work->session.access();
+        return by_id ? access.open_topic(Verb::read, asked.topic_id) : access.open_topic(Verb::read, asked.name.view());
       },
-      [work, by_id, now = session.loop().wall_clock(), retention_ms = request.retention_time_ms](
-          std::size_t t, std::size_t p, const TopicRef& known, const Asked::Partition& partition) {
+      [work, now = session.loop().wall_clock(), retention_ms = request.retention_time_ms](
+          std::size_t t, std::size_t p, const OpenTopic& known, const Asked::Partition& partition) {
         OffsetCommitResponse::Partition& place = work->response.topics[t].partitions[p];
         place.partition_index = partition.partition_index;
-        if (!known || !known->partition(PartitionIndex{partition.partition_index})) {
-          place.error_code = by_id && !known ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
+        if (!known.partition(partition.partition_index)) {
+          place.error_code = work->group.is_denied() ? work->group.error : known.error();
           return;
         }
         CommittedOffset committed;

@@ -19,19 +19,18 @@ struct OffsetDeleteWork {
 void offset_delete(Session& session, const Call& call, OffsetDeleteRequest request) {
   OffsetDeleteWork work;
   DeleteOffsets remove;
-  remove.group = request.group_id.str();
   work.response.topics.resize(request.topics.size());
   for (std::size_t t = 0; t < request.topics.size(); ++t) {
     const OffsetDeleteRequest::Topic& given = request.topics[t];
     OffsetDeleteResponse::Topic& topic = work.response.topics[t];
     topic.name = given.name;
     topic.partitions.resize(given.partitions.size());
-    const TopicRef known = session.topics().find(given.name.view());
+    const OpenTopic known = session.access().open_topic(Verb::read, given.name.view());
     for (std::size_t p = 0; p < given.partitions.size(); ++p) {
       const std::int32_t index = given.partitions[p].partition_index;
       topic.partitions[p].partition_index = index;
-      if (!known || !known->partition(PartitionIndex{index})) {
-        topic.partitions[p].error_code = ErrorCode::unknown_topic_or_partition;
+      if (!known.partition(index)) {
+        topic.partitions[p].error_code = known.error();
         continue;
       }
       remove.keys.push_back({known->name, index});
@@ -39,9 +38,8 @@ void offset_delete(Session& session, const Call& call, OffsetDeleteRequest reque
     }
   }
 
-  OffsetsDeleted unavailable;
-  unavailable.error = ErrorCode::coordinator_not_available;
-  session.ask_coordinator(request.group_id.view(), std::move(remove), unavailable,
+  session.ask_coordinator(session.access().open_group(Verb::remove, request.group_id.view()), std::move(remove),
+                          OffsetsDeleted{},
                           [&session, call, work = std::move(work)](const OffsetsDeleted& deleted) mutable {
                             work.response.error_code = deleted.error;
                             if (deleted.error != ErrorCode::none) work.response.topics.clear();

@@ -24,6 +24,7 @@ constexpr std::size_t kFetchedAtOnce = 2000;
 
 struct FetchInParts {
   Session& session;
+  OpenGroup group;
   FetchOffsets wanted;
   Fetched done;
   std::size_t asked = 0;
@@ -33,11 +34,9 @@ struct FetchInParts {
 void ask_next(const std::shared_ptr<FetchInParts>& parts) {
   const auto& keys = parts->wanted.keys;
   const std::size_t from = std::exchange(parts->asked, std::min(parts->asked + kFetchedAtOnce, keys.size()));
-  FetchOffsets part{parts->wanted.group, parts->wanted.all, {}};
+  FetchOffsets part{{}, parts->wanted.all, {}};
   for (std::size_t i = from; i < parts->asked; ++i) part.keys.push_back(keys[i]);
-  OffsetsFetched unavailable;
-  unavailable.error = ErrorCode::coordinator_not_available;
-  parts->session.ask_coordinator(parts->wanted.group, std::move(part), unavailable,
+  parts->session.ask_coordinator(parts->group, std::move(part), OffsetsFetched{},
                                  [parts](const OffsetsFetched& fetched) {
                                    if (parts->wanted.keys.size() <= kFetchedAtOnce || fetched.error != ErrorCode::none)
                                      return parts->done(fetched);
@@ -48,8 +47,9 @@ void ask_next(const std::shared_ptr<FetchInParts>& parts) {
                                  });
 }
 
-void ask_for(Session& session, FetchOffsets fetch, Fetched done) {
-  ask_next(std::make_shared<FetchInParts>(FetchInParts{session, std::move(fetch), std::move(done)}));
+void ask_for(Session& session, const Text& group, FetchOffsets fetch, Fetched done) {
+  ask_next(std::make_shared<FetchInParts>(FetchInParts{
+      session, session.access().open_group(Verb::describe, group.view()), std::move(fetch), std::move(done)}));
 }
 
 template <class Partition>
@@ -62,19 +62,25 @@ Partition describe(std::int32_t index, const CommittedOffset& committed) {
   return place;
 }
 
-/// The offsets of a reply in the topics of a response; they come sorted by topic.
-template <class Topic, class Name>
-std::vector<Topic> gather(const OffsetsFetched& fetched, Name&& name) {
+/// The offsets of a reply in the topics of a response; they come sorted by topic. Of a topic that the client may not
+/// describe it gets an error if it has `named` it, and else nothing.
+template <class Topic>
+std::vector<Topic> gather(Access& access, const OffsetsFetched& fetched, bool named) {
   std::vector<Topic> topics;
   const std::string* last = nullptr;
+  bool allowed = false;
   using Partition = typename decltype(Topic::partitions)::value_type;
   for (const auto& [key, committed] : fetched.offsets) {
     if (!last || *last != key.topic) {
-      topics.emplace_back();
-      name(topics.back(), key.topic);
       last = &key.topic;
+      const auto said = name_within(access.tenant(), key.topic);
+      allowed = said && (named ? access.allow(Verb::describe, {Kind::topic, *said})
+                               : access.may(Verb::describe, {Kind::topic, *said}));
+      if (allowed || named) topics.emplace_back().name = Text(said.value_or(""));
     }
-    topics.back().partitions.push_back(describe<Partition>(key.partition, committed));
+    if (!allowed && !named) continue;
+    topics.back().partitions.push_back(describe<Partition>(key.partition, allowed ? committed : CommittedOffset{}));
+    if (!allowed) topics.back().partitions.back().error_code = ErrorCode::topic_authorization_failed;
   }
   return topics;
 }
@@ -83,23 +89,22 @@ std::vector<Topic> gather(const OffsetsFetched& fetched, Name&& name) {
 
 void fetch_one(Session& session, const Call& call, OffsetFetchRequest request) {
   FetchOffsets fetch;
-  fetch.group = request.group_id.str();
   fetch.all = !request.topics;
   if (request.topics)
     for (const OffsetFetchRequest::Topic& topic : *request.topics)
-      for (const std::int32_t index : topic.partition_indexes) fetch.keys.push_back({topic.name.str(), index});
+      for (const std::int32_t index : topic.partition_indexes)
+        fetch.keys.push_back({whole_name(session.access().tenant(), topic.name.view()), index});
   const std::vector<OffsetKey> keys = fetch.keys;
-  ask_for(session, std::move(fetch), [&session, call, keys](const OffsetsFetched& fetched) {
+  ask_for(session, request.group_id, std::move(fetch), [&session, call, keys](const OffsetsFetched& fetched) {
     OffsetFetchResponse response;
     response.error_code = fetched.error;
-    const auto name = [](OffsetFetchResponse::Topic& topic, const std::string& text) { topic.name = Text(text); };
     if (fetched.error == ErrorCode::none) {
-      response.topics = gather<OffsetFetchResponse::Topic>(fetched, name);
+      response.topics = gather<OffsetFetchResponse::Topic>(session.access(), fetched, !keys.empty());
     } else if (call.version < kFirstOffsetFetchWithGroupError) {
       // Version 1 has no place for the group's error but its partitions.
       OffsetsFetched failed;
       for (const OffsetKey& key : keys) failed.offsets.emplace_back(key, CommittedOffset{});
-      response.topics = gather<OffsetFetchResponse::Topic>(failed, name);
+      response.topics = gather<OffsetFetchResponse::Topic>(session.access(), failed, true);
       for (OffsetFetchResponse::Topic& topic : response.topics)
         for (OffsetFetchResponse::Partition& partition : topic.partitions) partition.error_code = fetched.error;
     }
@@ -123,13 +128,13 @@ struct GroupsWork {
   }
 };
 
-/// Topics that were asked for by an id that nobody has: their partitions say so.
-void add_unknown(OffsetFetchResponse::Group& place, const OffsetFetchRequest::GroupTopic& asked) {
+/// Topics that were asked for by an id that cannot be opened: their partitions say so.
+void add_unknown(OffsetFetchResponse::Group& place, const OffsetFetchRequest::GroupTopic& asked, ErrorCode error) {
   OffsetFetchResponse::GroupTopic topic;
   topic.topic_id = asked.topic_id;
   for (const std::int32_t index : asked.partition_indexes) {
     topic.partitions.push_back(describe<OffsetFetchResponse::GroupPartition>(index, CommittedOffset{}));
-    topic.partitions.back().error_code = ErrorCode::unknown_topic_id;
+    topic.partitions.back().error_code = error;
   }
   place.topics.push_back(std::move(topic));
 }
@@ -143,36 +148,36 @@ void fetch_many(Session& session, const Call& call, OffsetFetchRequest request) 
     OffsetFetchResponse::Group& place = work->response.groups[g];
     place.group_id = asked.group_id;
     FetchOffsets fetch;
-    fetch.group = asked.group_id.str();
     fetch.all = !asked.topics;
     if (asked.topics) {
       for (const OffsetFetchRequest::GroupTopic& topic : *asked.topics) {
-        const TopicRef known = by_id ? session.topics().find(topic.topic_id) : nullptr;
+        const OpenTopic known = by_id ? session.access().open_topic(Verb::describe, topic.topic_id) : OpenTopic();
         if (by_id && !known) {
-          add_unknown(place, topic);
+          add_unknown(place, topic, known.error());
           continue;
         }
-        const std::string name = by_id ? known->name : topic.name.str();
+        const std::string name = by_id ? known->name : whole_name(session.access().tenant(), topic.name.view());
         for (const std::int32_t index : topic.partition_indexes) fetch.keys.push_back({name, index});
       }
     }
     ++work->left;
-    ask_for(session, std::move(fetch), [work, g, by_id](const OffsetsFetched& fetched) {
-      OffsetFetchResponse::Group& answered = work->response.groups[g];
-      work->offsets += fetched.offsets.size();
-      answered.error_code = fetched.error;
-      auto topics = gather<OffsetFetchResponse::GroupTopic>(
-          fetched, [&](OffsetFetchResponse::GroupTopic& topic, const std::string& text) {
-            topic.name = Text(text);
-            if (const TopicRef known = by_id ? work->session.topics().find(text) : nullptr) topic.topic_id = known->id;
-          });
-      if (fetched.error != ErrorCode::none)
-        answered.topics.clear();
-      else
-        answered.topics.insert(answered.topics.end(), std::make_move_iterator(topics.begin()),
-                               std::make_move_iterator(topics.end()));
-      work->one_done();
-    });
+    ask_for(session, asked.group_id, std::move(fetch),
+            [work, g, by_id, named = asked.topics.has_value()](const OffsetsFetched& fetched) {
+              OffsetFetchResponse::Group& answered = work->response.groups[g];
+              work->offsets += fetched.offsets.size();
+              answered.error_code = fetched.error;
+              Access& access = work->session.access();
+              auto topics = gather<OffsetFetchResponse::GroupTopic>(access, fetched, named);
+              for (OffsetFetchResponse::GroupTopic& topic : topics)
+                if (const OpenTopic known = by_id ? access.open_topic(Verb::describe, topic.name.view()) : OpenTopic())
+                  topic.topic_id = known->id;
+              if (fetched.error != ErrorCode::none)
+                answered.topics.clear();
+              else
+                answered.topics.insert(answered.topics.end(), std::make_move_iterator(topics.begin()),
+                                       std::make_move_iterator(topics.end()));
+              work->one_done();
+            });
   }
   work->one_done();
 }

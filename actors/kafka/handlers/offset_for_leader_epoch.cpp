@@ -16,14 +16,14 @@ void offset_for_leader_epoch(Session& session, const Call& call, OffsetForLeader
       [work](std::size_t t, const Asked::Topic& asked) {
         work->response.topics[t].topic = asked.topic;
         work->response.topics[t].partitions.resize(asked.partitions.size());
-        return work->session.topics().find(asked.topic.view());
+        return work->session.access().open_topic(Verb::describe, asked.topic.view());
       },
-      [work](std::size_t t, std::size_t p, const TopicRef& known, const Asked::Partition& wanted) {
+      [work](std::size_t t, std::size_t p, const OpenTopic& known, const Asked::Partition& wanted) {
         OffsetForLeaderEpochResponse::EpochEndOffset& place = work->response.topics[t].partitions[p];
         place.partition = wanted.partition;
-        const PartitionPlacement* partition = find_partition(known, wanted.partition);
+        const auto partition = known.partition(wanted.partition);
         if (!partition) {
-          place.error_code = ErrorCode::unknown_topic_or_partition;
+          place.error_code = known.error();
           return;
         }
         work->ask(*partition,

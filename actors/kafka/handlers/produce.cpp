@@ -2,7 +2,7 @@
 //
 // Produce: one record batch per partition, each appended on its own. The batch's bytes go to the partition as the slice
 // of the receive block that they are; the partition judges and stamps them.
-#include "actors/inflation.hpp"
+#include "actors/core/inflation.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
@@ -126,8 +126,9 @@ class Appender {
     topic.name = given.name;
     topic.topic_id = given.topic_id;
     topic.partition_responses.resize(given.partition_data.size());
-    const ClientTopics topics = work_->session.topics();
-    known_ = by_id() ? topics.find(given.topic_id) : topics.find(given.name.view());
+    Access& access = work_->session.access();
+    known_ =
+        by_id() ? access.open_topic(Verb::write, given.topic_id) : access.open_topic(Verb::write, given.name.view());
   }
 
   Next fail(ErrorCode error, std::string_view reason = {}) {
@@ -145,8 +146,7 @@ class Appender {
   Next append(ProduceRequest::Partition& data) {
     place().index = data.index;
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
-    if (!known_ || !known_->partition(PartitionIndex{data.index}))
-      return fail(by_id() && !known_ ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
+    if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
     Bytes batch = data.records ? data.records->joined() : Bytes{};
     BatchRefusal refusal = check_form(batch, work_->call.version);
@@ -158,7 +158,7 @@ class Appender {
         return keys->error == ErrorCode::none ? send(std::move(batch)) : fail(*keys);
     }
     // Inflating and compressing take milliseconds where a batch is large.
-    prepared_ = std::make_shared<Preparation>(Preparation{known_, std::move(batch), {}});
+    prepared_ = std::make_shared<Preparation>(Preparation{known_.ref(), std::move(batch), {}});
     const std::size_t most = max_inflated_bytes(known_->settings, work_->session.services().budget);
     return {
         .elsewhere = [one = prepared_, most] { one->refusal = prepare_for(one->topic->settings, most, one->batch); }};
@@ -175,17 +175,16 @@ class Appender {
     place().error_code = ErrorCode::request_timed_out;
     place().base_offset = -1;
     ++work_->left;
-    const PartitionPlacement partition = *known_->partition(PartitionIndex{place().index});
+    const OpenPartition partition = *known_.partition(place().index);
     AppendBatch append;
     const std::uint64_t records = count_records(batch);
     append.batch = std::move(batch);
     append.source = &work_->session;
-    work_->session.services().partitions.request(
-        &work_->session, partition.id, std::move(append),
-        [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
-          if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
-          work->have(work->response.responses[t].partition_responses[p], partition, appended);
-        });
+    partition.request(&work_->session, std::move(append),
+                      [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
+                        if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
+                        work->have(work->response.responses[t].partition_responses[p], partition, appended);
+                      });
     ++p_;
     return {};
   }
@@ -195,7 +194,7 @@ class Appender {
   std::string_view reason_;
   ProduceRequest request_;
   std::size_t t_ = 0, p_ = 0;  ///< topic and partition that are next
-  TopicRef known_;
+  OpenTopic known_;
   std::shared_ptr<Preparation> prepared_;
 };
 

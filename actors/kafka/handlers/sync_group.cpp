@@ -31,7 +31,6 @@ void sync_group(Session& session, const Call& call, SyncGroupRequest request) {
     return respond(session, call, refused);
 
   SyncGroup sync;
-  sync.group = request.group_id.str();
   sync.member = request.member_id.str();
   sync.instance = string(request.group_instance_id);
   sync.protocol_type = string(request.protocol_type);
@@ -42,8 +41,7 @@ void sync_group(Session& session, const Call& call, SyncGroupRequest request) {
     sync.assignments.emplace_back(assignment.member_id.str(), std::move(assignment.assignment));
 
   session.set_patient(call);
-  refused.error = ErrorCode::coordinator_not_available;
-  session.ask_coordinator(request.group_id.view(), std::move(sync), refused,
+  session.ask_coordinator(session.access().open_group(Verb::read, request.group_id.view()), std::move(sync), refused,
                           [&session, call](const SyncedGroup& synced) { respond(session, call, synced); });
 }
 

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Braid, Apache-2.0.
-     The Java clients, command line tools and frameworks of Apache Kafka that Braid is tested with; see ../README.md. -->
+     The Java clients, command line tools and frameworks of Apache Kafka and RabbitMQ that Braid is tested with; see ../README.md. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>braid</groupId>
@@ -38,6 +38,11 @@
           <artifactId>rocksdbjni</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>com.rabbitmq</groupId>
+      <artifactId>amqp-client</artifactId>
+      <version>5.38.0</version>
     </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>

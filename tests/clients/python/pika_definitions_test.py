@@ -36,7 +36,7 @@ class Definitions(AmqpTest):
     def import_export(self):
         status, answer = http("POST", "/api/definitions", EXPORT)
         self.assertEqual(status, 200, answer)
-        self.assertEqual([text.split(" ")[0] for text in answer["left_out"]], ["users", "permissions"])
+        self.assertEqual(answer["left_out"], ["the password of user 'app': its hash is of no known kind"])
 
     def test_what_rabbitmq_has_exported_is_there_and_works(self):
         for _ in range(2):  # a second time it is all there

@@ -2,7 +2,6 @@
 #
 # The clients that people have, over TLS. All of them check the certificate, which has `localhost` and no address.
 import os
-import pathlib
 import queue
 import re
 import xml.etree.ElementTree
@@ -85,17 +84,6 @@ class TlsClientsTest(TlsCase):
                           (run(self.broker.binary, "health", "--ca", self.ca), "need --broker https://")):
             self.assertGreater(ran.returncode, 0)
             self.assertIn(said, ran.stderr)
-
-    def test_the_first_steps_of_the_documentation(self):
-        page = (pathlib.Path(__file__).parents[3] / "docs/security.md").read_text()
-        make, serve, use = re.findall(r"```sh\n(.*?)```", page, re.S)[:3]
-        here = self.broker.directory
-        self.output(run("sh", "-ec", make, cwd=here))
-        self.start(*(f"{name}={here}/{file}" for name, file in re.findall(r"--set (\S+)=(\S+)", serve)))
-        ports = {"8883": "mqtt", "9093": "kafka", "8443": "http"}
-        use = re.sub("|".join(ports), lambda usual: str(self.ports[ports[usual[0]]]), use)
-        use = use.replace("braid ", os.path.abspath(self.broker.binary) + " ")
-        self.assertIn("21.5", self.output(run("sh", "-ec", use, cwd=here)))
 
     def test_a_slow_curve_is_only_for_who_knows_no_quick_one(self):
         self.start(*showing(self.authority.issue("localhost", rsa_bits=2048)))

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 #include <catch2/catch.hpp>
 
-#include "actors/admin/json.hpp"
+#include "config/json.hpp"
 #include "config/yaml.hpp"
 
 using namespace braid;

@@ -123,10 +123,11 @@ TEST_CASE("admin: a virtual host is made, listed and deleted") {
 
 TEST_CASE("admin: definitions are taken and given whole") {
   PolicyAdmin admin;
-  CHECK(admin("GET", "/api/definitions") == R"(200 {"of":null})");
+  CHECK(admin("GET", "/api/definitions") ==
+        R"(200 {"of":null,"users":[],"permissions":[],"topic_permissions":[],"braid_rules":[]})");
   CHECK(admin("GET", "/api/definitions/a%2Fb") == R"(200 {"of":"a/b"})");
   CHECK(admin("POST", "/api/definitions", R"({"vhosts":[]})") == "204 null");
   CHECK(admin.api.definitions.find("vhosts"));
-  CHECK(admin("POST", "/api/definitions", R"({"users":[]})") == R"(200 {"left_out":["users"]})");
+  CHECK(admin("POST", "/api/definitions", R"({"parameters":[]})") == R"(200 {"left_out":["parameters"]})");
   CHECK(admin("PUT", "/api/definitions", "{}").starts_with("405"));
 }

@@ -2,7 +2,7 @@
 //
 // Dead letters: what leaves a queue unconsumed goes to its dead-letter exchange with a history that reads as
 // RabbitMQ's.
-#include "actors/amqp/interval.hpp"
+#include "actors/vhosts/interval.hpp"
 #include "amqp_world.hpp"
 
 using namespace braid;

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/decoder.hpp"
 #include "codecs/amqp/encoder.hpp"

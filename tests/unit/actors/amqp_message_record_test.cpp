@@ -4,7 +4,7 @@
 #include <array>
 #include <catch2/catch.hpp>
 
-#include "actors/amqp/message_record.hpp"
+#include "actors/vhosts/message_record.hpp"
 
 using namespace braid;
 using namespace braid::amqp;

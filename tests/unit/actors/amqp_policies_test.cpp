@@ -2,7 +2,7 @@
 //
 // Policies in a node: which one a queue or an exchange has, how it meets the arguments, and that it is in force at
 // once, for what is there and for what comes, and after a power failure.
-#include "actors/amqp/definitions/policy.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
 #include "amqp_world.hpp"
 #include "support/seed.hpp"
 

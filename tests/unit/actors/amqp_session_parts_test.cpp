@@ -7,15 +7,14 @@
 #include <map>
 #include <random>
 
-#include "actors/amqp/definitions/interface.hpp"
-#include "actors/amqp/interval.hpp"
-#include "actors/amqp/session/completion_window.hpp"
-#include "actors/amqp/session/credentials.hpp"
-#include "actors/amqp/session/direct_reply.hpp"
-#include "actors/amqp/session/publish_batches.hpp"
-#include "actors/amqp/session/settlements.hpp"
-#include "actors/amqp/session/stream_reader.hpp"
-#include "actors/amqp/session/unacknowledged.hpp"
+#include "actors/amqp/completion_window.hpp"
+#include "actors/amqp/direct_reply.hpp"
+#include "actors/amqp/publish_batches.hpp"
+#include "actors/amqp/settlements.hpp"
+#include "actors/amqp/unacknowledged.hpp"
+#include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/interval.hpp"
+#include "actors/vhosts/stream_reader.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -278,29 +277,6 @@ TEST_CASE("messages of different priorities share a batch only when no queue of 
   REQUIRE(sealed.size() == 2);
   CHECK(sealed[0].priority == 1);
   CHECK(sealed[1].priority == 7);
-}
-
-TEST_CASE("login responses of PLAIN and AMQPLAIN are read, and nothing else passes for one") {
-  using namespace std::string_view_literals;
-  const TableLimits limits;
-  const auto plain = read_credentials("PLAIN", "\0guest\0secret"sv, limits);
-  REQUIRE(plain);
-  CHECK(plain->user == "guest");
-  CHECK(plain->password == "secret");
-  CHECK(read_credentials("PLAIN", "other\0guest\0guest"sv, limits));
-  for (const auto bad : {""sv, "guest"sv, "\0guest"sv, "\0a\0b\0c"sv})
-    CHECK_FALSE(read_credentials("PLAIN", bad, limits));
-  TableWriter table;
-  table.put("LOGIN", "guest").put("PASSWORD", "guest");
-  const auto amqplain = read_credentials("AMQPLAIN", table.table().encoded(), limits);
-  REQUIRE(amqplain);
-  CHECK(known_user(*amqplain));
-  TableWriter short_of_one;
-  short_of_one.put("LOGIN", "guest");
-  CHECK_FALSE(read_credentials("AMQPLAIN", short_of_one.table().encoded(), limits));
-  CHECK_FALSE(read_credentials("AMQPLAIN", "\0guest\0guest"sv, limits));
-  CHECK_FALSE(known_user({"guest", "other"}));
-  CHECK_FALSE(known_user({"admin", "guest"}));
 }
 
 TEST_CASE("a reply address reads back, and nothing else is one") {

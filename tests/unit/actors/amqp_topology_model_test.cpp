@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/amqp/topology/vhost.hpp"
+#include "actors/vhosts/topology/vhost.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/amqp/topology/vhost.hpp"
+#include "actors/vhosts/topology/vhost.hpp"
 
 using namespace braid;
 using namespace braid::amqp;

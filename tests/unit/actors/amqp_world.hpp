@@ -16,12 +16,13 @@
 #include <string>
 #include <vector>
 
-#include "actors/amqp/definitions/definitions.hpp"
-#include "actors/amqp/message_record.hpp"
-#include "actors/partition/host.hpp"
+#include "actors/access/services.hpp"
+#include "actors/log/partition/host.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/router.hpp"
-#include "actors/services.hpp"
+#include "actors/topic_bridge/bridge.hpp"
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/message_record.hpp"
 #include "cluster/catalog_service.hpp"
 #include "model/internal_topics.hpp"
 #include "persistence/catalog/store.hpp"
@@ -335,9 +336,9 @@ class AmqpWorld {
       each->catalog = catalog;
       each->hosts = hosts;
       each->queues = queues;
-      each->routers = routers;
+      each->set_routing(routers, {});
     }
-    amqp::spawn_definitions(all, std::move(*definitions));
+    amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()), std::move(*definitions));
     REQUIRE(said(define<amqp::Defined>(amqp::OpenVhost{"/"}).refusal) == "ok");
   }
   void end() {

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // What members make a group keep: counted, given back when they go, and taken from who keeps most when memory is short.
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "unit/actors/group_harness.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 

@@ -5,7 +5,7 @@
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/groups/offsets_records.hpp"
 #include "actors/groups/old_records.hpp"
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/pinned.hpp"
 #include "unit/actors/kafka_group_support.hpp"

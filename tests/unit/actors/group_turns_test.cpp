@@ -2,7 +2,7 @@
 //
 // A very large consumer group: joining, assigning, leaving and describing hold up nobody.
 #include "actors/groups/coordinator_of.hpp"
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "runtime/pinned.hpp"
 #include "turns.hpp"
 #include "unit/actors/kafka_group_support.hpp"
@@ -59,13 +59,13 @@ class Crowd : public Pinned<caf::event_based_actor> {
 
  private:
   template <class Reply, class Request, class Done>
-  void ask(Request request, Done done) {
+  void ask(Request request, Done then) {
     braid::ask(
         this, coordinator_, std::move(request),
-        [this, done](const Reply& reply) {
+        [this, then](const Reply& reply) {
           ++state_->answers;
           if (reply.error != kafka::ErrorCode::none) ++state_->failures;
-          done(reply);
+          then(reply);
         },
         [this](const caf::error&) { ++state_->failures; });
   }
@@ -80,7 +80,9 @@ struct LargeGroup {
         leader(world.client()),
         crowd(std::make_shared<Crowd::State>()) {
     leader_id = alone(leader, "g");
-    actor = spawn_on<Crowd>(world.machine().loop(0), *coordinator_of(world.node().services(0), "g"), crowd);
+    actor =
+        spawn_on<Crowd>(world.machine().loop(0),
+                        *coordinator_of(world.node().services(0), world.node().services(0).coordinators, "g"), crowd);
   }
   void in_crowd(const std::function<void(Crowd&)>& work) {
     auto* self = static_cast<Crowd*>(caf::actor_cast<caf::abstract_actor*>(actor));

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "actors/kafka/fetch_sessions.hpp"
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_log.hpp"
 

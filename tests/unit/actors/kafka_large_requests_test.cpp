@@ -2,7 +2,7 @@
 //
 // Requests about thousands of partitions: they are worked on in slices or on another thread, and nobody can tell by the
 // answers.
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {

@@ -4,7 +4,7 @@
 // once and then waits.
 #include <thread>
 
-#include "actors/kafka/quotas.hpp"
+#include "actors/access/quotas.hpp"
 #include "unit/actors/kafka_world.hpp"
 
 namespace braid::test {

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // What age means, and that nobody's clock can empty the broker.
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Topics and the cluster as administrators see and change them, beside creation and deletion (kafka_topics_test.cpp).
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "unit/actors/kafka_world.hpp"
 
 namespace braid::test {

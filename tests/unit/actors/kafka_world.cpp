@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "model/receive_buffer.hpp"
 
 namespace braid::test {

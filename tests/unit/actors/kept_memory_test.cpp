@@ -2,7 +2,7 @@
 //
 // What clients make the broker keep is counted, and given back when it goes. Past its part of the memory budget the one
 // who keeps most gives way, and what nobody can be asked to give up is not taken. Groups: group_memory_test.cpp.
-#include "actors/amqp/session/stream_reader.hpp"
+#include "actors/vhosts/stream_reader.hpp"
 #include "amqp_world.hpp"
 #include "mqtt_world.hpp"
 #include "support/seed.hpp"

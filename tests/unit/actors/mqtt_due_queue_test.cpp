@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/mqtt/due_queue.hpp"
+#include "actors/sessions/due_queue.hpp"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

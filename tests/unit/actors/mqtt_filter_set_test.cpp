@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The filters of a session against a set of strings, and what they cost.
-#include "actors/mqtt/filter_set.hpp"
+#include "actors/sessions/filter_set.hpp"
 
 #include <catch2/catch.hpp>
 #include <random>

@@ -48,7 +48,7 @@ TEST_CASE("a message that is retained before its publisher subscribes comes once
 
 TEST_CASE("a message that its publisher sent before it subscribed does not come") {
   in_many_orders([](MqttWorld& world, MqttSim& client, const std::string& name) {
-    for (const std::string filter : {name, "$share/g/" + name}) {
+    for (const std::string& filter : {name, "$share/g/" + name}) {
       CAPTURE(filter);
       client.received.clear();
       client.write(MqttPackets().publish(name, "before").subscribe(filter).publish(name, "behind").finish());
@@ -62,7 +62,7 @@ TEST_CASE("a message that its publisher sent before it subscribed does not come"
 
 TEST_CASE("a message that its publisher sent before it unsubscribed comes, and none of later") {
   in_many_orders([](MqttWorld& world, MqttSim& client, const std::string& name) {
-    for (const std::string filter : {name, "$share/g/" + name}) {
+    for (const std::string& filter : {name, "$share/g/" + name}) {
       for (const int qos : {0, 1, 2}) {
         CAPTURE(filter, qos);
         client.received.clear();
@@ -81,7 +81,7 @@ TEST_CASE("a message that its publisher sent before it unsubscribed comes, and n
 
 TEST_CASE("a subscription that ends in the write that began it leaves nothing behind") {
   in_many_orders([](MqttWorld& world, MqttSim& client, const std::string& name) {
-    for (const std::string filter : {name, "$share/g/" + name}) {
+    for (const std::string& filter : {name, "$share/g/" + name}) {
       CAPTURE(filter);
       const auto subacks = client.subacks.size(), unsubacks = client.unsubacks;
       client.write(MqttPackets().subscribe(filter).unsubscribe(filter).publish(name, "behind").finish());

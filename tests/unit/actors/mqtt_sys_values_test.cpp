@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/mqtt/sys_values.hpp"
+#include "actors/sessions/sys_values.hpp"
 
 #include <catch2/catch.hpp>
 #include <map>

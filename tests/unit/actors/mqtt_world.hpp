@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "model/receive_buffer.hpp"

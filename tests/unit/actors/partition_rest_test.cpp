@@ -5,7 +5,7 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/simulation/sim_world.hpp"

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Nothing may depend on the number of loops, up to the most that the settings allow.
-#include "actors/routing/interest.hpp"
+#include "actors/log/interest.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "config/table.hpp"
 #include "mqtt_world.hpp"

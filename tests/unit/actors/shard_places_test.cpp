@@ -2,11 +2,11 @@
 //
 // Shards and loops have nothing to do with each other: a data directory starts with any number of loops, after an
 // ordered end or without power, and everything that was acknowledged is there, in order.
-#include "actors/shard_places.hpp"
+#include "actors/log/shard_places.hpp"
 
 #include <set>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 #include "unit/actors/kafka_log.hpp"

@@ -9,7 +9,7 @@
 #include <map>
 #include <set>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "model/batch_walker.hpp"

@@ -7,8 +7,8 @@
 #include <map>
 #include <set>
 
-#include "actors/partition/host.hpp"
-#include "actors/state_log.hpp"
+#include "actors/log/partition/host.hpp"
+#include "actors/log/state_log.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/simulation/sim_disk.hpp"

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "actors/node.hpp"
+#include "actors/node/node.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_log.hpp"
 #include "unit/actors/turns.hpp"

@@ -21,37 +21,24 @@ TEST_CASE("the defaults have no conflict") {
   CHECK(conflicts_of(Settings{}).empty());
 }
 
-TEST_CASE("an address that others reach stops the start, is shown, and two lines allow it") {
-  SettingsSources sources;
-  sources.file = SettingsFile{"braid.yaml", "listeners:\n  mqtt:\n    bind: 0.0.0.0\n"};
-  const auto loaded = load_settings(sources);
-  REQUIRE_FALSE(loaded);
-  REQUIRE(loaded.error().size() == 1);
-  CHECK(
-      format_mistake(loaded.error()[0]) ==
-      "braid.yaml:3:11: listeners.mqtt.bind: other machines reach '0.0.0.0', and no client is asked who it is. If that "
-      "is meant, these two lines allow it:\n"
-      "  3 |     bind: 0.0.0.0\n"
-      "    |           ^\n"
-      "    security:\n"
-      "      allow_unauthenticated: true");
-  // The two lines, as they were printed.
-  sources.file->text += "security:\n  allow_unauthenticated: true\n";
-  CHECK(load_settings(sources));
+TEST_CASE("any listener that others reach needs a log-in, unless it is not started or that is off") {
+  Settings settings;
+  for (auto* listener : {&settings.mqtt, &settings.mqtt_websocket, &settings.kafka, &settings.amqp, &settings.http}) {
+    *listener = {.bind = "192.0.2.1", .enabled = false};
+    CHECK_FALSE(needs_login(settings));
+    listener->enabled = true;
+    CHECK(needs_login(settings));
+    listener->bind = "::1";
+  }
+  settings.mqtt.bind = "0.0.0.0";
+  settings.security.authentication = Authentication::off;
+  CHECK_FALSE(needs_login(settings));
 }
 
-TEST_CASE("each listener is checked, except those that are not started") {
-  Settings settings;
-  settings.mqtt_websocket.enabled = true;
-  for (auto* listener : {&settings.mqtt, &settings.mqtt_websocket, &settings.kafka, &settings.amqp, &settings.http}) {
-    listener->bind = "192.0.2.1";
-    CHECK(check_settings(settings).size() == 1);
-    listener->enabled = false;
-    CHECK(check_settings(settings).empty());
-    listener->bind = "::1";
-    listener->enabled = true;
-  }
-  CHECK(check_settings(settings).empty());
+TEST_CASE("a mistake does not show the line of a password") {
+  SettingsSources sources;
+  sources.file = SettingsFile{"braid.yaml", "security:\n  admin_passwort: hunter2\n"};
+  CHECK(format_mistake(load_settings(sources).error().at(0)).find("hunter2") == std::string::npos);
 }
 
 TEST_CASE("two listeners do not share a port, unless their addresses differ or any free one is taken") {
@@ -60,7 +47,6 @@ TEST_CASE("two listeners do not share a port, unless their addresses differ or a
   CHECK(conflicts_of(settings) == "listeners.kafka.port: port 1883 is taken by listeners.mqtt.port\n");
   settings.kafka.bind = "127.0.0.2";
   CHECK(conflicts_of(settings).empty());
-  settings.security.allow_unauthenticated = true;
   settings.mqtt.bind = "0.0.0.0";
   CHECK(conflicts_of(settings) == "listeners.kafka.port: port 1883 is taken by listeners.mqtt.port\n");
   settings.mqtt.enabled = false;

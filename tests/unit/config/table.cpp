@@ -38,7 +38,8 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("mqtt") == field_count<MqttSettings>());
   CHECK(rows_of("amqp") == field_count<AmqpSettings>());
   CHECK(rows_of("limits") == field_count<LimitSettings>());
-  CHECK(rows_of("security") == field_count<SecuritySettings>());
+  CHECK(rows_of("security") ==
+        field_count<SecuritySettings>() - 2 + field_count<JwtSettings>() + field_count<SourceSettings>());
   CHECK(rows_of("tls") == field_count<TlsSettings>());
   CHECK(rows_of("storage") == field_count<StorageSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());

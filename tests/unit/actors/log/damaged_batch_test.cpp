@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/damaged_batch.hpp"
+#include "actors/core/damaged_batch.hpp"
 
 #include <unistd.h>
 

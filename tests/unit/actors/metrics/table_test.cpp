@@ -8,6 +8,7 @@
 #include <iterator>
 #include <set>
 
+#include "actors/admin/metrics_detail.hpp"
 #include "support/source_tree.hpp"
 
 using namespace braid;
@@ -15,7 +16,7 @@ using namespace braid;
 TEST_CASE("docs/metrics.md is what the table says: run braid metrics reference > docs/metrics.md") {
   std::ifstream file(source_tree() / "docs/metrics.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
-  CHECK(page == metrics_reference());
+  CHECK(page == metrics_reference() + detail_reference());
 }
 
 TEST_CASE("whatever a loop counts has a row in the table of metrics") {

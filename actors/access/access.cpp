@@ -1,0 +1,28 @@
+// Braid, Apache-2.0.
+#include "actors/access/access.hpp"
+
+namespace braid {
+
+const SessionQuotas* ConnectionAccess::quotas_for(std::optional<std::string_view> client_id) {
+  const ClientQuotasRef& all = services_.directory.quotas();
+  if (all->empty() || !is_in()) return nullptr;
+  if (!meter_) meter_ = std::make_unique<Meter>();
+  const std::string whole_id = whole_name(tenant(), client_id.value_or(""));
+  meter_->quotas.update(*services_.quota_buckets, all, principal().name,
+                        client_id ? std::optional<std::string_view>(whole_id) : std::nullopt);
+  return &meter_->quotas;
+}
+
+std::int64_t ConnectionAccess::draw_ms(Direction direction, std::size_t bytes) {
+  const SessionQuotas* quotas = bytes != 0 ? quotas_for(std::nullopt) : nullptr;
+  QuotaBucket* bucket = !quotas ? nullptr : direction == Direction::produce ? quotas->produce() : quotas->consume();
+  return bucket ? bucket->draw_us(static_cast<double>(bytes), services_.loop.now_us()) / 1000 : 0;
+}
+
+security::Decision ConnectionAccess::decide_names(Verb verb, std::string_view names, const TopicRef& topic) const {
+  if (!topic) return rights().decide(verb, {Kind::mqtt, names});
+  const auto said = name_within(tenant(), topic->name);  // a route may lead out of the tenant
+  return said ? rights().decide_kept(verb, names, *said) : security::Decision{};
+}
+
+}  // namespace braid

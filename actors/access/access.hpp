@@ -1,0 +1,55 @@
+// Braid, Apache-2.0.
+//
+// The one thing that a client's session is given. It knows who the client is (Caller), and has all that does the work
+// out of the session's reach: each protocol's Access has verbs that check, and hand out the part that is needed. What
+// needs no check, such as giving back what a verb has handed out, comes as a handle that takes nothing else.
+#pragma once
+
+#include "actors/access/quotas.hpp"
+#include "actors/access/services.hpp"
+#include "actors/door/caller.hpp"
+#include "model/tenant.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+
+/// A queue's host, for what was delivered already.
+using DeliveryUpkeep = Interface<Takes<Settle>, Takes<GrantCredit>, Answers<StopConsuming, ConsumeStopped>,
+                                 Answers<SyncSettlements, SettlementsSynced>>;
+
+enum class Direction : std::uint8_t { produce, consume };
+
+class ConnectionAccess : public Caller {
+ public:
+  ConnectionAccess(Caller caller, Services& services) : Caller(std::move(caller)), services_(services) {}
+
+  /// Draws from the quota of a user who has logged in. Past it `is_over_quota` holds until `resume` runs.
+  template <class Self, class Resume>
+  void charge(Self* self, Direction direction, std::size_t bytes, Resume resume) {
+    if (is_unlimited()) return;
+    if (const std::int64_t pause_ms = draw_ms(direction, bytes))
+      meter_->pauses[static_cast<std::size_t>(direction)] = self->after(pause_ms, resume);
+  }
+  bool is_over_quota(Direction direction) const {
+    return meter_ && meter_->pauses[static_cast<std::size_t>(direction)].running();
+  }
+
+ protected:
+  /// Null while the cluster has none. Without a client id only those of users count.
+  const SessionQuotas* quotas_for(std::optional<std::string_view> client_id);
+  /// Of MQTT names that are kept in `topic`, or in none.
+  security::Decision decide_names(Verb verb, std::string_view names, const TopicRef& topic) const;
+
+  Services& services_;
+
+ private:
+  std::int64_t draw_ms(Direction direction, std::size_t bytes);
+
+  struct Meter {
+    SessionQuotas quotas;
+    std::array<Timer, 2> pauses;
+  };
+  std::unique_ptr<Meter> meter_;
+};
+
+}  // namespace braid

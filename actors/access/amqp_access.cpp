@@ -1,0 +1,247 @@
+// Braid, Apache-2.0.
+#include "actors/access/amqp_access.hpp"
+
+#include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/topic_names.hpp"
+
+namespace braid::amqp {
+
+namespace {
+
+/// What rules call the exchange without a name, and a queue that the broker is yet to name.
+constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
+
+/// As definitions take it: "pay\nroll" is "payroll" there, and must be so here.
+std::string as_defined(std::string_view name) {
+  std::string clean(name);
+  std::erase_if(clean, [](char c) { return c == '\r' || c == '\n'; });
+  return clean;
+}
+
+std::optional<std::string_view> text_argument(const Bytes& arguments, std::string_view name) {
+  const auto value = Table(arguments.view()).find(name);
+  return value && value->is_bytes() ? std::optional(value->as_text()) : std::nullopt;
+}
+
+}  // namespace
+
+// -- needs ------------------------------------------------------------------------------------------------------------
+
+bool Access::need(Verb verb, const Resource& resource, const security::Decision& decision) {
+  if (note(verb, resource, decision)) return true;
+  refusal_ = {ReplyCode::access_refused,
+              fmt::format("{} access to {} '{}' in vhost '{}' refused for user '{}'", to_string(verb),
+                          to_string(resource.kind), resource.name, vhost_name_, principal().name)};
+  return false;
+}
+
+bool Access::need(Verb verb, Kind kind, std::string_view name) {
+  const std::string clean = as_defined(name);
+  const Resource resource{kind,
+                          !clean.empty()           ? clean
+                          : kind == Kind::exchange ? kDefaultExchange
+                                                   : kUnnamedQueue,
+                          vhost_name_};
+  return need(verb, resource, rights().decide(verb, resource));
+}
+
+bool Access::need_key(Verb verb, std::string_view exchange, std::string_view key) {
+  const std::string clean = as_defined(exchange);
+  const Resource resource{Kind::routing_key, key, vhost_name_, clean.empty() ? kDefaultExchange : clean};
+  return need(verb, resource, rights().decide(verb, resource));
+}
+
+bool Access::need_way(std::string_view exchange, std::string_view key) {
+  const Resource queue{Kind::queue, key, vhost_name_};
+  const security::Decision named = exchange.empty() ? rights().decide(Verb::write, queue) : security::Decision{};
+  return named.is_forbidden() ? need(Verb::write, queue, named) : need_key(Verb::write, exchange, key);
+}
+
+std::string Access::topic_of(std::string_view queue) const {
+  return tenant().empty() ? stream_topic(vhost_name_, as_defined(queue)) : as_defined(queue);
+}
+
+bool Access::need_topic(Verb verb, std::string_view queue) {
+  const std::string topic = topic_of(queue);
+  return need(verb, {Kind::topic, topic}, rights().decide(verb, {Kind::topic, topic}));
+}
+
+/// The right to amq.topic is enough for live names, as in RabbitMQ. Not for what topics keep, nor for the broker's own
+/// names and those of tenants.
+bool Access::need_names(Verb verb, std::string_view filter) {
+  const Resource names{Kind::mqtt, filter};
+  const security::Decision by_name = rights().decide(verb, names);
+  const std::string_view first = first_level(filter);
+  if (by_name.is_forbidden()) return need(verb, names, by_name);
+  if (first == "+" || first == "#") {
+    const security::Decision topics = rights().decide_all_topics(verb);
+    return (verb == Verb::read && by_name && !topics.is_forbidden()) || need(verb, {Kind::topic, "*"}, topics);
+  }
+  for (const RouteSetting& route : services_.settings.routes)
+    if (security::filter_overlap(route.filter, filter) != security::Overlap::none &&
+        !need(verb, {Kind::topic, route.topic}, rights().decide_kept(verb, filter, route.topic)))
+      return false;
+  // A binding outlives the check, and the topic may come later.
+  if (const auto kept = rights().decide_kept(verb, filter, first);
+      kept.is_forbidden() || services_.directory.find(first))
+    return need(verb, {Kind::topic, first}, kept);
+  return first.find_first_of("$.") == std::string_view::npos || need(verb, names, by_name);
+}
+
+bool Access::need_onward(std::string_view exchange) {
+  return need(Verb::write, Kind::exchange, exchange) && (!is_bridge(exchange) || need_names(Verb::write, "#"));
+}
+
+bool Access::is_bridge(std::string_view exchange) const {
+  return vhost_name_ == default_vhost && as_defined(exchange) == bridge_exchange;
+}
+
+bool Access::is_stream(std::string_view queue) const {
+  const QueuePlace* place = vhost_->find_queue(as_defined(queue));
+  return place && place->type == QueueType::stream;
+}
+
+// -- definitions ------------------------------------------------------------------------------------------------------
+
+Granted<DefinitionsActor> Access::definitions_if(bool allowed) const {
+  if (!allowed) return Unexpected{refusal_};
+  return &services_.amqp_definitions;
+}
+
+bool Access::may_stay() const {
+  return (tenant().empty() || vhost_name_ == tenant()) &&
+         (rights().has_any(Verb::all, {Kind::queue, {}, vhost_name_}) ||
+          rights().has_any(Verb::all, {Kind::exchange, {}, vhost_name_}));
+}
+
+Granted<DefinitionsActor> Access::open(OpenVhost& request) {
+  if (!tenant().empty() && request.name == default_vhost) request.name = tenant();
+  vhost_name_ = request.name;
+  if (may_stay()) return definitions_if(true);
+  note(Verb::all, {Kind::queue, "*", vhost_name_}, {});
+  return Unexpected{TopologyError{
+      ReplyCode::not_allowed,
+      fmt::format("access to vhost '{}' refused for user '{}'", std::exchange(vhost_name_, {}), principal().name)}};
+}
+
+Granted<DefinitionsActor> Access::define(const DefineExchange& request) {
+  const auto alternate = text_argument(request.arguments, "alternate-exchange");
+  // The default exchange leads to every stream, also for what was delayed or dead and has no client to ask.
+  const bool allowed = need(Verb::configure, Kind::exchange, request.name) &&
+                       (!alternate || (need(Verb::read, Kind::exchange, request.name) && need_onward(*alternate) &&
+                                       (!alternate->empty() || need_names(Verb::write, "#"))));
+  if (allowed && request.durable && !vhost_->topology().find_exchange(request.name))
+    note_change("declare " + to_string(Resource{Kind::exchange, request.name, vhost_name_}));
+  return definitions_if(allowed);
+}
+
+Granted<DefinitionsActor> Access::define(const DropExchange& request) {
+  const bool allowed = need(Verb::configure, Kind::exchange, request.name);
+  if (allowed) note_change("delete " + to_string(Resource{Kind::exchange, request.name, vhost_name_}));
+  return definitions_if(allowed);
+}
+
+Granted<DefinitionsActor> Access::define(const DefineBinding& request) {
+  const std::string& to = request.destination;
+  const auto filter = is_bridge(request.source) ? to_topic_filter(request.key) : std::nullopt;
+  return definitions_if(
+      (request.to_exchange ? need_onward(to)
+                           : need(Verb::write, Kind::queue, to) && (!is_stream(to) || need_topic(Verb::write, to))) &&
+      need(Verb::read, Kind::exchange, request.source) && need_key(Verb::read, request.source, request.key) &&
+      (!filter || need_names(Verb::read, *filter)));
+}
+
+Granted<DefinitionsActor> Access::define(const DropBinding& request) {
+  return definitions_if(need(Verb::write, request.to_exchange ? Kind::exchange : Kind::queue, request.destination) &&
+                        need(Verb::read, Kind::exchange, request.source) &&
+                        need_key(Verb::read, request.source, request.key));
+}
+
+Granted<DefinitionsActor> Access::define(const DefineQueue& request) {
+  if (request.passive || is_unlimited()) return definitions_if(true);
+  const auto type = text_argument(request.arguments, "x-queue-type");
+  const auto dead_letters = text_argument(request.arguments, "x-dead-letter-exchange");
+  const auto dead_key = text_argument(request.arguments, "x-dead-letter-routing-key");
+  const bool is_new = !vhost_->find_queue(as_defined(request.name));
+  const bool new_stream =
+      is_new &&
+      (type ? type == "stream" : request.durable && vhost_->definition().default_queue_type == QueueType::stream);
+  const bool has_topic = services_.directory.find(stream_topic(vhost_name_, as_defined(request.name))) != nullptr;
+  const bool allowed = need(Verb::configure, Kind::queue, request.name) &&
+                       (!new_stream || need_topic(has_topic ? Verb::write : Verb::create, request.name)) &&
+                       (!dead_letters || (need(Verb::read, Kind::queue, request.name) && need_onward(*dead_letters))) &&
+                       (!dead_letters || !dead_key ||
+                        (need_way(*dead_letters, *dead_key) &&
+                         (!dead_letters->empty() || !is_stream(*dead_key) || need_topic(Verb::write, *dead_key))));
+  if (allowed && is_new && request.durable && !request.exclusive)
+    note_change("declare " + to_string(Resource{Kind::queue, request.name, vhost_name_}));
+  return definitions_if(allowed);
+}
+
+Granted<DefinitionsActor> Access::define(const DropQueue& request) {
+  // Its own would go with the connection anyway.
+  if (const QueuePlace* place = vhost_->find_queue(request.name);
+      is_unlimited() || (place && place->exclusive_to == request.who))
+    return definitions_if(true);
+  const bool allowed = need(Verb::configure, Kind::queue, request.name) &&
+                       (!is_stream(request.name) || need_topic(Verb::remove, request.name));
+  if (allowed) note_change("delete " + to_string(Resource{Kind::queue, request.name, vhost_name_}));
+  return definitions_if(allowed);
+}
+
+Granted<DefinitionsActor> Access::define(const EmptyQueue& request) {
+  const bool allowed = need(Verb::read, Kind::queue, request.name);
+  if (allowed) note_change("purge " + to_string(Resource{Kind::queue, request.name, vhost_name_}));
+  return definitions_if(allowed);
+}
+
+// -- messages ---------------------------------------------------------------------------------------------------------
+
+bool Access::check_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
+  const std::pair versions{rights_version(), vhost_->version()};
+  const bool same_exchange = last_.versions == versions && last_.exchange == exchange;
+  if (!same_exchange || last_.key != key) {
+    if (!(same_exchange || need(Verb::write, Kind::exchange, exchange)) || !need_way(exchange, key)) return false;
+    last_.exchange = exchange;
+    last_.key = key;
+    last_.versions = versions;
+  }
+  if (!properties.has(PropertyFlag::headers)) return true;
+  for (const std::string_view header : {"CC", "BCC"})
+    if (const auto keys = properties.headers.find(header); keys && keys->type() == FieldType::array)
+      for (const Field each : keys->as_array())
+        if (each.value.is_bytes() && !need_way(exchange, each.value.as_text())) return false;
+  return true;
+}
+
+bool Access::check_routed(std::string_view key, const Routed& routed) {
+  return std::all_of(routed.queues.begin(), routed.queues.end(), [&](QueueNumber queue) {
+    const QueuePlace& place = vhost_->place(queue);
+    if (place.type == QueueType::stream) return need_topic(Verb::write, vhost_->topology().queue_name(queue));
+    const auto name = place.exclusive_to == bridge_owner ? to_topic_name(key) : std::nullopt;
+    // Also for who names the bridge's queue to the default exchange.
+    return !name || (need(Verb::write, Kind::exchange, bridge_exchange) &&
+                     need_key(Verb::write, bridge_exchange, key) && need_names(Verb::write, *name));
+  });
+}
+
+Granted<std::vector<QueueHost>> Access::consume(std::string_view queue) {
+  if (!is_unlimited() && (!need(Verb::read, Kind::queue, queue) || (is_stream(queue) && !allow_stream(queue))))
+    return Unexpected{refusal_};
+  return &services_.queues;
+}
+
+TopicRef Access::find_stream(std::string_view queue) const {
+  const std::string whole = stream_topic(vhost_name_, queue);
+  TopicRef topic = services_.directory.find(whole);
+  if (!topic || topic->internal || !may(Verb::describe, {Kind::topic, topic_of(queue)})) return nullptr;
+  const VhostView* owner = services_.amqp.stream_owner(whole);
+  return !owner || owner->name() == vhost_name_ ? topic : nullptr;
+}
+
+StreamReader Access::read_stream(std::string_view queue, StreamConsumer consumer) {
+  consumer.topic = find_stream(queue);
+  return consumer.topic && allow_stream(queue) ? spawn_stream_reader(services_, std::move(consumer)) : StreamReader();
+}
+
+}  // namespace braid::amqp

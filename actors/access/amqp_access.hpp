@@ -1,0 +1,99 @@
+// Braid, Apache-2.0.
+//
+// The verbs of an AMQP connection (access.hpp). Each needs what it needs in RabbitMQ; and where AMQP meets topics and
+// MQTT, in streams and in amq.topic, their rules hold too.
+#pragma once
+
+#include "actors/access/access.hpp"
+#include "actors/vhosts/stream_reader.hpp"
+
+namespace braid::amqp {
+
+template <class Worker>
+using Granted = Result<const Worker*, TopologyError>;
+
+/// Where published messages go.
+class PublishWays {
+ public:
+  Interface<Answers<PublishToQueues, Published>> queue_host(std::size_t loop) const { return services_.queues[loop]; }
+  const DelayActor& delays() const { return services_.amqp_delays; }
+  /// Whether a mandatory message reaches anybody.
+  bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
+  const InterestTable& interest() const { return services_.interest; }
+  Interface<Answers<FindSubscribers, SubscribersFound>> router(std::size_t loop) const {
+    return services_.routers[loop];
+  }
+
+ private:
+  friend class Access;
+  explicit PublishWays(const Services& services) : services_(services) {}
+  const Services& services_;
+};
+
+class Access final : public ConnectionAccess {
+ public:
+  using ConnectionAccess::ConnectionAccess;
+
+  /// For who may anything in it. A tenant's "/" is its own, which `request` then names.
+  Granted<DefinitionsActor> open(OpenVhost& request);
+  /// When that was answered; null: it is gone.
+  std::shared_ptr<VhostView> opened() { return vhost_ = services_.amqp.find(vhost_name_); }
+  bool may_stay() const;
+
+  /// One for each request: another does not compile.
+  Granted<DefinitionsActor> define(const DefineExchange& request);
+  Granted<DefinitionsActor> define(const DropExchange& request);
+  Granted<DefinitionsActor> define(const DefineBinding& request);
+  Granted<DefinitionsActor> define(const DropBinding& request);
+  Granted<DefinitionsActor> define(const DefineQueue& request);
+  Granted<DefinitionsActor> define(const DropQueue& request);
+  Granted<DefinitionsActor> define(const EmptyQueue& request);
+
+  /// Before a message is routed, and behind that. False, or null: `refusal` says why.
+  bool allow_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
+    return is_unlimited() || check_exchange(exchange, key, properties);
+  }
+  const PublishWays* publish(std::string_view key, const Routed& routed) {
+    return is_unlimited() || check_routed(key, routed) ? &ways_ : nullptr;
+  }
+  const TopologyError& refusal() const { return refusal_; }
+
+  /// The hosts of queues, by loop.
+  Granted<std::vector<QueueHost>> consume(std::string_view queue);
+  /// The topic that a queue of this name stands for; null when there is none that the client may know of.
+  TopicRef find_stream(std::string_view queue) const;
+  /// For a consumer of a stream, now and whenever rights have changed.
+  bool allow_stream(std::string_view queue) { return need_topic(Verb::read, queue); }
+  StreamReader read_stream(std::string_view queue, StreamConsumer consumer);
+
+  DeliveryUpkeep queue_host(std::size_t loop) const { return services_.queues[loop]; }
+
+ private:
+  Granted<DefinitionsActor> definitions_if(bool allowed) const;
+  bool need(Verb verb, const Resource& resource, const security::Decision& decision);
+  bool need(Verb verb, Kind kind, std::string_view name);
+  bool need_key(Verb verb, std::string_view exchange, std::string_view key);
+  bool need_topic(Verb verb, std::string_view queue);
+  bool need_names(Verb verb, std::string_view filter);
+  /// For an exchange that the broker will pass messages on to.
+  bool need_onward(std::string_view exchange);
+  bool is_bridge(std::string_view exchange) const;
+  bool is_stream(std::string_view queue) const;
+  std::string topic_of(std::string_view queue) const;
+  bool check_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties);
+  /// `need_key`; and through the default exchange a key names a queue, whose deny wins.
+  bool need_way(std::string_view exchange, std::string_view key);
+  bool check_routed(std::string_view key, const Routed& routed);
+
+  std::string vhost_name_;
+  std::shared_ptr<VhostView> vhost_;
+  PublishWays ways_{services_};
+  TopologyError refusal_;
+  /// The last publish that was allowed; most are like the one before.
+  struct {
+    std::string exchange, key;
+    std::pair<std::uint64_t, std::uint64_t> versions;  ///< of rights and virtual host
+  } last_;
+};
+
+}  // namespace braid::amqp

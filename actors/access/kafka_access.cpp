@@ -1,0 +1,62 @@
+// Braid, Apache-2.0.
+#include "actors/access/kafka_access.hpp"
+
+#include "actors/groups/coordinator_of.hpp"
+#include "model/names.hpp"
+
+namespace braid::kafka {
+
+OpenTopic Access::open_limited(Verb verb, std::string_view name) {
+  if (!allow(verb, {Kind::topic, name})) return opened(nullptr, ErrorCode::topic_authorization_failed);
+  return opened(ClientTopics(services_.directory).find(whole_name(tenant(), name)));
+}
+
+OpenTopic Access::open_topic(Verb verb, const TopicId& id) {
+  TopicRef topic = ClientTopics(services_.directory).find(id);
+  const auto said = topic ? name_within(tenant(), topic->name) : std::nullopt;
+  if (!said) return opened(nullptr, ErrorCode::unknown_topic_id);
+  return allow(verb, {Kind::topic, *said}) ? opened(std::move(topic))
+                                           : opened(nullptr, ErrorCode::topic_authorization_failed);
+}
+
+TopicList Access::list_topics() const {
+  TopicList list;
+  list.rights_ = rights();
+  ClientTopics(services_.directory).for_each([&](const TopicRef& topic) {
+    list.all_.push_back(topic);
+    list.things_ += 1 + topic->partitions.size();
+  });
+  return list;
+}
+
+std::string Access::whole_topic(std::string_view name) const {
+  return tenant().empty() || !is_valid_topic_name(name) ? std::string(name) : whole_name(tenant(), name);
+}
+
+OpenGroup Access::open_group(Verb verb, std::string_view name) {
+  if (!allow(verb, {Kind::group, name})) return {{}, {}, ErrorCode::group_authorization_failed};
+  OpenGroup group{whole_name(tenant(), name), {}};
+  if (group.name.size() > INT16_MAX) return {{}, {}, ErrorCode::invalid_group_id};  // its records could not be written
+  group.coordinator = coordinator_of(services_, services_.coordinators, group.name);
+  return group;
+}
+
+void Access::keep_visible(GroupsListed& listed) const {
+  const security::Rights& own = rights();
+  const bool all = own.decide(Verb::describe, kCluster).allowed;
+  std::erase_if(listed.groups, [&](const ListedGroup& each) {
+    const auto said = name_within(tenant(), each.group);
+    if (!said) return true;
+    const security::Decision decision = own.decide(Verb::describe, {Kind::group, *said});
+    return all ? decision.is_forbidden() : !decision;
+  });
+  if (!tenant().empty())
+    for (ListedGroup& each : listed.groups) each.group.erase(0, tenant().size() + 1);
+}
+
+std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs() {
+  if (!allow(Verb::describe, kCluster)) return {};
+  return {services_.hosts.begin(), services_.hosts.end()};
+}
+
+}  // namespace braid::kafka

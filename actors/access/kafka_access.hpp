@@ -1,0 +1,154 @@
+// Braid, Apache-2.0.
+//
+// The verbs of a Kafka connection (access.hpp). Whatever is named is checked before it is looked for, so who is denied
+// does not learn whether it exists.
+#pragma once
+
+#include "actors/access/access.hpp"
+#include "actors/log/client_topics.hpp"
+
+namespace braid::kafka {
+
+/// A partition of a topic that was opened.
+class OpenPartition : public PartitionPlacement {
+ public:
+  OpenPartition() = default;
+  template <class Self, class Request, class Done>
+  void request(Self* self, Request request, Done done) const {
+    client_->request(self, id, std::move(request), std::move(done));
+  }
+
+ private:
+  friend class OpenTopic;
+  OpenPartition(const PartitionPlacement& placement, PartitionClient* client)
+      : PartitionPlacement(placement), client_(client) {}
+  PartitionClient* client_ = nullptr;
+};
+
+/// False when it is denied or not there.
+class OpenTopic {
+ public:
+  explicit operator bool() const { return topic_ != nullptr; }
+  const Topic* operator->() const { return topic_.get(); }
+  const Topic& operator*() const { return *topic_; }
+  const TopicRef& ref() const { return topic_; }
+  bool is_denied() const { return error_ == ErrorCode::topic_authorization_failed; }
+  /// Why it is false, or has no such partition.
+  ErrorCode error() const { return error_; }
+  std::optional<OpenPartition> partition(std::int32_t index) const {
+    const PartitionPlacement* found = topic_ ? topic_->partition(PartitionIndex{index}) : nullptr;
+    return found ? std::optional(OpenPartition(*found, client_)) : std::nullopt;
+  }
+
+ private:
+  friend class Access;
+  TopicRef topic_;
+  PartitionClient* client_ = nullptr;
+  ErrorCode error_ = ErrorCode::unknown_topic_or_partition;
+};
+
+/// All topics, of which only those come out that the client may describe. Any thread may look.
+class TopicList {
+ public:
+  /// `visit(name as the client says it, topic)`
+  template <class Visit>
+  void for_each(Visit visit) const {
+    for (const TopicRef& topic : all_)
+      if (const auto said = name_within(rights_.principal().tenant, topic->name);
+          said && rights_.decide(Verb::describe, {Kind::topic, *said}))
+        visit(*said, topic);
+  }
+  /// Topics and partitions, at most.
+  std::size_t things() const { return things_; }
+
+ private:
+  friend class Access;
+  std::vector<TopicRef> all_;
+  security::Rights rights_;
+  std::size_t things_ = 0;
+};
+
+struct OpenGroup {
+  std::string name;  ///< whole
+  std::optional<GroupCoordinator> coordinator;
+  ErrorCode error = ErrorCode::coordinator_not_available;  ///< when there is none
+  bool is_denied() const { return error == ErrorCode::group_authorization_failed; }
+};
+
+class Access final : public ConnectionAccess {
+ public:
+  using ConnectionAccess::ConnectionAccess;
+  using ConnectionAccess::quotas_for;
+
+  OpenTopic open_topic(Verb verb, std::string_view name) {
+    return is_unlimited() ? opened(ClientTopics(services_.directory).find(name)) : open_limited(verb, name);
+  }
+  OpenTopic open_topic(Verb verb, const TopicId& id);
+  TopicList list_topics() const;
+  /// For the catalog. A name that is none stays as it is, and is refused there.
+  std::string whole_topic(std::string_view name) const;
+  /// What the client calls a topic that it has opened.
+  std::string_view name_of(const Topic& topic) const { return name_within(tenant(), topic.name).value(); }
+
+  OpenGroup open_group(Verb verb, std::string_view name);
+  /// Asks each coordinator, and calls `done(GroupsListed)` with what of its answer the client may describe.
+  template <class Self, class Done>
+  std::size_t list_groups(Self* self, Done done) {
+    for (const GroupCoordinator& coordinator : services_.coordinators)
+      ask(
+          self, coordinator, ListGroups{},
+          [this, done](GroupsListed& listed) {
+            if (!is_unlimited()) keep_visible(listed);
+            done(listed);
+          },
+          [done](const caf::error&) {
+            done(GroupsListed{ErrorCode::coordinator_not_available, {}});
+          });
+    return services_.coordinators.size();
+  }
+
+  /// Null when that is denied.
+  const CatalogActor* change(Verb verb, const Resource& resource) {
+    return allow(verb, resource) ? &services_.catalog : nullptr;
+  }
+  /// For a topic that was opened with the verb of the change.
+  const CatalogActor* change(const OpenTopic& topic) const { return topic ? &services_.catalog : nullptr; }
+  const CatalogActor* create_topic(std::string_view name) { return change(Verb::create, {Kind::topic, name}); }
+  ClientQuotasRef read_quotas() {
+    return allow(Verb::describe_configs, kCluster) ? services_.directory.quotas() : nullptr;
+  }
+  /// By loop; none when the cluster may not be described.
+  std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> measure_logs();
+  /// False, and `done` is not called, for who may write nowhere (KIP-679).
+  template <class Self>
+  bool take_producer_id(Self* self, ProducerIds::Done done) {
+    if (!rights().has_any(Verb::write, {Kind::topic}) && !allow(Verb::idempotent_write, kCluster)) return false;
+    services_.producer_ids.take(self, services_.catalog, std::move(done));
+    return true;
+  }
+
+  // What is nobody's secret.
+  template <class Self>
+  void unpark(Self* self, PartitionId partition) {
+    services_.partitions.tell(self, partition, Unpark{self->id()});
+  }
+  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return services_.leader_epoch(partition); }
+  LeaderEpoch start_epoch() const { return services_.start_epoch; }
+  std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
+  const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }
+  /// Topics that were opened under the same number need not be opened again.
+  std::uint64_t version() const { return services_.directory.version() + (is_unlimited() ? 0 : rights_version()); }
+
+ private:
+  OpenTopic opened(TopicRef topic, ErrorCode otherwise = ErrorCode::unknown_topic_or_partition) const {
+    OpenTopic open;
+    if (!topic) open.error_ = otherwise;
+    open.topic_ = std::move(topic);
+    open.client_ = &services_.partitions;
+    return open;
+  }
+  OpenTopic open_limited(Verb verb, std::string_view name);
+  void keep_visible(GroupsListed& listed) const;
+};
+
+}  // namespace braid::kafka

@@ -1,0 +1,103 @@
+// Braid, Apache-2.0.
+#include "actors/access/mqtt_access.hpp"
+
+#include "codecs/mqtt/topic.hpp"
+
+namespace braid::mqtt {
+
+namespace {
+bool is_for_any_topic(std::string_view filter) {
+  return has_wildcard(first_level(filter));
+}
+}  // namespace
+
+void Access::connect(std::string_view client_id) {
+  assert(is_in());
+  set_client(client_id);
+  whole_id_ = whole_client_id(tenant(), client_id);
+}
+
+Access::LastName& Access::last_name(Verb verb) {
+  if (!last_names_) last_names_ = std::make_unique<std::array<LastName, 2>>();
+  LastName& last = (*last_names_)[verb == Verb::write];
+  if (const std::pair now{rights_version(), services_.directory.version()}; last.versions != now)
+    last = {{}, {}, now, {}};
+  return last;
+}
+
+std::size_t Access::memory_bytes() const {
+  std::size_t bytes = 0;
+  if (last_names_)
+    for (const LastName& last : *last_names_) bytes += last.said.capacity() + last.whole.capacity();
+  return bytes;
+}
+
+bool Access::allow_publish(std::string_view& name) {
+  if (is_unlimited()) return true;
+  LastName& last = last_name(Verb::write);
+  if (last.said != name) {
+    last.said = name;
+    last.whole = whole_mqtt_name(tenant(), name);
+    last.decision = {};
+    if (last.whole.size() <= max_string_bytes)
+      last.decision = decide_names(Verb::write, name, services_.routes.topic_for(last.whole, services_.directory));
+  }
+  name = last.whole;
+  return note(Verb::write, {Kind::mqtt, last.said}, last.decision);
+}
+
+bool Access::may_receive(std::string_view& name) {
+  LastName& last = last_name(Verb::read);
+  if (last.whole != name) {
+    last.whole = name;
+    last.said = mqtt_name_within(tenant(), name).value_or("");
+    last.decision = {};
+    if (!last.said.empty())
+      last.decision = decide_names(Verb::read, last.said, services_.routes.topic_for(name, services_.directory));
+  }
+  name = last.said;
+  return last.decision.allowed;
+}
+
+security::Decision Access::decide_filter(std::string_view filter, bool shared) const {
+  const bool any_topic = is_for_any_topic(filter);
+  const TopicRef topic =
+      any_topic ? nullptr : services_.routes.topic_for(whole_mqtt_name(tenant(), filter), services_.directory);
+  const security::Decision wholly = decide_names(Verb::read, filter, topic);
+  if (shared && any_topic)
+    if (const auto topics = rights().decide_all_topics(Verb::read); topics.is_forbidden()) return topics;
+  if (wholly || shared || !has_wildcard(filter) || (wholly.rule && wholly.rule->kind == Kind::topic)) return wholly;
+  const security::Decision partly = rights().decide_some(Verb::read, filter);
+  if (partly || partly.is_forbidden()) return partly;
+  return {any_topic ? rights().has_any(Verb::read, {Kind::topic})
+                    : topic && wholly.is_forbidden() &&
+                          may(Verb::read, {Kind::topic, name_within(tenant(), topic->name).value_or("")})};
+}
+
+Access::Subscriber Access::subscribe(std::string_view filter) {
+  if (!is_unlimited()) {
+    const auto shared = split_shared(filter);
+    if (filter.size() + 2 * (tenant().size() + 1) > max_string_bytes ||
+        !note(Verb::read, {Kind::mqtt, filter}, decide_filter(shared ? shared->filter : filter, shared.has_value())))
+      return {};
+  }
+  return {&services_.routers, &own_registry()};
+}
+
+bool Access::may_keep_shared(std::string_view whole) {
+  const std::string_view filter = split_shared(whole)->filter;
+  const std::string said =
+      is_for_any_topic(filter) ? std::string(filter) : mqtt_name_within(tenant(), filter).value_or("#");
+  return note(Verb::read, {Kind::mqtt, said}, decide_filter(said, true));
+}
+
+Bytes Access::whole_filter(std::string_view filter) const {
+  if (tenant().empty() || is_for_any_topic(filter)) return Bytes::copy(filter);
+  const auto shared = split_shared(filter);
+  if (!shared) return Bytes::copy(whole_mqtt_name(tenant(), filter));
+  const std::string names =
+      is_for_any_topic(shared->filter) ? std::string(shared->filter) : whole_mqtt_name(tenant(), shared->filter);
+  return Bytes::copy("$share/" + whole_name(tenant(), shared->group) + '/' + names);
+}
+
+}  // namespace braid::mqtt

@@ -1,0 +1,101 @@
+// Braid, Apache-2.0.
+//
+// The verbs of an MQTT connection (access.hpp). Names and filters go in as the client says them, and come out whole.
+#pragma once
+
+#include "actors/access/access.hpp"
+#include "actors/sessions/delivery_queue.hpp"
+#include "actors/sessions/publisher.hpp"
+
+namespace braid::mqtt {
+
+/// A router and the registry of clients, for all that brings no new subscription.
+using SubscriptionUpkeep = Interface<Answers<braid::Unsubscribe, Unsubscribed>, Takes<ForgetSession>,
+                                     Answers<Rebind, Rebound>, Takes<MemberBusy>, Answers<Redispatch, Redispatched>>;
+using SessionUpkeep = Interface<Answers<ClaimClient, ClientClaimed>, Takes<ReleaseClient>, Takes<RetainedSent>,
+                                Answers<NoteIds, IdsNoted>, Takes<PublishWill>, Takes<Deliver>>;
+/// Whatever comes from these two passes `receive`.
+using RetainedSearch = Interface<Answers<FindRetained, RetainedFound>>;
+using SessionQueue =
+    DeliveryUpkeep::extend<Answers<StartConsuming, ConsumeStarted>, Answers<StoreForSessions, StoredForSessions>>;
+
+/// A Publisher that takes messages from its Access only.
+class CheckedPublisher : private Publisher {
+ public:
+  using Publisher::discard, Publisher::flush, Publisher::idle, Publisher::in_flight_bytes, Publisher::stored;
+  using Publisher::Publisher;
+
+ private:
+  friend class Access;
+};
+
+class Access final : public ConnectionAccess {
+ public:
+  using ConnectionAccess::ConnectionAccess;
+
+  /// Behind the log-in, and before all that follows.
+  void connect(std::string_view client_id);
+  /// As the broker knows it.
+  const std::string& whole_id() const { return whole_id_; }
+  /// Of names that it remembers.
+  std::size_t memory_bytes() const;
+
+  /// False, and nothing is done, when that is not allowed. Else as Publisher::add.
+  bool publish(std::string_view name, const Publish& message, Acknowledger& acknowledger, Acknowledger::Receipt receipt,
+               Timestamp now, const PublishOnce& once) {
+    if (!is_unlimited() && !allow_publish(name)) return false;
+    if (!publisher_) publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_));
+    publisher_->add(name, message, acknowledger, receipt, now, once);
+    return true;
+  }
+  /// The same check for a will. `name` becomes the whole one, until the next call.
+  bool allow_publish(std::string_view& name);
+  /// Null until something was published.
+  CheckedPublisher* publisher() const { return publisher_.get(); }
+
+  /// Where subscriptions are made: by a session that ends with its connection, and by one that lasts.
+  struct Subscriber {
+    const std::vector<RouterActor>* routers = nullptr;
+    const ClientRegistry* registry = nullptr;
+    explicit operator bool() const { return routers != nullptr; }
+  };
+  /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
+  /// nobody gets.
+  Subscriber subscribe(std::string_view filter);
+  bool may_keep_shared(std::string_view whole_filter);
+  const ClientRegistry& unsubscribe() const { return own_registry(); }
+  Bytes whole_filter(std::string_view filter) const;
+  /// Whether the client gets a message. `name` becomes what it is told, until the next call.
+  bool receive(std::string_view& name) { return is_unlimited() || may_receive(name); }
+
+  SessionUpkeep registry() const { return own_registry(); }
+  SessionUpkeep registry_of_loop() const { return services_.clients[services_.loop.index().value]; }
+  SubscriptionUpkeep router(std::size_t loop) const { return services_.routers[loop]; }
+  RetainedSearch retained() const { return services_.retained; }
+  SessionQueue host_of(QueueId queue) const { return services_.queues[services_.loop_of(shard_of(queue))]; }
+  template <class Self>
+  void work_on(DeliveryQueue& queue, Self* self, std::function<void()> changed) {
+    queue.work(self, services_, std::move(changed));
+  }
+
+ private:
+  /// Most messages of a client have the name of the one before.
+  struct LastName {
+    std::string said, whole;
+    std::pair<std::uint64_t, std::uint64_t> versions;  ///< of rights and topics
+    security::Decision decision;
+  };
+  /// Forgotten when anything has changed.
+  LastName& last_name(Verb verb);
+  bool may_receive(std::string_view& name);
+  security::Decision decide_filter(std::string_view filter, bool shared) const;
+  const ClientRegistry& own_registry() const {
+    return services_.clients[services_.loop_of(client_shard(services_, whole_id_))];
+  }
+
+  std::string whole_id_;
+  std::unique_ptr<CheckedPublisher> publisher_;
+  std::unique_ptr<std::array<LastName, 2>> last_names_;
+};
+
+}  // namespace braid::mqtt

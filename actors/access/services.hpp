@@ -1,0 +1,23 @@
+// Braid, Apache-2.0.
+//
+// All that lies behind the door on one loop. The node has it, and the admin API; a client's session has an Access.
+#pragma once
+
+#include "actors/access/quotas.hpp"
+#include "actors/groups/interface.hpp"
+#include "actors/sessions/services.hpp"
+#include "actors/vhosts/services.hpp"
+
+namespace braid {
+
+struct Services final : SessionServices, VhostServices {
+  Services(Loop& at, std::size_t count, const Settings& given, const RouteTable& table, MemoryBudget& memory)
+      : RoutingServices(at, count, given, table, memory),
+        SessionServices(at, count, given, table, memory),
+        VhostServices(at, count, given, table, memory) {}
+
+  std::vector<GroupCoordinator> coordinators;   ///< by loop
+  std::shared_ptr<QuotaBuckets> quota_buckets;  ///< of all loops
+};
+
+}  // namespace braid

@@ -1,0 +1,238 @@
+// Braid, Apache-2.0.
+//
+// Users, rules and sessions, in our own words.
+#include "actors/admin/routes.hpp"
+#include "model/tenant.hpp"
+#include "security/spellings/mosquitto.hpp"
+#include "security/text.hpp"
+
+namespace braid {
+
+namespace {
+
+using security::Accounts;
+using security::User;
+
+constexpr std::size_t kFileBytes = 16u << 20;
+
+AdminResponse invalid(std::string message) {
+  return error_response(400, "bad_request", std::move(message));
+}
+AdminResponse unknown_user(const std::string& name) {
+  return error_response(404, "unknown_user", "there is no user '" + name + "'");
+}
+AdminResponse counted(std::string name, std::size_t count) {
+  return {200, Json::Object{{std::move(name), static_cast<std::int64_t>(count)}}, {}};
+}
+
+// -- users ------------------------------------------------------------------------------------------------------------
+
+Json user_object(std::string_view name, const User& user) {
+  const char* password = !user.password.is_set() ? "none" : user.password.foreign_hash.empty() ? "set" : "imported";
+  return Json::Object{{"name", name},
+                      {"roles", Json::Array(user.roles.begin(), user.roles.end())},
+                      {"tenant", user.tenant},
+                      {"password", password},
+                      {"token", !user.token_digest.empty()}};
+}
+
+/// What the body does not say stays.
+Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User& user) {
+  if (!body.get<Json::Object>()) return Unexpected{"expected an object"};
+  for (const auto& [field, value] : *body.get<Json::Object>()) {
+    const auto* text = value.get<std::string>();
+    if (field == "password" && text && !text->empty())
+      user.password = security::Password::of(*text, iterations);
+    else if (field == "password" && value.get<std::nullptr_t>())
+      user.password = {};
+    else if (field == "tenant" && text)
+      user.tenant = *text;
+    else if (field == "roles" && value.get<Json::Array>())
+      user.roles = security::read_roles(&value);
+    else if (field != "name")
+      return Unexpected{
+          "'" + field +
+          "': a user has a name, a password (a text that is not empty, or null), roles (a list) and a tenant"};
+  }
+  return ok;
+}
+
+/// A tenant is a virtual host, so one is made for it.
+AdminAnswer with_vhost(AdminApi& api, const std::string& tenant, const AdminAnswer& reply) {
+  return [&api, tenant, reply](const AdminResponse& response) {
+    if (tenant.empty() || response.status >= 300) return reply(response);
+    api.list_vhosts([&api, tenant, reply, response](const Result<std::vector<VhostInfo>, AdminError>& all) {
+      if (!all || std::any_of(all->begin(), all->end(), [&](const VhostInfo& each) { return each.name == tenant; }))
+        return reply(response);
+      api.set_vhost({tenant}, [reply, response](const Result<bool, AdminError>& made) {
+        reply(made ? response : error_response(made.error()));
+      });
+    });
+  };
+}
+
+void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const bool is_new = request.names.empty();
+  request.change_accounts(
+      [is_new, name = is_new ? request.body->text("name") : request.names[0], body = request.body,
+       iterations = request.iterations](Accounts& accounts) {
+        const User* known = accounts.find_user(name);
+        if (known && is_new) return error_response(409, "user_exists", "the user '" + name + "' exists");
+        if (!known && !is_new) return unknown_user(name);
+        User user = known ? *known : User();
+        Outcome<std::string> done = read_user(*body, iterations, user);
+        if (done) done = accounts.put_user(name, user);
+        return done ? AdminResponse{is_new ? 201 : 200, user_object(name, user), {}} : invalid(done.error());
+      },
+      with_vhost(api, request.body->text("tenant"), reply));
+}
+
+void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  reply(made_elsewhere([accounts = request.accounts] {
+    Json::Array users;
+    accounts->each_user([&](std::string_view name, const User& user) { users.push_back(user_object(name, user)); });
+    return Json::Object{{"users", std::move(users)}};
+  }));
+}
+
+void delete_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.change_accounts(
+      [name = request.names[0]](Accounts& accounts) {
+        return remove_with_rules(accounts, name) ? AdminResponse{200, Json::Object{{"deleted", name}}, {}}
+                                                 : unknown_user(name);
+      },
+      std::move(reply));
+}
+
+template <bool wanted>
+void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.change_accounts(
+      [name = request.names[0]](Accounts& accounts) {
+        if (!accounts.find_user(name)) return unknown_user(name);
+        User user = *accounts.find_user(name);
+        user.token_digest.clear();
+        Json token;  // not by `?:`, with which GCC 12 leaves a constant without its value
+        if (wanted) token = make_token(name, user);
+        const auto put = accounts.put_user(name, std::move(user));
+        return put ? AdminResponse{200, Json::Object{{"token", token}}, {}} : invalid(put.error());
+      },
+      std::move(reply));
+}
+
+// -- rules ------------------------------------------------------------------------------------------------------------
+
+void list_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  reply(made_elsewhere([accounts = request.accounts] {
+    Json::Array rules;
+    accounts->each_rule([&](const std::string& subject, const security::Rule& rule) {
+      rules.push_back(security::to_json_object(subject, rule));
+    });
+    return Json::Object{{"rules", std::move(rules)}};
+  }));
+}
+
+/// {"add": [...], "remove": [...]}, all or nothing.
+void change_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.change_accounts(
+      [body = request.body](Accounts& accounts) {
+        std::size_t changed = 0;
+        for (const bool adds : {false, true})
+          for (const Json& each : body->items(adds ? "add" : "remove")) {
+            const auto read = security::read_rule(each);
+            if (!read) return invalid(read.error());
+            if (const auto added = adds ? accounts.add_rule(read->subject, read->rule) : ok; !added)
+              return invalid(added.error());
+            if (!adds && accounts.remove_rules(read->subject,
+                                               [&](const security::Rule& rule) { return rule == read->rule; }) == 0)
+              return error_response(404, "unknown_rule",
+                                    "there is no rule '" + to_string(read->subject, read->rule) + "'");
+            ++changed;
+          }
+        return changed != 0 ? counted("rules", changed)
+                            : invalid("expected {\"add\": [RULE, ...]} or {\"remove\": [RULE, ...]}");
+      },
+      std::move(reply));
+}
+
+void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const Json& body = *request.body;
+  const std::string user = body.text("user"), text = body.text("resource"), exchange = body.text("exchange");
+  std::string_view name = text;
+  const auto kind = security::parse_kind(security::take_until(name, ':'));
+  const auto verb = security::parse_verb(body.text("verb"));
+  const auto from = security::AddressRange::parse(body.find("from") ? body.text("from") : "127.0.0.1");
+  if (!security::is_valid_name(user) || !kind || !verb || !from)
+    return reply(
+        invalid("expected a user, a verb such as read, a resource such as topic:orders, and maybe an address"));
+  security::Rights rights(complete({user}, *request.accounts), *from, *request.accounts);
+  rights.set_client(body.text("client_id"));
+  const std::string& tenant = rights.principal().tenant;
+  const std::string vhost = !is_of_vhost(*kind)  ? ""
+                            : !tenant.empty()    ? tenant
+                            : body.find("vhost") ? body.text("vhost")
+                                                 : "/";
+  const std::string topic = *kind == Kind::mqtt ? api.topic_keeping(whole_mqtt_name(tenant, name)) : "";
+  const auto said = name_within(tenant, topic);
+  const security::Decision decision = topic.empty() ? rights.decide(*verb, {*kind, name, vhost, exchange})
+                                      : said        ? rights.decide_kept(*verb, name, *said)
+                                                    : security::Decision{};
+  std::string why = decision.why();
+  if (!topic.empty()) why += "; the topic " + topic + " keeps that name, so its rules count too";
+  if (!request.accounts->find_user(user) && user != security::kAnonymous) why += "; there is no user " + user + " here";
+  reply({200, Json::Object{{"allowed", decision.allowed}, {"why", why}}, {}});
+}
+
+void import_mosquitto(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.change_accounts(
+      [body = request.body](Accounts& accounts) {
+        const auto users = import_mosquitto_passwords(accounts, body->text("passwords"));
+        const auto rules = users ? import_mosquitto_acl(accounts, body->text("acl")) : users;
+        return rules ? counted("lines", *users + *rules) : invalid(rules.error());
+      },
+      std::move(reply));
+}
+
+void export_mosquitto(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  reply(made_elsewhere([accounts = request.accounts] {
+    return Json::Object{{"acl", export_mosquitto_acl(*accounts)}};
+  }));
+}
+
+// -- sessions ---------------------------------------------------------------------------------------------------------
+
+void begin_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const std::string& name = request.rights.principal().name;
+  if (name == security::kAnonymous) return reply(invalid("a session is for who has logged in"));
+  std::string secret = request.caller->begin_session();
+  if (secret.empty()) return reply(invalid("the user has changed meanwhile: log in again"));
+  reply({.status = 201, .body = Json::Object{{"user", name}}, .allow = {}, .session = std::move(secret)});
+}
+
+void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.caller->end_session(request.session);
+  reply({.status = 204, .body = {}, .allow = {}, .session = ""});
+}
+
+constexpr AdminRoute kAccountRoutes[] = {
+    {"GET", "/api/v1/users", kLookAtCluster, list_users},
+    {"POST", "/api/v1/users", kAdminister, put_user, AdminRoute::Body::needed},
+    {"PATCH", "/api/v1/users/*", kAdminister, put_user, AdminRoute::Body::needed},
+    {"DELETE", "/api/v1/users/*", kAdminister, delete_user},
+    {"POST", "/api/v1/users/*/token", kAdminister, set_token<true>, AdminRoute::Body::optional},
+    {"DELETE", "/api/v1/users/*/token", kAdminister, set_token<false>},
+    {"GET", "/api/v1/rules", kLookAtCluster, list_rules},
+    {"POST", "/api/v1/rules", kAdminister, change_rules, AdminRoute::Body::needed, kFileBytes},
+    {"POST", "/api/v1/rules/test", kLookAtCluster, test_rules, AdminRoute::Body::needed},
+    {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
+    {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
+    {"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional},
+    {"DELETE", "/api/v1/session", kLogIn, end_session},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> account_routes() {
+  return kAccountRoutes;
+}
+
+}  // namespace braid

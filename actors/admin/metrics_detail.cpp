@@ -1,0 +1,92 @@
+// Braid, Apache-2.0.
+#include "actors/admin/metrics_detail.hpp"
+
+#include <string_view>
+
+#include "actors/metrics/prometheus_text.hpp"
+
+namespace braid {
+namespace {
+
+/// A gauge with a sample for each `Part`.
+template <class Part>
+struct DetailMetric {
+  std::string_view name, text;
+  void (*sample)(PrometheusText& text, const Part& part, std::string_view labels);
+};
+
+constexpr DetailMetric<PartitionInfo> kOfTopics[] = {
+    {"braid_partition_first_offset", "The first record that the partition still has",
+     [](auto& text, const auto& part, auto labels) {
+       text.sample(static_cast<std::uint64_t>(part.log_start.value), labels);
+     }},
+    {"braid_partition_next_offset", "What the next record gets",
+     [](auto& text, const auto& part, auto labels) {
+       text.sample(static_cast<std::uint64_t>(part.end.value), labels);
+     }},
+    {"braid_partition_bytes", "What the partition takes on the disk",
+     [](auto& text, const auto& part, auto labels) { text.sample(part.bytes, labels); }},
+};
+
+constexpr DetailMetric<GroupLag> kOfGroups[] = {
+    {"braid_group_lag_records", "Records behind the group's committed offset",
+     [](auto& text, const auto& part, auto labels) { text.sample(part.records, labels); }},
+    {"braid_group_lag_seconds", "The age of the batch that the group has to read next, by its own time; 0: of none",
+     [](auto& text, const auto& part, auto labels) {
+       text.sample_seconds(static_cast<std::uint64_t>(part.age_ms) * 1'000'000, labels);
+     }},
+};
+
+template <class Table, class Parts, class Labels>
+std::string write_samples(const Table& table, const Parts& parts, Labels labels_of) {
+  PrometheusText text;
+  for (const auto& metric : table) {
+    text.family(metric.name, "gauge", metric.text);
+    for (const auto& part : parts) metric.sample(text, part, labels_of(part));
+  }
+  return text.take();
+}
+
+std::string partition_labels(std::string_view topic, std::int32_t partition) {
+  return metric_label("topic", topic) + "," + metric_label("partition", std::to_string(partition));
+}
+
+template <class Table>
+void add_rows(std::string& page, std::string_view query, const Table& table) {
+  for (const auto& metric : table)
+    page.append("| `")
+        .append(metric.name)
+        .append("` | ")
+        .append(query)
+        .append(" | ")
+        .append(metric.text)
+        .append(" |\n");
+}
+
+}  // namespace
+
+std::string exposition(const TopicDescription& topic) {
+  return write_samples(kOfTopics, topic.partitions, [&](const PartitionInfo& partition) {
+    return partition_labels(topic.topic.name, partition.index.value);
+  });
+}
+
+std::string exposition(const GroupLags& lags) {
+  return write_samples(kOfGroups, lags, [](const GroupLag& lag) {
+    return metric_label("group", lag.group) + "," + partition_labels(lag.topic, lag.partition);
+  });
+}
+
+std::string detail_reference() {
+  std::string page =
+      "\n## Of one topic, and of consumer groups\n\n"
+      "`GET /metrics/detail` with `?topic=NAME`, `?group=NAME`, or `?group=*` for all groups. Each partition is a "
+      "gauge of\n"
+      "its own, with the labels `topic` and `partition`, those of groups with `group` as well.\n\n"
+      "| name | asked for by | meaning |\n|---|---|---|\n";
+  add_rows(page, "`topic`", kOfTopics);
+  add_rows(page, "`group`", kOfGroups);
+  return page;
+}
+
+}  // namespace braid

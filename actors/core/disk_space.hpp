@@ -1,0 +1,34 @@
+// Braid, Apache-2.0.
+//
+// A full disk is a state like others: publishers wait, everything else goes on, and what makes room (deletes,
+// retention, checkpoints, a restart) needs a little room itself.
+//
+//   free space       publishers                          the rest
+//   ------------------------------------------------------------------------------------------------
+//   enough           go on                               goes on
+//   < the limit      wait, or are told to try again      goes on with what is left; all make room
+//   nearly nothing   wait                                gets a part of the reserve
+//
+// The limit is limits.disk_free_bytes. Whoever takes messages from clients looks here, on any loop, for an atomic load.
+// The reserve is half as much again, in files that hold nothing; another program that fills the disk does not get it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+namespace braid {
+
+class DiskSpace {
+ public:
+  /// Less than limits.disk_free_bytes is left.
+  bool low() const { return low_.load(std::memory_order_relaxed); }
+  /// At the last look.
+  std::uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
+
+ private:
+  friend class DiskWatch;
+  std::atomic<bool> low_{false};
+  std::atomic<std::uint64_t> free_bytes_{0};
+};
+
+}  // namespace braid

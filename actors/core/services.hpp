@@ -1,0 +1,42 @@
+// Braid, Apache-2.0.
+//
+// What every actor finds on its loop, a client's session too: nothing here reads or changes anybody's data. Each room
+// above adds its own (`services.hpp` there), and an actor is given those of its room and no more.
+//
+// All of it is used from that loop's thread only; what is shared with other loops is immutable, atomic, or a handle to
+// send messages to. The node makes them before any actor runs and destroys them after the last.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "actors/core/disk_space.hpp"
+#include "actors/core/metrics.hpp"
+#include "actors/core/session_registry.hpp"
+#include "config/settings.hpp"
+#include "runtime/expiry_clock.hpp"
+#include "runtime/loop.hpp"
+#include "runtime/memory_budget.hpp"
+#include "runtime/start_gate.hpp"
+
+namespace braid {
+
+struct LoopServices {
+  LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, MemoryBudget& memory_budget)
+      : loop(own_loop), loops(number_of_loops), settings(node_settings), budget(memory_budget) {}
+
+  Loop& loop;
+  std::size_t loops;
+  ExpiryClock expiry_clock{loop};  ///< for what is deleted by its age
+  const Settings& settings;
+  MemoryBudget& budget;
+  std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
+  std::string cluster_id;
+  /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
+  /// published before would pass them by.
+  StartGate clients_may_come;
+  SessionRegistry sessions;
+  LoopMetrics metrics;
+};
+
+}  // namespace braid

@@ -1,0 +1,207 @@
+// Braid, Apache-2.0.
+#include "actors/door/caller.hpp"
+
+#include "actors/door/door.hpp"
+
+namespace braid {
+
+namespace {
+/// Of one connection in a second; further ones are only counted.
+constexpr std::uint32_t kAuditedRefusals = 10;
+/// The wall clock may be set meanwhile.
+constexpr std::int64_t kLookAtExpiryMs = 60'000;
+
+/// Not of the cluster, whose changes say themselves what they are, nor AMQP's declarations, which mostly change
+/// nothing.
+bool is_change(Verb verb, Kind kind) {
+  return verb == Verb::create || verb == Verb::remove || verb == Verb::alter_configs ||
+         (verb == Verb::alter && kind != Kind::cluster);
+}
+}  // namespace
+
+LoopServices& Caller::loop_services() const {
+  return door_.services();
+}
+
+security::AddressRange Caller::address() const {
+  const std::string_view ip = stream_.peer().ip;
+  return security::AddressRange::parse(ip.substr(0, ip.find('%'))).value_or(security::AddressRange{});
+}
+
+// -- who it is --------------------------------------------------------------------------------------------------------
+
+bool Caller::needs_login() const {
+  return door_.house().needs_login;
+}
+
+bool Caller::takes_anonymous() const {
+  return !needs_login() || loop_services().settings.security.allow_anonymous;
+}
+
+bool Caller::can_judge(const security::Claim& claim) const {
+  if (loop_services().settings.security.authentication == Authentication::off)
+    return claim.by == security::Claim::By::nothing;
+  return door_.house().verifier.can_judge(claim, *door_.accounts());
+}
+
+bool Caller::enter_unnamed() {
+  const security::Claim proved{security::Claim::By::transport, std::string(transport_user())};
+  if (!proved.user.empty() && (needs_login() || can_judge(proved)) &&
+      (proved.user != "guest" || address().is_loopback())) {
+    if (adopt(*door_.house().verifier.recall({proved, door_.accounts()})) != Login::accepted) return false;
+    ++loop_services().metrics.logins_accepted;
+    return true;
+  }
+  if (!needs_login()) return unlimited_ = true;
+  return takes_anonymous() && adopt({Login::accepted}) == Login::accepted;
+}
+
+void Caller::note_unnamed() {
+  ++loop_services().metrics.logins_refused;
+  door_.audit().note({{}, address().text(), protocol_, "login_refused", "log in", "the client does not say who it is"});
+}
+
+std::unique_ptr<security::SaslExchange> Caller::begin_sasl(security::Mechanism mechanism) const {
+  return std::make_unique<security::SaslExchange>(mechanism, loop_services().settings.security.scram_iterations);
+}
+
+security::SaslExchange::Step Caller::step_sasl(security::SaslExchange& exchange, std::string_view message) const {
+  return exchange.step(message, *door_.accounts());
+}
+
+void Caller::verify(security::Claim claim, std::function<void(const security::Verdict&)> done) {
+  const auto attempt =
+      std::make_shared<LoginAttempt>(LoginAttempt{std::move(claim), address(), protocol_, std::move(done)});
+  attempt_ = attempt;
+  door_.verify(attempt);
+}
+
+Login Caller::adopt(const security::Verdict& verdict) {
+  attempt_.reset();
+  if (verdict.is != Login::accepted) return verdict.is;
+  const security::Principal& proved = verdict.principal;
+  if (is_in() && (proved.name != principal().name || proved.tenant != tenant())) return Login::refused;
+  security::Rights given(proved, address(), *door_.accounts());
+  if (given.is_revoked()) return Login::refused;  // while it was checked
+  if (!limited_) limited_ = std::make_unique<Limited>();
+  limited_->rights = std::move(given);
+  limited_->rights.set_client(limited_->client_id);
+  limited_->seen = door_.version();
+  limited_->changes_told = ++limited_->changes;
+  limited_->run_out = false;
+  watch_expiry();
+  return Login::accepted;
+}
+
+void Caller::leave() {
+  attempt_.reset();
+  unlimited_ = false;
+  if (!limited_) return;
+  door_.forget(limited_->watch);
+  loop_services().loop.cancel(limited_->expiry);
+  limited_.reset();
+}
+
+void Caller::set_client(std::string_view client_id) {
+  if (!limited_) return;
+  limited_->client_id = client_id;
+  limited_->rights.set_client(client_id);
+}
+
+std::string Caller::begin_session() {
+  if (rights_version() != limited_->changes_told) return {};
+  return door_.house().verifier.begin_session(principal(), *door_.accounts(), loop_services().loop.wall_clock().value);
+}
+
+void Caller::end_session(std::string_view secret) {
+  door_.house().verifier.end_session(secret);
+}
+
+// -- changes ----------------------------------------------------------------------------------------------------------
+
+const security::Rights& Caller::rights() const {
+  static const security::Rights none;
+  if (!limited_) return unlimited_ ? security::Rights::unlimited() : none;
+  if (std::exchange(limited_->seen, door_.version()) != door_.version() && limited_->rights.refresh(*door_.accounts()))
+    ++limited_->changes;
+  return limited_->rights;
+}
+
+std::uint64_t Caller::rights_version() const {
+  rights();
+  return limited_ ? limited_->changes : 0;
+}
+
+void Caller::watch(std::function<void()> changed) {
+  limited_->changed = std::move(changed);
+  if (limited_->watch == 0) limited_->watch = door_.watch(*this);
+}
+
+void Caller::look_again() {
+  const std::uint64_t now = rights_version();
+  // A copy, since the session may end in it, and this with the session.
+  if (std::exchange(limited_->changes_told, now) != now && limited_->changed) std::function(limited_->changed)();
+}
+
+void Caller::watch_expiry() {
+  Loop& loop = loop_services().loop;
+  loop.cancel(std::exchange(limited_->expiry, {}));
+  if (principal().expires_ms == 0) return;
+  limited_->expiry = loop.after(
+      std::clamp<std::int64_t>(principal().expires_ms - loop.wall_clock().value, 1, kLookAtExpiryMs), [this, &loop] {
+        limited_->expiry = {};
+        if (loop.wall_clock().value < principal().expires_ms) return watch_expiry();
+        limited_->run_out = true;
+        limited_->rights.revoke();
+        ++limited_->changes;
+        look_again();
+      });
+}
+
+// -- what it may ------------------------------------------------------------------------------------------------------
+
+AuditEvent Caller::as_event() const {
+  return {principal().name, address().text(), protocol_};
+}
+
+bool Caller::note(Verb verb, const Resource& resource, const security::Decision& decision) {
+  if (!limited_ || (decision && !is_change(verb, resource.kind))) return decision.allowed;
+  if (!decision) {
+    ++loop_services().metrics.access_denied;
+    if (const std::int64_t now_ms = loop_services().loop.now_ms(); now_ms - limited_->refusals_since_ms >= 1000) {
+      limited_->refusals_since_ms = now_ms;
+      limited_->refusals = 0;
+    }
+    if (++limited_->refusals > kAuditedRefusals) {
+      door_.audit().leave_out();
+      return false;
+    }
+  }
+  AuditEvent event = as_event();
+  event.event = decision ? "allowed" : "denied";
+  event.what = std::string(to_string(verb)) + ' ' + to_string(resource);
+  event.why = decision.why();
+  door_.audit().note(std::move(event));
+  return decision.allowed;
+}
+
+void Caller::note_change(std::string what) {
+  if (!limited_) return;
+  AuditEvent event = as_event();
+  event.event = "allowed";
+  event.what = std::move(what);
+  door_.audit().note(std::move(event));
+}
+
+security::AccountsRef Caller::read_accounts() {
+  return allow(Verb::describe, kCluster) ? door_.accounts() : nullptr;
+}
+
+bool Caller::change_accounts(AccountsEdit edit, AccountsChanged done) {
+  if (!allow(Verb::alter, kCluster)) return false;
+  tell_from_outside(door_.house().keeper,
+                    ChangeAccounts{as_event(), std::move(edit), &loop_services().loop, std::move(done)});
+  return true;
+}
+
+}  // namespace braid

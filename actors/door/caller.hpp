@@ -1,0 +1,133 @@
+// Braid, Apache-2.0.
+//
+// Who is at the other end of a connection, and what that client may. It begins outside, where it may nothing. On a
+// broker that asks nobody it comes in without limits, and a check is one look at a flag.
+//
+// Part of its session, and used on that one's loop; it may be moved until it is first used.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "actors/core/connection_gate.hpp"
+#include "actors/door/keeper.hpp"
+#include "runtime/stream.hpp"
+#include "security/login/sasl.hpp"
+#include "security/login/verifier.hpp"
+
+namespace braid {
+
+struct LoginAttempt;
+
+using security::kCluster;
+using security::Kind;
+using security::Resource;
+using security::Verb;
+using Login = security::Verdict::Is;
+
+class Caller {
+ public:
+  /// `stream` is there until `leave`.
+  Caller(Door& door, const char* protocol, const Stream& stream, Admission admission)
+      : door_(door), protocol_(protocol), stream_(stream), admission_(std::move(admission)) {}
+
+  LoopServices& loop_services() const;
+
+  // Who it is.
+  bool needs_login() const;
+  bool takes_anonymous() const;
+  /// Whom TLS has proved; empty: nobody.
+  std::string_view transport_user() const { return stream_.tls() ? stream_.tls()->user : std::string_view(); }
+  /// Whether a broker that needs no log-in would look at this claim at all.
+  bool can_judge(const security::Claim& claim) const;
+  /// As whom TLS has proved, else as nobody where that is allowed.
+  bool enter_unnamed();
+  /// Counts and audits that the client is sent away because that has failed.
+  void note_unnamed();
+  /// `done(Login)` runs in the context of `self`, the session, at once or later. Who is in already has to be the same.
+  template <class Self, class Done>
+  void log_in(Self* self, security::Claim claim, Done done) {
+    if (!needs_login() && !limited_ && !can_judge(claim)) {
+      unlimited_ = true;
+      return done(Login::accepted);
+    }
+    verify(std::move(claim),
+           self->guard([this, done](const security::Verdict& verdict) mutable { done(adopt(verdict)); }));
+  }
+  bool is_logging_in() const { return attempt_ != nullptr; }
+  std::unique_ptr<security::SaslExchange> begin_sasl(security::Mechanism mechanism) const;
+  security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;
+  /// It is outside again. In the session's `on_exit` at the latest.
+  void leave();
+
+  bool is_in() const { return unlimited_ || limited_; }
+  bool is_unlimited() const { return unlimited_; }
+  /// As of now.
+  const security::Rights& rights() const;
+  const security::Principal& principal() const { return rights().principal(); }
+  std::string_view tenant() const { return limited_ ? limited_->rights.principal().tenant : std::string_view(); }
+  /// `changed` runs soon after its rights have changed or are revoked, and when its log-in has run out.
+  template <class Self, class Changed>
+  void watch(Self* self, Changed changed) {
+    if (limited_) watch(self->guard(std::move(changed)));
+  }
+  bool has_run_out() const { return limited_ && limited_->run_out; }
+
+  // What it may.
+  /// For leaving out of a list what it may not see.
+  bool may(Verb verb, const Resource& resource) const { return unlimited_ || rights().decide(verb, resource); }
+  /// For what it has asked for: refusals are counted and audited, and so is leave to change something.
+  bool allow(Verb verb, const Resource& resource) {
+    return unlimited_ || note(verb, resource, rights().decide(verb, resource));
+  }
+
+  /// Audits a change whose verb does not say what it is.
+  void note_change(std::string what);
+
+  /// Null unless it may describe the cluster.
+  security::AccountsRef read_accounts();
+  /// False, and `done` is not called, unless it may alter the cluster.
+  [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done);
+  /// Of the admin port. Empty when the user has changed since its log-in, its password perhaps.
+  std::string begin_session();
+  void end_session(std::string_view secret);
+
+ protected:
+  /// Audits a decision, and returns it.
+  bool note(Verb verb, const Resource& resource, const security::Decision& decision);
+  void set_client(std::string_view client_id);
+  /// Whatever was decided under the same number holds.
+  std::uint64_t rights_version() const;
+
+ private:
+  friend class Door;
+  struct Limited {
+    security::Rights rights;
+    std::uint64_t seen = 0;  ///< the door's version
+    std::uint64_t changes = 1, changes_told = 1;
+    std::string client_id;
+    std::function<void()> changed;
+    std::uint64_t watch = 0;
+    TimerId expiry;
+    bool run_out = false;
+    std::int64_t refusals_since_ms = 0;
+    std::uint32_t refusals = 0;
+  };
+  security::AddressRange address() const;
+  void verify(security::Claim claim, std::function<void(const security::Verdict&)> done);
+  Login adopt(const security::Verdict& verdict);
+  void watch(std::function<void()> changed);
+  void watch_expiry();
+  void look_again();
+  AuditEvent as_event() const;
+
+  Door& door_;
+  const char* protocol_;
+  const Stream& stream_;
+  Admission admission_;
+  std::shared_ptr<LoginAttempt> attempt_;
+  std::unique_ptr<Limited> limited_;
+  bool unlimited_ = false;
+};
+
+}  // namespace braid

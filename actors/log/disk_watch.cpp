@@ -1,0 +1,138 @@
+// Braid, Apache-2.0.
+#include "actors/log/disk_watch.hpp"
+
+#include <algorithm>
+
+#include "actors/log/health/node_health.hpp"
+#include "actors/log/services.hpp"
+#include "persistence/disk.hpp"
+#include "runtime/log.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+
+namespace {
+
+constexpr std::int64_t kSeldomMs = 1000, kOftenMs = 10;
+/// No disk takes more, so it lasts at least so long until there is too little left.
+constexpr std::uint64_t kFastestBytesPerMs = 2u << 20;
+/// While the disk is low, all loops look so often for what they can remove.
+constexpr std::int64_t kMakeRoomMs = 2000;
+/// The reserve is in so many parts: who fills the disk again finds the next one still there.
+constexpr std::uint64_t kReserveParts = 4;
+/// Whoever filled the disk has stopped when there was as little for so long; else he would get the reserve too.
+constexpr std::int64_t kQuietMs = 1000;
+
+std::string part_name(std::uint64_t part) {
+  return "reserve-" + std::to_string(part);
+}
+std::string part_path(const std::string& directory, std::uint64_t part) {
+  return directory + "/" + part_name(part);
+}
+
+}  // namespace
+
+class DiskWatch : public Pinned<DiskWatchActor::base> {
+ public:
+  DiskWatch(caf::actor_config& config, Loop& loop, std::vector<LogServices*> all)
+      : Pinned(config, loop),
+        all_(std::move(all)),
+        directory_(all_.front()->settings.storage.path),
+        limit_(all_.front()->settings.limits.disk_free_bytes),
+        part_bytes_(limit_ / 2 / kReserveParts) {
+    // Of an earlier start; the last parts were given up first.
+    const auto names = loop.disk().list(directory_);
+    while (names && std::binary_search(names->begin(), names->end(), part_name(parts_))) ++parts_;
+  }
+  const char* name() const override { return "disk-watch"; }
+
+ protected:
+  behavior_type make_behavior() override {
+    measure();
+    return {[this](const MeasureDisk&) { measure(); }};
+  }
+
+ private:
+  void measure() {
+    loop().disk().measure_volume(directory_, guard([this](IoResult<VolumeSize> volume) {
+                                   std::int64_t wait_ms = kSeldomMs;
+                                   if (volume)
+                                     wait_ms = measured(volume->usable_bytes);
+                                   else
+                                     BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}",
+                                                       volume.error().what);
+                                   next_ = after(wait_ms, [this] { measure(); });
+                                 }));
+  }
+
+  /// How long the next look can wait.
+  std::int64_t measured(std::uint64_t left) {
+    all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
+    const bool low = left < limit_;
+    if (low != is_low_) tell(low, left);
+    if (low && loop().now_ms() >= make_room_ms_) make_room();
+    keep_reserve(left);
+    if (low) return kSeldomMs / 4;
+    return std::clamp(static_cast<std::int64_t>((left - limit_) / kFastestBytesPerMs), kOftenMs, kSeldomMs);
+  }
+
+  void tell(bool low, std::uint64_t left) {
+    is_low_ = low;
+    all_.front()->disk_space->low_.store(low, std::memory_order_relaxed);
+    all_.front()->health->disk_is_low(low);
+    if (low)
+      log::warning("disk", "{} bytes are left, less than limits.disk_free_bytes ({}): publishers wait", left, limit_);
+    else
+      log::info("disk", "{} bytes are left: publishers go on", left);
+  }
+
+  void make_room() {
+    make_room_ms_ = loop().now_ms() + kMakeRoomMs;
+    for (LogServices* services : all_)
+      services->loop.post([services] {
+        for (const auto& removes_something : services->when_disk_is_low) removes_something();
+      });
+  }
+
+  void keep_reserve(std::uint64_t left) {
+    if (std::max(left, quiet_left_) - std::min(left, quiet_left_) > part_bytes_ / 16) {
+      quiet_left_ = left;
+      quiet_since_ms_ = loop().now_ms();
+    }
+    if (allocating_) return;
+    if (parts_ < kReserveParts && left > limit_ + 2 * part_bytes_) {
+      allocating_ = true;
+      loop().disk().allocate(part_path(directory_, parts_), part_bytes_, guard([this](const Outcome<IoError>& made) {
+                               allocating_ = false;
+                               if (made) ++parts_;
+                             }));
+    } else if (parts_ > 0 && left < part_bytes_ / 2 && loop().now_ms() - quiet_since_ms_ >= kQuietMs) {
+      log::warning("disk", "{} bytes are left: a part of the reserve is given up, {} bytes", left, part_bytes_);
+      loop().disk().remove_later(part_path(directory_, --parts_), [](const Outcome<IoError>&) {});
+    }
+  }
+
+  const std::vector<LogServices*> all_;
+  const std::string directory_;
+  const std::uint64_t limit_, part_bytes_;
+  bool is_low_ = false, allocating_ = false;
+  std::uint64_t parts_ = 0;  ///< of the reserve, that are there
+  std::uint64_t quiet_left_ = 0;
+  std::int64_t quiet_since_ms_ = 0, make_room_ms_ = 0;
+  Timer next_;
+};
+
+DiskWatchActor spawn_disk_watch(std::vector<LogServices*> all) {
+  Loop& loop = all.front()->loop;
+  return spawn_on<DiskWatch>(loop, std::move(all));
+}
+
+void make_room_to_start(Disk& disk, const std::string& directory, std::uint64_t limit) {
+  // Where a part would not help, publishers would get it, one with each start.
+  const auto volume = disk.measure_volume_now(directory);
+  if (volume && volume->usable_bytes > limit / 2 / kReserveParts) return;
+  for (std::uint64_t part = kReserveParts; part-- > 0;)
+    if (disk.remove(part_path(directory, part))) return;
+}
+
+}  // namespace braid

@@ -1,0 +1,106 @@
+// Braid, Apache-2.0.
+#include "actors/log/health/health_watch.hpp"
+
+#include "actors/log/health/accepted_damage.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/log/services.hpp"
+#include "model/internal_topics.hpp"
+#include "persistence/queue/types.hpp"
+#include "runtime/log.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+
+namespace {
+
+constexpr std::int64_t kLookMs = 1000;
+
+/// What the records of a topic mean to clients, when some are lost.
+std::string_view loss_of(std::string_view topic) {
+  if (topic == kOffsetsTopic) return "committed offsets of consumer groups may be older than they were, or missing";
+  if (topic == kRetainedTopic) return "retained messages may be older than they were, or missing";
+  if (topic == kQueuesTopic) return "acknowledged messages of queues may come again, and queues may be missing";
+  if (topic == kSessionsTopic)
+    return "MQTT sessions may lack subscriptions or be missing, with what waits in them, and QoS 2 messages may come "
+           "twice";
+  return "these records are lost";
+}
+
+class HealthWatch : public Pinned<HealthWatchActor::base> {
+ public:
+  HealthWatch(caf::actor_config& config, Loop& loop, LogServices& services)
+      : Pinned(config, loop), services_(services) {}
+  const char* name() const override { return "health-watch"; }
+
+ protected:
+  behavior_type make_behavior() override {
+    look();
+    return {[this](const AcceptDamage&) { return accept(); }};
+  }
+
+ private:
+  void look() {
+    std::uint64_t failed_writes = 0;
+    for (const Journal* journal : services_.journals) {
+      const Journal::Statistics statistics = journal->statistics();
+      failed_writes += statistics.failed_writes + statistics.failed_syncs;
+      for (const DamagedRange& range : journal->damaged_ranges())
+        if (const auto shard = services_.find_shard(range.partition)) report_damage(services_, *shard, range);
+    }
+    services_.health->turned(loop().index().value, loop().now_ms(), failed_writes);
+    services_.health->damage.forget([this](ShardId shard, const DamagedRange& range) {
+      if (!services_.has(shard)) return false;
+      const ShardLog& log = services_.log_of(shard);
+      return !log.knows(range.partition) || log.state(range.partition).log_start > range.last;
+    });
+    next_ = after(kLookMs, [this] { look(); });
+  }
+
+  caf::result<DamageAccepted> accept() {
+    const DamageRegister::Accepted accepted = services_.health->damage.accept();
+    log::warning("health", "an operator has accepted {} damages", accepted.damages);
+    auto promise = std::make_shared<Promise<DamageAccepted>>(this);
+    auto later = promise->later();
+    save_accepted_damage(loop().disk(), services_.settings.storage.path + "/" + std::string(kAcceptedDamageFile),
+                         accepted.places, guard([promise, damages = accepted.damages](const Outcome<IoError>& saved) {
+                           if (!saved)
+                             log::warning("health",
+                                          "what was accepted cannot be stored, and is an alarm again after a "
+                                          "restart: {}",
+                                          saved.error().what);
+                           promise->deliver({damages, saved.has_value()});
+                         }));
+    return later;
+  }
+
+  LogServices& services_;
+  Timer next_;
+};
+
+}  // namespace
+
+HealthWatchActor spawn_health_watch(LogServices& services) {
+  return spawn_on<HealthWatch>(services.loop, services);
+}
+
+void report_damage(LogServices& services, ShardId shard, const DamagedRange& range) {
+  std::string place = "partition " + std::to_string(range.partition.value) + ", offsets " +
+                      std::to_string(range.first.value) + " to " + std::to_string(range.last.value);
+  std::string whose = "a queue, " + place;
+  std::string_view loss = "these messages are lost";
+  if (!is_queue_partition(range.partition)) {
+    const auto found = services.directory.find_partition(range.partition);
+    if (!found) return;  // deleted meanwhile
+    whose = "topic " + found->topic->name + ", " + place;
+    loss = loss_of(found->topic->name);
+  }
+  DamageRegister::Damage damage;
+  damage.text = whose + " cannot be read: " + std::string(loss);
+  damage.since_ms = services.loop.now_ms();
+  damage.shard = shard;
+  damage.range = range;
+  const std::string text = damage.text;
+  if (services.health->damage.report(place, std::move(damage))) log::error("damage", "{}", text);
+}
+
+}  // namespace braid

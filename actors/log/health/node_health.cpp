@@ -1,0 +1,102 @@
+// Braid, Apache-2.0.
+#include "actors/log/health/node_health.hpp"
+
+#include <cassert>
+
+namespace braid {
+
+namespace {
+/// Turns are bounded to milliseconds; a machine that swaps or a debugger may take its time.
+constexpr std::int64_t kStuckMs = 10'000;
+/// So long a write that failed is spoken of.
+constexpr std::int64_t kFailureShownMs = 60'000;
+constexpr std::size_t kDamagesShown = 20;
+}  // namespace
+
+HealthReport NodeHealth::report(Probe probe, std::int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  HealthReport report;
+  if (probe != Probe::ready) report.checks.push_back(loops_turn(now_ms));
+  if (probe == Probe::live) return report;
+  HealthCheck listening{"listening", {}}, caught_up{"caught up", {}}, staying{"not stopping", {}};
+  if (!listening_) listening.problems.emplace_back("the broker does not listen yet");
+  for (const auto& [what, parts] : reading_) caught_up.problems.push_back(what + " are still being read from the log");
+  if (stopping_) staying.problems.emplace_back("the broker is stopping");
+  report.checks.push_back(std::move(listening));
+  report.checks.push_back(std::move(caught_up));
+  report.checks.push_back(std::move(staying));
+  if (probe == Probe::ready) return report;
+  report.checks.push_back(disk_writes(now_ms));
+  HealthCheck space{"disk space", {}};
+  if (disk_low_)
+    space.problems.emplace_back(
+        "the disk has less left than limits.disk_free_bytes: publishers wait until it has more");
+  report.checks.push_back(std::move(space));
+  report.checks.push_back(data_is_whole(now_ms));
+  return report;
+}
+
+HealthCheck NodeHealth::loops_turn(std::int64_t now_ms) const {
+  HealthCheck check{"loops turn", {}};
+  for (std::size_t i = 0; i < loops_.size(); ++i)
+    if (loops_[i].turned_ms >= 0 && now_ms - loops_[i].turned_ms > kStuckMs)
+      check.problems.push_back("loop " + std::to_string(i) + " has not turned for " +
+                               std::to_string((now_ms - loops_[i].turned_ms) / 1000) + " s");
+  return check;
+}
+
+HealthCheck NodeHealth::disk_writes(std::int64_t now_ms) const {
+  HealthCheck check{"disk writes", {}};
+  for (const LoopState& loop : loops_)
+    if (loop.failed_ms >= 0 && now_ms - loop.failed_ms <= kFailureShownMs) {
+      check.problems.emplace_back("writes to the disk have failed within the last minute: see the log");
+      break;
+    }
+  return check;
+}
+
+HealthCheck NodeHealth::data_is_whole(std::int64_t now_ms) const {
+  HealthCheck check{"stored data", {}};
+  const DamageRegister::Open open = damage.open(kDamagesShown);
+  for (const DamageRegister::Damage& each : open.shown)
+    check.problems.push_back(each.text + " (found " + std::to_string((now_ms - each.since_ms) / 1000) + " s ago)");
+  if (open.damages > open.shown.size())
+    check.problems.push_back(std::to_string(open.damages - open.shown.size()) + " more damages are in the log");
+  return check;
+}
+
+void NodeHealth::turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes) {
+  const std::lock_guard lock(mutex_);
+  LoopState& state = loops_.at(loop);
+  state.turned_ms = now_ms;
+  if (std::exchange(state.failed_writes, failed_writes) != failed_writes) state.failed_ms = now_ms;
+}
+
+void NodeHealth::reads(const std::string& what) {
+  const std::lock_guard lock(mutex_);
+  ++reading_[what];
+}
+
+void NodeHealth::has_read(const std::string& what) {
+  const std::lock_guard lock(mutex_);
+  const auto found = reading_.find(what);
+  assert(found != reading_.end());
+  if (--found->second == 0) reading_.erase(found);
+}
+
+void NodeHealth::listens() {
+  const std::lock_guard lock(mutex_);
+  listening_ = true;
+}
+
+void NodeHealth::stops() {
+  const std::lock_guard lock(mutex_);
+  stopping_ = true;
+}
+
+void NodeHealth::disk_is_low(bool low) {
+  const std::lock_guard lock(mutex_);
+  disk_low_ = low;
+}
+
+}  // namespace braid

@@ -1,0 +1,53 @@
+// Braid, Apache-2.0.
+//
+// How the broker is, gathered from all loops so that any thread can answer at once, without asking a loop that may be
+// the very one that does not turn. Parts of the broker say what has become of them; `report` makes it a HealthReport.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "actors/log/health/damage_register.hpp"
+#include "actors/log/health/report.hpp"
+
+namespace braid {
+
+class NodeHealth {
+ public:
+  explicit NodeHealth(std::size_t loops) : loops_(loops) {}
+
+  /// Times are those of the loops' common clock (Loop::now_ms).
+  HealthReport report(Probe probe, std::int64_t now_ms) const;
+
+  /// Told by every loop every second (health_watch.hpp).
+  void turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes);
+
+  /// Somebody has to read state from the log before he can answer; and has. Calls come in pairs.
+  void reads(const std::string& what);
+  void has_read(const std::string& what);
+  void listens();
+  void stops();
+  void disk_is_low(bool low);
+
+  DamageRegister damage;
+
+ private:
+  struct LoopState {
+    std::int64_t turned_ms = -1;  ///< -1: has not begun
+    std::uint64_t failed_writes = 0;
+    std::int64_t failed_ms = -1;  ///< when it saw the last of them; -1: never
+  };
+  HealthCheck loops_turn(std::int64_t now_ms) const;
+  HealthCheck disk_writes(std::int64_t now_ms) const;
+  HealthCheck data_is_whole(std::int64_t now_ms) const;
+
+  mutable std::mutex mutex_;
+  std::vector<LoopState> loops_;
+  std::map<std::string, std::size_t> reading_;
+  bool listening_ = false, stopping_ = false, disk_low_ = false;
+};
+
+}  // namespace braid

@@ -1,0 +1,163 @@
+// Braid, Apache-2.0.
+#include "actors/log/partition/compactor.hpp"
+
+#include <algorithm>
+#include <limits>
+
+#include "actors/core/inflation.hpp"
+#include "model/record_batch.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+
+namespace {
+
+constexpr double kOverdue = 2;
+constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
+/// The open file ends early for a log with so much that is new, and for smaller ones in every twelfth sweep: each file
+/// has its price.
+constexpr std::uint64_t kWorthFileBytes = 1u << 20;
+constexpr std::uint32_t kSweepsForSmallLogs = 12;
+/// What more logs ask for comes with a later sweep.
+constexpr std::size_t kMostCandidates = 1000;
+/// A run that could not do its work is tried again after so long.
+constexpr std::int64_t kRetryAfterMs = 60'000;
+
+}  // namespace
+
+Compactor::Log Compactor::known(PartitionId partition) const {
+  const auto at = logs_.find(partition);
+  return at == logs_.end() ? Log{} : at->second;
+}
+
+void Compactor::consider(const Topic& topic, const PartitionPlacement& partition, Timestamp now) {
+  if (work_ || candidates_.size() == kMostCandidates) return;
+  Journal& journal = services_.journal_of(partition.shard);
+  const LogState state = journal.state(partition.id);
+  const Log log = known(partition.id);
+  const Offset dirty_from = std::max(log.compacted_to, state.log_start);
+  if (state.end <= dirty_from || now < log.not_before) return;
+  const std::uint64_t clean_bytes = std::min(log.compacted_bytes, state.bytes), dirty_bytes = state.bytes - clean_bytes;
+  const bool overdue = is_overdue(topic.settings, partition, dirty_from, now);
+  const auto urgency = [&](Offset limit) {
+    if (overdue) return kOverdue;
+    // How many bytes are new is known of all that is behind; what lies before the limit has its share by offsets.
+    const double dirty = static_cast<double>(dirty_bytes) * static_cast<double>(limit.value - dirty_from.value) /
+                         static_cast<double>(state.end.value - dirty_from.value);
+    return dirty > 0 ? dirty / (dirty + static_cast<double>(clean_bytes)) : 0;
+  };
+  const Offset limit = journal.rewritable_end(partition.id, false);
+  if (limit > dirty_from && urgency(limit) >= topic.settings.min_dirty_ratio)
+    candidates_.push_back({partition.id, urgency(limit)});
+  else if (urgency(state.end) >= topic.settings.min_dirty_ratio &&
+           (dirty_bytes >= kWorthFileBytes || sweeps_ % kSweepsForSmallLogs == 0))
+    journal.rewritable_end(partition.id, true);
+}
+
+/// Whether the first record that is not compacted has waited for max.compaction.lag.ms. Its time is looked up once, and
+/// known in one of the next sweeps.
+bool Compactor::is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from,
+                           Timestamp now) {
+  if (settings.max_compaction_lag_ms == kNever) return false;
+  if (const auto oldest = known(partition.id).oldest_dirty)
+    return oldest->value < now.value - settings.max_compaction_lag_ms;
+  services_.journal_of(partition.shard)
+      .read({.partition = partition.id, .from = dirty_from, .limit = Offset(dirty_from.value + 1), .max_bytes = 1},
+            host_.guard([this, id = partition.id](const ReadResult& result) {
+              if (result.error != Errc::none || result.batches.empty()) return;
+              if (const auto header = read_batch_header(result.batches.front()))
+                logs_[id].oldest_dirty = header->max_timestamp;
+            }));
+  return false;
+}
+
+void Compactor::begin() {
+  ++sweeps_;
+  if (work_ || candidates_.empty()) return;
+  std::sort(candidates_.begin(), candidates_.end(),
+            [](const Candidate& a, const Candidate& b) { return a.urgency < b.urgency; });
+  next_log();
+}
+
+void Compactor::next_log() {
+  while (!candidates_.empty()) {
+    const PartitionId partition = candidates_.back().partition;
+    candidates_.pop_back();
+    const auto place = services_.directory.find_partition(partition);
+    if (!place || !place->topic->settings.compacts()) continue;
+    if (start(*place->topic, *place->topic->partition(place->index))) return;
+  }
+  report();
+}
+
+bool Compactor::start(const Topic& topic, const PartitionPlacement& partition) {
+  Journal& journal = services_.journal_of(partition.shard);
+  const TopicSettings& settings = topic.settings;
+  const Timestamp now = services_.expiry_clock.now();
+  const LogState state = journal.state(partition.id);
+  compaction::RunOptions options;
+  options.seed = {host_.loop().random(), host_.loop().random()};
+  options.dirty_from = std::max(state.log_start, known(partition.id).compacted_to);
+  options.tried_to = known(partition.id).tried_to;
+  options.limit = journal.rewritable_end(partition.id, false);
+  if (options.limit <= options.dirty_from) return false;
+  options.last = Offset(state.end.value - 1);
+  options.map_bytes = static_cast<std::size_t>(std::min<std::uint64_t>(
+      {services_.settings.storage.compaction_memory_bytes, services_.budget.largest_request_bytes() / services_.loops,
+       compaction::KeyOffsets::bytes_for(static_cast<std::uint64_t>(options.limit.value - options.dirty_from.value))}));
+  options.now = now;
+  options.tombstones_stay_ms = settings.tombstones_stay_ms;
+  if (settings.min_compaction_lag_ms > 0)
+    options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
+  options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
+  const auto wanted = [this, id = partition.id] {
+    const auto place = services_.directory.find_partition(id);
+    return place && place->topic->settings.compacts();
+  };
+  const auto done = [this, id = partition.id](const LogCompaction::Result& result) { finished(id, result); };
+  work_ = std::make_unique<LogCompaction>(host_, services_, journal, partition.id, options, wanted, done);
+  return true;
+}
+
+void Compactor::finished(PartitionId partition, const LogCompaction::Result& result) {
+  work_.reset();
+  if (const auto place = services_.directory.find_partition(partition)) {
+    Log& log = logs_[partition];
+    if (result.complete) {
+      log = {.compacted_to = result.end, .compacted_bytes = result.statistics.bytes_after, .tried_to = log.tried_to};
+    } else {
+      log.tried_to = std::max(log.tried_to, result.end);
+      log.not_before = Timestamp(services_.expiry_clock.now().value + kRetryAfterMs);
+    }
+    if (result.too_young)
+      log.not_before = Timestamp(result.too_young->value + place->topic->settings.min_compaction_lag_ms);
+    Taken& taken = taken_[place->topic->name];
+    ++taken.partitions;
+    taken.records += result.statistics.removed;
+    taken.without_key += result.statistics.without_key;
+    taken.unreadable += result.statistics.unreadable_batches;
+    taken.bytes_before += result.statistics.bytes_before;
+    taken.bytes_after += result.statistics.bytes_after;
+  }
+  services_.metrics.compacted_bytes += result.statistics.bytes_before;
+  services_.metrics.records_superseded += result.statistics.removed;
+  next_log();
+}
+
+void Compactor::report() {
+  constexpr std::size_t kLines = 20;
+  std::size_t lines = 0;
+  for (const auto& [topic, taken] : std::exchange(taken_, {})) {
+    if (taken.unreadable > 0)
+      log::warning("compaction", {{"topic", topic}}, "{} batches cannot be read and stay as they are",
+                   taken.unreadable);
+    if (taken.records == 0 || ++lines > kLines) continue;
+    log::info(
+        "compaction", {{"topic", topic}},
+        "{} records of {} partitions had newer ones of their keys, or none, and are gone: {} of {} bytes are left",
+        taken.records, taken.partitions, taken.bytes_after, taken.bytes_before);
+  }
+  if (lines > kLines) log::info("compaction", "the same in {} further topics", lines - kLines);
+}
+
+}  // namespace braid

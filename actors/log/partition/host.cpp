@@ -1,0 +1,244 @@
+// Braid, Apache-2.0.
+#include "actors/log/partition/host.hpp"
+
+#include "actors/log/partition/partition.hpp"
+#include "model/internal_topics.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+
+namespace {
+constexpr std::uint32_t kSweepSlice = 2000;  ///< partitions looked at per turn, so that a sweep never blocks the loop
+constexpr std::int64_t kExpireProducersEveryMs = 60000;
+/// Of live data that moves out of files that are mostly dead, in each sweep.
+constexpr std::uint64_t kMoveBytes = 64u << 20;
+constexpr std::int64_t kCountMemoryEveryMs = 1000;
+}  // namespace
+
+PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, LogServices& services)
+    : Pinned(config, loop), services_(services), journal_memory_(services.budget, true), compactor_(*this, services) {}
+
+PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
+  set_down_handler([this](const caf::down_msg& down) { ended(down); });
+  services_.partitions.set_opener([this](PartitionId partition) {
+    enter([this, partition] {
+      const auto owner = services_.loop_of(partition);
+      if (!owner) return services_.partitions.opened(partition, Errc::unknown_partition, {});
+      request(services_.hosts[*owner], caf::infinite, OpenPartition{partition})
+          .then(
+              [this, partition](const PartitionOpened& opened) {
+                services_.partitions.opened(partition, opened.error, opened.actor);
+              },
+              [this, partition](caf::error&) { services_.partitions.opened(partition, Errc::shutting_down, {}); });
+    });
+  });
+  services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
+  services_.close_catalog = guard([this](std::function<void()> closed) {
+    request(services_.catalog, caf::infinite, CloseCatalog{})
+        .then([closed](const CatalogClosed&) { closed(); }, [closed](caf::error&) { closed(); });
+  });
+  sync_regularly();
+  count_memory_regularly();
+  checkpoint_regularly();
+  services_.drain_partitions = guard([this](std::function<void()> drained) { drain(std::move(drained)); });
+  sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
+  return {
+      [this](const OpenPartition& request) { return open(request.partition); },
+      [this](const PartitionIdle& idle) { rest(idle.partition); },
+      [this](const ForgetPartition& request) {
+        services_.partitions.forget(request.partition);
+        return PartitionForgotten{};
+      },
+      [this](const MeasureLogs& request) { return measure(request); },
+  };
+}
+
+caf::result<PartitionOpened> PartitionHostActor::open(PartitionId partition) {
+  auto at = active_.find(partition);
+  if (at == active_.end()) return start(partition);
+  if (!at->second.resting) return PartitionOpened{Errc::none, at->second.actor};
+  Promise<PartitionOpened> promise(this);
+  auto later = promise.later();
+  at->second.waiting.push_back(std::move(promise));
+  return later;
+}
+
+PartitionOpened PartitionHostActor::start(PartitionId partition) {
+  const auto place = services_.directory.find_partition(partition);
+  if (!place) return {Errc::unknown_partition, {}};
+  const auto& placement = *place->topic->partition(place->index);
+  if (!services_.has(placement.shard)) return {Errc::not_leader, {}};
+  services_.log_of(placement.shard).create(partition);
+  auto actor = spawn_on<Partition>(loop(), services_, PartitionHost(this), place->topic, place->index);
+  monitor(actor);
+  by_actor_.emplace(actor.id(), partition);
+  active_.insert_or_assign(partition, Entry{actor, false, {}});
+  return {Errc::none, actor};
+}
+
+LogsMeasured PartitionHostActor::measure(const MeasureLogs& request) const {
+  LogsMeasured measured;
+  measured.logs.reserve(request.partitions.size());
+  for (const PartitionId partition : request.partitions) {
+    const auto shard = services_.find_shard(partition);
+    if (!shard || !services_.has(*shard)) continue;
+    measured.logs.push_back({partition, services_.log_of(*shard).state(partition).bytes});
+  }
+  return measured;
+}
+
+void PartitionHostActor::rest(PartitionId partition) {
+  auto at = active_.find(partition);
+  if (at == active_.end() || at->second.resting) return;
+  at->second.resting = true;
+  auto actor = at->second.actor;
+  auto left = std::make_shared<std::size_t>(services_.hosts.size());
+  auto let_go = [this, actor, left] {
+    if (--*left == 0) send(actor, Rest{});
+  };
+  for (auto& host : services_.hosts)
+    request(host, caf::infinite, ForgetPartition{partition})
+        .then([let_go](const PartitionForgotten&) { let_go(); }, [let_go](caf::error&) { let_go(); });
+}
+
+void PartitionHostActor::ended(const caf::down_msg& down) {
+  auto which = by_actor_.find(down.source.id());
+  if (which == by_actor_.end()) return;
+  const PartitionId partition = which->second;
+  by_actor_.erase(which);
+  auto at = active_.find(partition);
+  if (at == active_.end() || at->second.actor.id() != down.source.id()) return;
+  if (down.reason != caf::exit_reason::normal)
+    log::error("partition", "partition {} failed: {}; it starts again from the journal on its next use",
+               partition.value, caf::to_string(down.reason));
+  auto waiting = std::move(at->second.waiting);
+  if (at->second.drop_from) at->second.drop_from->drop(partition, [](Errc) {});
+  active_.erase(at);
+  for (auto& host : services_.hosts)
+    request(host, caf::infinite, ForgetPartition{partition}).then([](const PartitionForgotten&) {}, [](caf::error&) {});
+  if (waiting.empty()) return;
+  const auto opened = start(partition);
+  for (auto& promise : waiting) promise.deliver(opened);
+}
+
+void PartitionHostActor::topics_changed(const DirectoryChange& change) {
+  for (const auto& topic : change.removed) {
+    for (const auto& placement : topic->partitions) {
+      services_.partitions.forget(placement.id);
+      compactor_.forget(placement.id);
+      if (!services_.has(placement.shard)) continue;
+      auto& shard = services_.log_of(placement.shard);
+      if (auto at = active_.find(placement.id); at != active_.end()) {
+        at->second.drop_from = &shard;
+        send(at->second.actor, TopicRemoved{});
+      } else if (shard.knows(placement.id)) {
+        shard.drop(placement.id, [](Errc) {});
+      }
+    }
+  }
+  for (const auto& topic : change.upserted)
+    for (const auto& placement : topic->partitions)
+      if (auto at = active_.find(placement.id); at != active_.end()) send(at->second.actor, TopicChanged{topic});
+}
+
+void PartitionHostActor::drain(std::function<void()> drained) {
+  // Appends already sent are in the mailboxes before this question; each partition answers it behind them.
+  auto left = std::make_shared<std::size_t>(active_.size() + 1);
+  auto one_less = [drained = std::move(drained), left] {
+    if (--*left == 0) drained();
+  };
+  for (auto& [id, entry] : active_)
+    request(entry.actor, caf::infinite, DrainPartitions{})
+        .then([one_less](const PartitionsDrained&) { one_less(); }, [one_less](caf::error&) { one_less(); });
+  one_less();
+}
+
+void PartitionHostActor::sync_regularly() {
+  sync_timer_ = after(services_.settings.storage.sync_interval_ms, [this] {
+    for (auto* journal : services_.journals) journal->sync();
+    sync_regularly();
+  });
+}
+
+void PartitionHostActor::count_memory_regularly() {
+  memory_timer_ = after(kCountMemoryEveryMs, [this] {
+    std::uint64_t bytes = 0;
+    for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
+    journal_memory_.set(bytes);
+    count_memory_regularly();
+  });
+}
+
+void PartitionHostActor::checkpoint_regularly() {
+  checkpoint_timer_ = after(services_.settings.storage.checkpoint_interval_ms, [this] {
+    for (auto* journal : services_.journals)
+      journal->checkpoint([](Errc error) {
+        if (error != Errc::none) log::warning("journal", "no checkpoint was written: {}", to_string(error));
+      });
+    checkpoint_regularly();
+  });
+}
+
+void PartitionHostActor::sweep() {
+  expiring_producers_ = loop().now_ms() - producers_expired_at_ms_ >= kExpireProducersEveryMs;
+  if (expiring_producers_) producers_expired_at_ms_ = loop().now_ms();
+  sweeping_journal_ = 0;
+  sweeping_cursor_ = 0;
+  sweep_some();
+}
+
+void PartitionHostActor::sweep_some() {
+  std::vector<PartitionId> slice;
+  while (sweeping_journal_ < services_.journals.size() && slice.empty()) {
+    if (services_.journals[sweeping_journal_]->next_partitions(sweeping_cursor_, kSweepSlice, slice)) break;
+    ++sweeping_journal_;
+    sweeping_cursor_ = 0;
+  }
+  const auto now = services_.expiry_clock.now();
+  std::map<ShardId, std::vector<LogStart>> starts;
+  for (const PartitionId partition : slice) retain(partition, now, starts);
+  for (const auto& [shard, of_shard] : starts) services_.log_of(shard).set_log_starts(of_shard, [](Errc) {});
+  if (sweeping_journal_ < services_.journals.size()) {
+    sweep_timer_ = after(1, [this] { sweep_some(); });
+    return;
+  }
+  report_removed();
+  compactor_.begin();
+  for (auto* journal : services_.journals) journal->reclaim(kMoveBytes);
+  sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
+}
+
+void PartitionHostActor::retain(PartitionId partition, Timestamp now,
+                                std::map<ShardId, std::vector<LogStart>>& starts) {
+  const auto place = services_.directory.find_partition(partition);
+  if (!place) return;
+  const ShardId shard = place->topic->partition(place->index)->shard;
+  Journal& journal = services_.journal_of(shard);
+  if (expiring_producers_)
+    journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms);
+  const auto& settings = place->topic->settings;
+  // State in the broker's own topics goes by snapshots, never by age.
+  if (place->topic->internal && place->topic->name != kAuditTopic) return;
+  if (settings.compacts()) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
+  if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
+  const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
+  const Offset before = journal.state(partition).log_start;
+  if (start <= before) return;
+  starts[shard].push_back({partition, start});
+  Removed& removed = removed_[place->topic->name];
+  ++removed.partitions;
+  removed.records += static_cast<std::uint64_t>(start.value - before.value);
+}
+
+void PartitionHostActor::report_removed() {
+  constexpr std::size_t kLines = 20;
+  std::size_t lines = 0;
+  for (const auto& [topic, removed] : std::exchange(removed_, {})) {
+    if (++lines > kLines) continue;
+    log::info("retention", {{"topic", topic}}, "{} records of {} partitions were past the topic's limits and are gone",
+              removed.records, removed.partitions);
+  }
+  if (lines > kLines) log::info("retention", "the same in {} further topics", lines - kLines);
+}
+
+}  // namespace braid

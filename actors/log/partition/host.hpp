@@ -1,0 +1,81 @@
+// Braid, Apache-2.0.
+//
+// Owns the partitions of one loop: starts an actor on first use, lets it rest when it has been idle, restarts it after
+// a failure, ends it when its topic is deleted; and sweeps through all of them, resting ones too, for retention and
+// compaction. A million partitions thus cost rows in the journal's table, not mailboxes.
+//
+// Going to rest takes one round: every loop forgets the handle, then the actor is told to end. Messages sent before a
+// loop let go are in the actor's mailbox by then, so nothing is lost and nothing overtakes.
+#pragma once
+
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "actors/log/partition/compactor.hpp"
+#include "actors/log/partition/interface.hpp"
+#include "actors/log/services.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+
+class PartitionHostActor : public Pinned<PartitionHost::base> {
+ public:
+  PartitionHostActor(caf::actor_config& config, Loop& loop, LogServices& services);
+  const char* name() const override { return "partition-host"; }
+  /// Its partitions have a handle of this actor: none of them would ever be destroyed.
+  void on_exit() override {
+    active_.clear();
+    by_actor_.clear();
+    Pinned::on_exit();
+  }
+
+ protected:
+  behavior_type make_behavior() override;
+
+ private:
+  struct Entry {
+    PartitionActor actor;
+    bool resting = false;                           ///< told to rest, or about to be
+    std::vector<Promise<PartitionOpened>> waiting;  ///< came while it rests: opened anew when it has ended
+    /// Set when its topic was deleted: this shard forgets it when the actor has ended. Before, an append on its way
+    /// would make the log anew, and nobody would ever look for it.
+    ShardLog* drop_from = nullptr;
+  };
+  /// What retention took from a topic in one sweep.
+  struct Removed {
+    std::uint64_t partitions = 0, records = 0;
+  };
+
+  caf::result<PartitionOpened> open(PartitionId partition);
+  PartitionOpened start(PartitionId partition);
+  void rest(PartitionId partition);
+  LogsMeasured measure(const MeasureLogs& request) const;
+  void ended(const caf::down_msg& down);
+  void topics_changed(const DirectoryChange& change);
+  void drain(std::function<void()> drained);
+  /// These call themselves again every so often. What `os` topics have written is synced.
+  void count_memory_regularly();
+  void sync_regularly();
+  void checkpoint_regularly();
+  void sweep();
+  void sweep_some();
+  /// Applies the topic's limits to one partition; where its log is to begin later, that is added to `starts`.
+  void retain(PartitionId partition, Timestamp now, std::map<ShardId, std::vector<LogStart>>& starts);
+  void report_removed();
+
+  LogServices& services_;
+  BudgetShare journal_memory_;  ///< of this loop's: recent batches, those in memory alone, indexes
+  std::unordered_map<PartitionId, Entry> active_;
+  std::unordered_map<caf::actor_id, PartitionId> by_actor_;
+  Timer sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
+  Compactor compactor_;
+  std::size_t sweeping_journal_ = 0;        ///< where the current sweep is
+  std::uint32_t sweeping_cursor_ = 0;       ///< in that journal
+  std::map<std::string, Removed> removed_;  ///< by topic, in the current sweep
+  bool expiring_producers_ = false;         ///< the current sweep looks for idle producers too
+  std::int64_t producers_expired_at_ms_ = 0;
+};
+
+}  // namespace braid

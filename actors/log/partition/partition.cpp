@@ -1,0 +1,327 @@
+// Braid, Apache-2.0.
+#include "actors/log/partition/partition.hpp"
+
+#include <cassert>
+
+#include "actors/core/inflation.hpp"
+#include "actors/log/partition/batch_check.hpp"
+#include "runtime/turn_time.hpp"
+
+namespace braid {
+
+Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
+                     PartitionIndex index)
+    : Pinned(config, loop),
+      services_(services),
+      log_(services.log_of(topic->partition(index)->shard)),
+      host_(std::move(host)),
+      topic_(std::move(topic)),
+      placement_(*topic_->partition(index)),
+      epoch_(services.leader_epoch(placement_)),
+      high_watermark_(log_.committed_end(placement_.id)) {}
+
+Partition::behavior_type Partition::make_behavior() {
+  watch_idleness();
+  return {
+      [this](const AppendBatch& request) { return append(request); },
+      [this](const ReadBatches& request) { return read(request); },
+      [this](const Unpark& request) { parked_.erase(request.reader); },
+      [this](const FindOffset& request) { return find(request); },
+      [this](const DeleteRecords& request) { return delete_records(request); },
+      [this](const DescribeLog&) {
+        ++uses_;
+        const auto state = log_.state(placement_.id);
+        return LogDescription{Errc::none, log_start(), high_watermark_, state.end, state.bytes, epoch_};
+      },
+      [this](const FindEpochEnd& request) { return epoch_end(request); },
+      [this](const DescribeProducers&) { return describe_producers(); },
+      [this](const Rest&) { rest(); },
+      [this](const DrainPartitions&) {
+        Promise<PartitionsDrained> promise(this);
+        auto later = promise.later();
+        if (pending_.empty())
+          promise.deliver(PartitionsDrained{});
+        else
+          drained_.push_back(std::move(promise));
+        return later;
+      },
+      [this](const TopicRemoved&) { removed(); },
+      [this](const TopicChanged& change) { topic_ = change.topic; },
+      [this](const MessagesStored& message) { stored(message); },
+  };
+}
+
+Offset Partition::log_start() const {
+  return std::min(log_.state(placement_.id).log_start, high_watermark_);
+}
+
+Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
+  if (!epoch || epoch->value < 0) return Errc::none;
+  if (*epoch < epoch_) return Errc::fenced_leader_epoch;
+  if (*epoch > epoch_) return Errc::unknown_leader_epoch;
+  return Errc::none;
+}
+
+// -- append -----------------------------------------------------------------------------------------------------------
+
+caf::result<Appended> Partition::append(const AppendBatch& request) {
+  ++uses_;
+  const LogState log = log_.state(placement_.id);
+  Appended refused;
+  refused.log_start = std::min(log.log_start, high_watermark_);
+  const Timestamp now = loop().wall_clock();
+  CheckedBatch checked =
+      check_batch(request, {.topic = topic_->settings,
+                            .now = now,
+                            .max_inflated_bytes = max_inflated_bytes(topic_->settings, services_.budget),
+                            .check_compressed = services_.settings.kafka_protocol.check_compressed_batches});
+  if (checked.error != Errc::none) {
+    refused.error = checked.error;
+    refused.reason = std::move(checked.reason);
+    refused.faults = std::move(checked.faults);
+    return refused;
+  }
+  BatchHeader& header = checked.header;
+
+  Pending pending;
+  if (header.producer_id.value >= 0) {
+    const auto last_sequence = header.last_sequence();
+    const auto verdict = log_.producers(placement_.id)
+                             .check(header.producer_id, header.producer_epoch, header.base_sequence, last_sequence);
+    if (verdict.error != Errc::none) {
+      refused.error = verdict.error;
+      refused.reason = to_string(verdict.error);
+      return refused;
+    }
+    if (verdict.duplicate) {
+      if (verdict.original.last_offset < high_watermark_)
+        return Appended{Errc::none, verdict.original.base_offset, append_time_of(verdict.original), log_start(), {},
+                        {}};
+      // The first try is still on its way to the disk: its retry is acknowledged behind it.
+      pending.base_offset = verdict.original.base_offset;
+      pending.last_offset = verdict.original.last_offset;
+      pending.log_append_time = append_time_of(verdict.original);
+      pending.duplicate_of_pending = true;
+      pending.promise = Promise<Appended>(this);
+      auto later = pending.promise.later();
+      pending_.push_back(std::move(pending));
+      return later;
+    }
+  }
+
+  if (request.once.again && is_stored(request)) {
+    Promise<Appended> promise(this);
+    auto later = promise.later();
+    route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
+    return later;
+  }
+
+  // Not before: a promise that is dropped because the answer is given at once would answer with an error.
+  pending.promise = Promise<Appended>(this);
+  pending.published = request;
+  pending.arrived_us = turn_began_us;
+  Bytes& batch = pending.published.batch;
+  pending.log_append_time = Timestamp{-1};
+  if (topic_->settings.timestamp_type == TimestampType::log_append_time) {
+    pending.log_append_time = now;
+    rewrite_to_log_append_time(batch, pending.log_append_time);
+    header.max_timestamp = pending.log_append_time;
+  } else if (checked.max_timestamp) {
+    rewrite_max_timestamp(batch, *checked.max_timestamp);
+    header.max_timestamp = *checked.max_timestamp;
+  }
+  pending.base_offset = log.end;
+  pending.last_offset = Offset{pending.base_offset.value + header.last_offset_delta};
+  stamp_batch(batch, pending.base_offset, epoch_);
+
+  note_names(request.once, pending.base_offset);
+  const Errc taken = log_.append({.partition = placement_.id,
+                                  .batch = batch,
+                                  .base_offset = pending.base_offset,
+                                  .last_offset = pending.last_offset,
+                                  .max_timestamp = header.max_timestamp,
+                                  .arrived = services_.expiry_clock.at(now),
+                                  .durability = topic_->settings.durability},
+                                 guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
+  if (taken != Errc::none) {
+    note_names(request.once, std::nullopt);
+    refused.error = taken;
+    refused.reason = to_string(taken);
+    auto later = pending.promise.later();
+    pending.promise.deliver(refused);
+    return later;
+  }
+  pending.number = ++appends_;
+  if (header.producer_id.value >= 0) note_producer(header, pending.base_offset, pending.last_offset);
+  auto later = pending.promise.later();
+  pending_.push_back(std::move(pending));
+  return later;
+}
+
+void Partition::note_producer(const BatchHeader& header, Offset base_offset, Offset last_offset) {
+  ProducerStates& producers = log_.producers(placement_.id);
+  producers.appended(header.producer_id, header.producer_epoch,
+                     {header.base_sequence, header.last_sequence(), base_offset, last_offset, header.max_timestamp},
+                     services_.expiry_clock.now());
+  producers.keep_at_most(services_.settings.kafka_protocol.max_producers_per_partition);
+}
+
+/// What the answer to a batch that came again says of its time.
+Timestamp Partition::append_time_of(const ProducerBatch& batch) const {
+  return topic_->settings.timestamp_type == TimestampType::log_append_time ? batch.timestamp : Timestamp{-1};
+}
+
+void Partition::completed(std::uint64_t number, Errc result) {
+  // An answer that is taken for another's acknowledges what is not there.
+  assert(!pending_.empty() && pending_.front().number == number && "the journal answers in the order of the appends");
+  // Retries of a batch wait behind it in the same queue; they share its fate.
+  finish_front(result);
+  while (!pending_.empty() && pending_.front().duplicate_of_pending) finish_front(result);
+  if (result == Errc::none) wake_readers();
+  if (pending_.empty())
+    for (auto& promise : std::exchange(drained_, {})) promise.deliver(PartitionsDrained{});
+}
+
+void Partition::finish_front(Errc result) {
+  Pending pending = std::move(pending_.front());
+  pending_.pop_front();
+  Appended answer{result, pending.base_offset, pending.log_append_time, log_start(), {}, {}};
+  if (result == Errc::none && !pending.duplicate_of_pending) {
+    high_watermark_ = Offset{pending.last_offset.value + 1};
+    return publish(pending, answer);
+  }
+  if (result != Errc::none) {
+    if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
+    answer.base_offset = Offset{-1};
+    answer.reason = to_string(result);
+  }
+  pending.promise.deliver(answer);
+}
+
+void Partition::publish(Pending& pending, const Appended& answer) {
+  if (topic_->internal) return pending.promise.deliver(answer);
+  LoopMetrics& metrics = services_.metrics;
+  metrics.records_appended += static_cast<std::uint64_t>(pending.last_offset.value - pending.base_offset.value + 1);
+  metrics.bytes_appended += pending.published.batch.size();
+  metrics.append.add_us(turn_began_us - pending.arrived_us);
+  route(pending.published, pending.arrived_us, pending.promise, answer);
+}
+
+// -- subscribers ------------------------------------------------------------------------------------------------------
+
+void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promise<Appended>& promise,
+                      const Appended& answer) {
+  const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
+  const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_);
+  if (!through_keeper && loops.empty()) return promise.deliver(answer);
+  PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
+                       arrived_us, {},           stored.once};
+  if (services_.waits_for_sessions()) {
+    message.stored = {next_token_++, this};
+    storing_.emplace(message.stored.token, Storing{std::move(promise), answer});
+  } else {
+    promise.deliver(answer);
+  }
+  if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
+  loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
+  routed(message.stored.token, loops.size());
+}
+
+/// Retained messages are kept and routed in one step. What is committed behind them takes the same way until that is
+/// done, so that nothing overtakes them.
+void Partition::route_through_keeper(Retain request) {
+  ++at_keeper_;
+  const StoreReceipt receipt = request.receipt;
+  const std::uint64_t token = request.published.stored.token;
+  ask(
+      this, services_.batch_retainer, std::move(request),
+      [this, token](const Retained& reply) {
+        --at_keeper_;
+        routed(token, reply.routers);
+      },
+      [this, receipt, token](const caf::error&) {
+        --at_keeper_;
+        if (receipt.waiter) send(receipt.waiter, MessagesStored{receipt.token, Errc::unknown_outcome});
+        routed(token, 0);
+      });
+}
+
+void Partition::routed(std::uint64_t token, std::size_t routers) {
+  const auto at = storing_.find(token);
+  if (at == storing_.end()) return;
+  at->second.routed = true;
+  at->second.missing += static_cast<std::int64_t>(routers);
+  answer_stored(token);
+}
+
+void Partition::stored(const MessagesStored& message) {
+  const auto at = storing_.find(message.token);
+  if (at == storing_.end()) return;
+  // The record is in the log, and some session has not got it: who publishes it again does no harm.
+  if (message.error != Errc::none) {
+    at->second.answer.error = Errc::unknown_outcome;
+    at->second.answer.reason = "not every MQTT session that it is for could store it";
+  }
+  --at->second.missing;
+  answer_stored(message.token);
+}
+
+void Partition::answer_stored(std::uint64_t token) {
+  const auto at = storing_.find(token);
+  if (!at->second.routed || at->second.missing != 0) return;
+  Storing stored = std::move(at->second);
+  storing_.erase(at);
+  stored.promise.deliver(std::move(stored.answer));
+}
+
+bool Partition::is_stored(const AppendBatch& request) const {
+  return services_.publish_names.has(PublishNames::at(request.once.of(0), placement_.id.value));
+}
+
+void Partition::note_names(const OnceNames& once, std::optional<Offset> offset) {
+  if (once.names.empty()) return;
+  std::vector<std::uint64_t> names;
+  for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
+    if (const std::uint64_t name = once.of(i)) names.push_back(PublishNames::at(name, placement_.id.value));
+  if (offset)
+    services_.publish_names.note(log_, names, services_.expiry_clock.now(),
+                                 PublishNames::Place{placement_.id, *offset});
+  else
+    services_.publish_names.revoke(log_, names, services_.expiry_clock.now());
+}
+
+// -- life -------------------------------------------------------------------------------------------------------------
+
+void Partition::removed() {
+  Appended gone;
+  gone.error = Errc::unknown_partition;
+  for (auto& pending : pending_) pending.promise.deliver(gone);
+  pending_.clear();
+  // Woken readers ask again and learn that the topic is gone.
+  for (auto& [id, parked] : parked_) send(parked.target, Wake{parked.token});
+  parked_.clear();
+  quit();
+}
+
+void Partition::rest() {
+  // Whoever had the handle has let go of it before Rest was sent, so nothing new comes. What came before it is finished
+  // first; parked readers ask again, and the host starts the partition anew for them when this actor has ended.
+  for (auto& [id, parked] : parked_) send(parked.target, Wake{parked.token});
+  parked_.clear();
+  if (pending_.empty() && reading_ == 0 && at_keeper_ == 0 && storing_.empty()) return quit();
+  idle_timer_ = after(5, [this] { rest(); });
+}
+
+void Partition::watch_idleness() {
+  uses_at_last_look_ = uses_;
+  idle_timer_ = after(services_.settings.storage.idle_partition_timeout_ms, [this] {
+    const bool idle =
+        uses_ == uses_at_last_look_ && pending_.empty() && parked_.empty() && reading_ == 0 && storing_.empty();
+    if (idle)
+      send(host_, PartitionIdle{placement_.id});
+    else
+      watch_idleness();
+  });
+}
+
+}  // namespace braid

@@ -1,0 +1,105 @@
+// Braid, Apache-2.0.
+//
+// What routers and retained messages are told. Whatever is published, over any protocol, travels as record batches:
+// a record's key is its MQTT topic name, its headers are the user properties and the standard properties under their
+// reserved names (docs/protocol-mapping.md). A batch is walked once per loop that has a matching subscriber.
+#pragma once
+
+#include <cstdint>
+#include <cstring>
+#include <memory>
+#include <vector>
+
+#include "model/bytes.hpp"
+#include "model/errors.hpp"
+#include "model/ids.hpp"
+#include "persistence/catalog/topic.hpp"
+#include "runtime/spelling.hpp"
+
+namespace braid {
+
+/// A byte per record of a published batch.
+struct PublishFlags {
+  static constexpr std::uint8_t qos_mask = 0x03;
+  static constexpr std::uint8_t retain = 0x04;
+};
+
+/// To who published: a router has more of it than it can do in a turn, or has done it. Meanwhile nothing more is taken
+/// from that client.
+struct RoutingDelayed {
+  bool over = false;
+};
+using PublishingActor = caf::typed_actor<caf::reacts_to<RoutingDelayed>>;
+
+/// Names of the messages of a batch that may come only once (actors/log/publish_names.hpp).
+struct OnceNames {
+  Bytes names;         ///< eight bytes a record, 0 for none; empty: no record has one
+  bool again = false;  ///< the only record of the batch may have come before the last start
+
+  std::uint64_t of(std::size_t record) const {
+    std::uint64_t name = 0;
+    if ((record + 1) * sizeof name <= names.size())
+      std::memcpy(&name, names.data() + record * sizeof name, sizeof name);
+    return name;
+  }
+};
+
+/// To who published: some of a batch is as durable as it has to be, or will not be.
+struct MessagesStored {
+  std::uint64_t token = 0;
+  Errc error = Errc::none;
+};
+/// Who is to be told so; nobody without a waiter.
+struct StoreReceipt {
+  std::uint64_t token = 0;
+  caf::typed_actor<caf::reacts_to<MessagesStored>> waiter = {};
+};
+
+/// To the router of a loop: deliver to that loop's subscribers. Sent by the partition once the batch is committed, or
+/// by the publishing session when the name belongs to no topic (live traffic; `topic` is null).
+struct PublishBatch {
+  std::shared_ptr<const Topic> topic;
+  Bytes batch;
+  Bytes publish_flags;          ///< empty: QoS 1, not retained (records from Kafka)
+  std::uint64_t publisher = 0;  ///< client that published (client_number), for No Local; 0 for none
+  PublishingActor source = {};  ///< null: its messages cannot be held back
+  std::int64_t arrived_us = 0;  ///< when it came to its partition, if it has one (turn_began_us)
+  StoreReceipt stored = {};     ///< each router answers when the sessions that it keeps messages for have them
+  OnceNames once = {};
+};
+
+/// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so
+/// that the keeper's messages to a router are in the order of what it keeps. A record with an empty value clears its
+/// topic name [MQTT-3.3.1-6].
+struct Retain {
+  PublishBatch published;
+  StoreReceipt receipt;  ///< for its retained messages; without a waiter it has none
+};
+struct Retained {
+  std::uint32_t routers = 0;  ///< of loops that have subscribers near one of the names
+};
+
+/// As much as a partition knows of who takes what it has committed.
+using BatchRouter = Interface<Takes<PublishBatch>>;
+using BatchRetainer = Interface<Answers<Retain, Retained>>;
+
+/// Loop `loop` has (or no longer has) subscribers whose filters begin with these levels, or with a wildcard. Answered
+/// when it is in force, so that a SUBACK can wait for it.
+struct InterestChanged {
+  LoopIndex loop;
+  bool interested = false;
+  bool wildcard_first = false;
+  std::vector<Bytes> first_levels = {};
+  bool empty() const { return !wildcard_first && first_levels.empty(); }
+};
+struct InterestNoted {};
+
+}  // namespace braid
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RoutingDelayed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::PublishBatch)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MessagesStored)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::InterestChanged)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::InterestNoted)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retain)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retained)

@@ -1,0 +1,48 @@
+// Braid, Apache-2.0.
+#include "actors/log/services.hpp"
+
+#include "actors/log/health/node_health.hpp"
+#include "persistence/queue/types.hpp"
+
+namespace braid {
+
+LogServices::LogServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings,
+                         const RouteTable& route_table, MemoryBudget& memory_budget)
+    : LoopServices(own_loop, number_of_loops, node_settings, memory_budget),
+      routes(route_table),
+      health(std::make_shared<NodeHealth>(number_of_loops)) {}
+
+void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
+  journals = std::move(own_journals);
+  shard_homes = std::move(homes);
+  shard_logs.resize(shard_homes.size());
+  for (std::uint32_t shard = 0; shard < shard_homes.size(); ++shard) {
+    ShardHome& home = shard_homes[shard];
+    if (home.loop == loop.index().value)
+      shard_logs[shard] = open_sole_replica(ShardId(shard), *home.journal);
+    else
+      home.journal = nullptr;
+  }
+}
+
+std::optional<ShardId> LogServices::find_shard(PartitionId partition) const {
+  if (is_queue_partition(partition)) return shard_of(queue_of(partition));
+  const auto place = directory.find_partition(partition);
+  if (!place) return std::nullopt;
+  return place->topic->partition(place->index)->shard;
+}
+
+LoopSet LogServices::interested_loops(const Topic& topic) const {
+  if (topic.internal) return {};
+  LoopSet result = interest.loops(topic.name);
+  if (!routes.empty()) {
+    std::vector<std::string_view> levels;
+    bool wildcard = false;
+    routes.first_levels(topic, levels, wildcard);
+    if (wildcard) return interest.any();
+    for (const auto level : levels) result |= interest.loops(level);
+  }
+  return result;
+}
+
+}  // namespace braid

@@ -1,0 +1,101 @@
+// Braid, Apache-2.0.
+//
+// The log and the directory, as an actor finds them on its loop (actors/core/services.hpp).
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/core/services.hpp"
+#include "actors/log/health/health_watch.hpp"
+#include "actors/log/interest.hpp"
+#include "actors/log/partition/client.hpp"
+#include "actors/log/producer_ids.hpp"
+#include "actors/log/publish_names.hpp"
+#include "actors/log/routes.hpp"
+#include "actors/log/spill/partition_pool.hpp"
+#include "cluster/catalog_service.hpp"
+#include "cluster/directory.hpp"
+#include "persistence/journal/shard_log.hpp"
+
+namespace braid {
+
+class NodeHealth;
+
+/// Where a shard lives.
+struct ShardHome {
+  std::size_t loop = 0;
+  Journal* journal = nullptr;
+};
+
+/// MQTT sessions that outlive their connection, of all loops: they live with their shards, however those are spread.
+struct LastingSessions {
+  std::atomic<std::uint64_t> all = 0;  ///< while there is none nobody waits for them
+  std::atomic<std::uint64_t> away = 0;
+};
+
+struct LogServices : LoopServices {
+  LogServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, const RouteTable& route_table,
+              MemoryBudget& memory_budget);
+
+  const RouteTable& routes;
+  std::shared_ptr<NodeHealth> health;  ///< of all loops
+  /// Called on this loop every few seconds while the disk has too little left: for who can remove something. Each is a
+  /// callback that its actor has guarded.
+  std::vector<std::function<void()>> when_disk_is_low;
+  Directory directory;
+  PartitionClient partitions;
+  InterestTable interest;  ///< kept by the loop's router
+  /// This loop's: one, and one more for each loop of an earlier start that is no more and had some records.
+  std::vector<Journal*> journals;
+  std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
+  std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
+  /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
+  /// clients find out by the change.
+  LeaderEpoch start_epoch{0};
+  std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
+  PublishNames publish_names;
+  ProducerIds producer_ids;
+  /// For the ordered end, set by the partition host: close the catalog; wait until every append that this loop's
+  /// partitions have taken is finished.
+  std::function<void(std::function<void()>)> close_catalog, drain_partitions;
+
+  CatalogActor catalog;
+  std::vector<PartitionHost> hosts;  ///< these two by loop
+  std::vector<BatchRouter> batch_routers;
+  BatchRetainer batch_retainer;
+  HealthWatchActor health_watch;  ///< the first loop's
+  PartitionPool partition_pool;
+
+  /// As clients are told it.
+  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return std::max(partition.epoch, start_epoch); }
+  /// Before any actor runs. `homes`: of all shards of the node, by their numbers.
+  void open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes);
+  std::size_t loop_of(ShardId shard) const { return shard_homes.at(shard.value).loop; }
+  /// Nothing when the partition is deleted.
+  std::optional<ShardId> find_shard(PartitionId partition) const;
+  std::optional<std::size_t> loop_of(PartitionId partition) const {
+    const auto shard = find_shard(partition);
+    return shard ? std::optional(loop_of(*shard)) : std::nullopt;
+  }
+  bool has(ShardId shard) const { return shard_logs.at(shard.value) != nullptr; }
+  /// The logs of a shard of this loop, and the journal that they are in.
+  ShardLog& log_of(ShardId shard) const { return *shard_logs.at(shard.value); }
+  Journal& journal_of(ShardId shard) const { return *shard_homes.at(shard.value).journal; }
+
+  /// Whether a publisher has its answer only when sessions have stored the message.
+  bool waits_for_sessions() const {
+    return lasting_sessions->all.load(std::memory_order_relaxed) != 0 &&
+           settings.mqtt_protocol.session_durability != Durability::memory;
+  }
+
+  /// Loops with subscribers that a record in this topic may concern.
+  LoopSet interested_loops(const Topic& topic) const;
+};
+
+}  // namespace braid

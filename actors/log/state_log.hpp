@@ -1,0 +1,257 @@
+// Braid, Apache-2.0.
+//
+// State that is not a log, kept in one: a table of keys and values over an internal partition. A change is a record;
+// at start the owner replays the partition; when the log has grown to a multiple of what is live, all live keys are
+// written again and the log before them goes. Consumer offsets, retained messages and what queues have acknowledged are
+// kept this way, on one node and on many alike.
+//
+// A snapshot is written in slices, with changes in between:
+//
+//   a=1 b=1 c=1 | a=1 | b=2 | c deleted | (c is not in the table any more)
+//               ^ what is before goes when the last slice is durable
+//
+// A slice says what the table has at the moment when it is appended, so no older value comes behind a newer one. Only
+// of changes on their way that need not be true, since owners may apply them when they are durable: a slice leaves
+// their keys out, and the log keeps them, from the oldest that was on its way when the snapshot began. When one fails
+// its key has neither, and the snapshot is given up.
+#pragma once
+
+#include <algorithm>
+#include <cassert>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "actors/log/partition/client.hpp"
+#include "model/batch_builder.hpp"
+#include "model/batch_walker.hpp"
+#include "model/bytes.hpp"
+#include "model/errors.hpp"
+#include "model/record_batch.hpp"
+#include "persistence/journal/journal.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+
+struct StateChange {
+  Bytes key;
+  std::optional<Bytes> value;  ///< nothing: the key goes
+};
+
+/// Batches of at most `batch_bytes`, in the order of the changes.
+std::vector<Bytes> encode_state(const std::vector<StateChange>& changes, Timestamp now, std::size_t batch_bytes);
+
+/// As much of a table as is encoded and appended in one go: a millisecond or two of work.
+class StateSlice {
+ public:
+  static constexpr std::size_t kBytes = 128u << 10, kChanges = 1000;
+
+  void add(StateChange change) {
+    bytes_ += change.key.size() + (change.value ? change.value->size() : 0);
+    changes_.push_back(std::move(change));
+  }
+  bool is_full() const { return bytes_ >= kBytes || changes_.size() >= kChanges; }
+  std::vector<StateChange>& changes() { return changes_; }
+
+ private:
+  std::vector<StateChange> changes_;
+  std::size_t bytes_ = 0;
+};
+
+/// What a StateLog knows of the snapshot that it is writing.
+struct StateSnapshot {
+  Offset first{-1};  ///< of all that was written since it began, or was on its way then
+  std::uint64_t bytes = 0;
+  std::uint64_t log_bytes = 0;  ///< of the log that it replaces
+  std::uint64_t first_put = 0;  ///< number of the first put behind its beginning
+  bool failed = false;          ///< a change whose key it left out
+
+  void wrote(Offset at) { first = first.value < 0 ? at : std::min(first, at); }
+};
+
+/// Owned by one Pinned actor, in whose context all callbacks run; must live as long as that actor.
+class StateLog {
+ public:
+  using Apply = std::function<void(const Bytes& key, const std::optional<Bytes>& value)>;
+  /// What these records said is lost.
+  using Lost = std::function<void(const DamagedRange&)>;
+  using Done = std::function<void(Errc)>;
+  /// Adds what the owner's table has now, from where the call before stopped, until the slice is full; false when that
+  /// was the last of it. What is in the table from the first call to the last is added once at least.
+  using Fill = std::function<bool(StateSlice&)>;
+  struct Limits {
+    std::uint64_t snapshot_at_least_bytes = 4u << 20;
+    std::uint64_t snapshot_factor = 4;  ///< log bytes over the bytes of the last snapshot
+    std::uint32_t read_bytes = 128u << 10;
+  };
+  /// For a state that is spread over all shards: there are hundreds of such logs, and all is read at the start. Their
+  /// batches lie between each other, so they are read side by side in small steps: what the disk brings is for all.
+  static Limits in_each_shard() { return {.snapshot_at_least_bytes = 64u << 10, .read_bytes = 16u << 10}; }
+
+  StateLog(PartitionClient& partitions, PartitionId partition, Limits limits)
+      : partitions_(partitions), partition_(partition), limits_(limits) {}
+
+  /// Replays the partition from its log start to its end, and passes over what is damaged.
+  template <class Self>
+  void recover(Self* self, Apply apply, Lost lost, Done done) {
+    auto replay = std::make_shared<Replay>(Replay{std::move(apply), std::move(lost), std::move(done)});
+    read_on(self, Offset{0}, std::move(replay), 0);
+  }
+
+  /// Appends the changes; `done` when they are durable. The owner applies them to its table when it likes (at once, or
+  /// when they are durable); the log has them in the order of these calls.
+  template <class Self>
+  void put(Self* self, std::vector<StateChange> changes, Timestamp now, Done done) {
+    auto batches = encode_state(changes, now, kPutBytes);
+    for (const Bytes& batch : batches) bytes_since_snapshot_ += batch.size();
+    const std::uint64_t number = next_put_++;
+    in_flight_.push_back({number, std::move(changes)});
+    append(self, std::move(batches), [this, number, done = std::move(done)](Errc error, Offset first) {
+      finish_put(number, error, first);
+      done(error);
+    });
+  }
+
+  bool snapshot_due() const {
+    return !snapshot_ && bytes_since_snapshot_ > limits_.snapshot_at_least_bytes &&
+           bytes_since_snapshot_ > limits_.snapshot_factor * snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_;
+  }
+  /// While the disk is low. A few old records keep whole files of the journal, whatever else was in them; so a small
+  /// log is written anew as soon as it has doubled.
+  bool snapshot_makes_room() const {
+    return !snapshot_ && bytes_since_snapshot_ > snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_ &&
+           bytes_since_snapshot_ + snapshot_bytes_ <= limits_.snapshot_at_least_bytes;
+  }
+  /// Writes everything that is in the table, slice by slice, and drops the log before it.
+  template <class Self>
+  void snapshot(Self* self, Fill fill) {
+    assert(!snapshot_);
+    snapshot_.emplace();
+    snapshot_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
+    snapshot_->first_put = next_put_;
+    write_slice(self, std::move(fill));
+  }
+
+ private:
+  /// Batches of one `put`: what it says is durable as a whole, but for what is larger than any read of a client.
+  static constexpr std::size_t kPutBytes = 4u << 20;
+  /// A disk that fails to read may only be busy; so often it is asked before what lies there is given up.
+  static constexpr int kReadTries = 5;
+  static constexpr std::int64_t kReadAgainMs = 1000;
+  /// The log grows by so much before a snapshot that failed is tried again.
+  static constexpr std::uint64_t kTryAgainBytes = 1u << 20;
+
+  struct Replay {
+    Apply apply;
+    Lost lost;
+    Done done;
+  };
+  struct Put {
+    std::uint64_t number;
+    std::vector<StateChange> changes;
+  };
+  template <class Self>
+  void read_on(Self* self, Offset from, std::shared_ptr<Replay> replay, int failures) {
+    // Behind a failure batch by batch, so that nothing is given up but what is really unreadable.
+    const ReadBatches request{.from = from, .max_bytes = failures == 0 ? limits_.read_bytes : 1u};
+    partitions_.request(self, partition_, request, [this, self, from, replay, failures](const BatchesRead& read) {
+      if (read.error == Errc::offset_out_of_range && from < read.log_start)
+        return read_on(self, read.log_start, replay, 0);
+      if (read.error == Errc::storage_failed && failures < kReadTries) {
+        read_again_ = self->after(kReadAgainMs,
+                                  [this, self, from, replay, failures] { read_on(self, from, replay, failures + 1); });
+        return;
+      }
+      if (read.error == Errc::damaged || read.error == Errc::storage_failed) {
+        assert(read.readable_from > from);
+        replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
+        return read_on(self, read.readable_from, replay, 0);
+      }
+      if (read.error != Errc::none) return replay->done(read.error);
+      if (read.batches.empty()) return replay->done(Errc::none);
+      Offset next = from;
+      for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
+      read_on(self, next, replay, 0);
+    });
+  }
+  /// Applies the records of a run of batches at or behind `next`; returns what comes behind them.
+  Offset apply_records(const Bytes& batches, Offset next, const Replay& replay);
+
+  template <class Self>
+  void write_slice(Self* self, Fill fill) {
+    StateSlice slice;
+    const bool more = fill(slice);
+    auto batches = encode_state(settled(slice), self->loop().wall_clock(), kPutBytes);
+    if (batches.empty()) {
+      if (!more) return finish_snapshot(self);
+      self->loop().post(self->guard([this, self, fill = std::move(fill)] { write_slice(self, fill); }));
+      return;
+    }
+    for (const Bytes& batch : batches) snapshot_->bytes += batch.size();
+    append(self, std::move(batches), [this, self, more, fill = std::move(fill)](Errc error, Offset first) {
+      if (error != Errc::none || snapshot_->failed) return give_up_snapshot();
+      snapshot_->wrote(first);
+      if (more) return write_slice(self, fill);
+      finish_snapshot(self);
+    });
+  }
+  template <class Self>
+  void finish_snapshot(Self* self) {
+    // Where nothing was live nothing was waited for, and what is on its way is not known to be behind the cut.
+    const bool waits =
+        !in_flight_.empty() && (snapshot_->first.value < 0 || in_flight_.front().number < snapshot_->first_put);
+    if (waits || snapshot_->failed) return give_up_snapshot();
+    tell_snapshot();
+    snapshot_bytes_ = snapshot_->bytes;
+    try_at_bytes_ = 0;
+    // -1, the whole log, when nothing was live and nothing came meanwhile.
+    partitions_.request(self, partition_, DeleteRecords{snapshot_->first}, [](const RecordsDeleted&) {});
+    snapshot_.reset();
+  }
+  void tell_snapshot() const;
+  void give_up_snapshot();
+  void finish_put(std::uint64_t number, Errc error, Offset first);
+  /// Without the keys that have changes on their way.
+  std::vector<StateChange> settled(StateSlice& slice) const;
+
+  /// Appends batch after batch, keeping their order; reports the first one's offset. All are sent at once, so that
+  /// nothing of the same owner comes between them.
+  template <class Self>
+  void append(Self* self, std::vector<Bytes> batches, std::function<void(Errc, Offset)> done) {
+    if (batches.empty()) return done(Errc::none, Offset{-1});
+    struct Progress {
+      std::size_t left;
+      Errc error = Errc::none;
+      Offset first{-1};
+    };
+    auto progress = std::make_shared<Progress>(Progress{batches.size()});
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      AppendBatch request;
+      request.batch = std::move(batches[i]);
+      request.trusted = true;
+      request.internal = true;
+      partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
+        if (appended.error != Errc::none) progress->error = appended.error;
+        if (i == 0) progress->first = appended.base_offset;
+        if (--progress->left == 0) done(progress->error, progress->first);
+      });
+    }
+  }
+
+  PartitionClient& partitions_;
+  PartitionId partition_;
+  Limits limits_;
+  std::deque<Put> in_flight_;  ///< put and not yet finished, in the order of the log
+  std::uint64_t next_put_ = 0;
+  std::uint64_t bytes_since_snapshot_ = 0;
+  std::uint64_t snapshot_bytes_ = 0;
+  std::uint64_t try_at_bytes_ = 0;
+  std::optional<StateSnapshot> snapshot_;  ///< under way
+  Timer read_again_;
+};
+
+}  // namespace braid

@@ -1,0 +1,470 @@
+// Braid, Apache-2.0.
+#include "actors/node/node.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cassert>
+#include <limits>
+
+#include "actors/admin/node_admin.hpp"
+#include "actors/admin/routes.hpp"
+#include "actors/amqp/session.hpp"
+#include "actors/core/listener.hpp"
+#include "actors/groups/coordinator.hpp"
+#include "actors/kafka/session.hpp"
+#include "actors/log/disk_watch.hpp"
+#include "actors/log/health/accepted_damage.hpp"
+#include "actors/log/health/health_watch.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/log/partition/host.hpp"
+#include "actors/log/spill/partition_pool.hpp"
+#include "actors/mqtt/session.hpp"
+#include "actors/mqtt/websocket_stream.hpp"
+#include "actors/queues/host.hpp"
+#include "actors/routing/retained.hpp"
+#include "actors/routing/router.hpp"
+#include "actors/sessions/sys_topics.hpp"
+#include "actors/tls/acceptor.hpp"
+#include "actors/topic_bridge/bridge.hpp"
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "cluster/catalog_service.hpp"
+#include "config/address.hpp"
+#include "config/ports.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+
+namespace {
+constexpr std::uint32_t kAdminConnections = 1024;
+/// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
+constexpr std::uint32_t kShards = 256;
+constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
+                       kCloseJournalsMs = 30000;
+
+std::uint64_t half_of_memory() {
+  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) /
+         2;
+}
+
+/// To an address that only this machine reaches no site's name should lead (DNS rebinding).
+websocket::Policy websocket_policy(const Settings& settings, const Stream& stream) {
+  websocket::Policy policy;
+  policy.local_hosts = is_loopback(stream.local_address().ip);
+  policy.origins = settings.mqtt_protocol.websocket_origins;
+  return policy;
+}
+
+/// Starts the session of a client, as soon as what it publishes finds all who are to have it.
+void let_in(Services& services, const std::function<void(Services&, std::unique_ptr<Stream>, Admission)>& start,
+            std::unique_ptr<Stream> stream, Admission admission) {
+  if (services.clients_may_come.is_open()) return start(services, std::move(stream), std::move(admission));
+  struct Waiting {
+    std::unique_ptr<Stream> stream;
+    Admission admission;
+  };
+  const auto waiting = std::make_shared<Waiting>(Waiting{std::move(stream), std::move(admission)});
+  services.clients_may_come.when_open(
+      [&services, start, waiting] { start(services, std::move(waiting->stream), std::move(waiting->admission)); });
+}
+
+TopicId random_topic_id(Loop& loop) {
+  TopicId id;
+  store_big(id.bytes.data(), loop.random());
+  store_big(id.bytes.data() + 8, loop.random());
+  return id;
+}
+}  // namespace
+
+Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> catalog)
+    : settings_(settings),
+      loops_(std::move(loops)),
+      catalog_(std::move(catalog)),
+      routes_(settings.routes),
+      budget_(settings.limits.memory_budget_bytes != 0 ? settings.limits.memory_budget_bytes : half_of_memory()),
+      gate_(budget_, settings.limits.max_connections, settings.limits.max_connections_per_address),
+      admin_gate_(budget_, kAdminConnections, kAdminConnections / 2),
+      listeners_(loops_.size()) {
+  assert(loops_.size() <= max_loops);
+}
+
+Node::~Node() = default;
+
+Outcome<std::string> Node::open() {
+  const auto disk_space = std::make_shared<DiskSpace>();
+  const auto health = std::make_shared<NodeHealth>(loops_.size());
+  const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
+  const auto lasting_sessions = std::make_shared<LastingSessions>();
+  for (auto* loop : loops_) {
+    services_.push_back(std::make_unique<Services>(*loop, loops_.size(), settings_, routes_, budget_));
+    services_.back()->quota_buckets = quota_buckets;
+    services_.back()->disk_space = disk_space;
+    services_.back()->health = health;
+    services_.back()->lasting_sessions = lasting_sessions;
+    fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
+        kafka::FetchSessions::share_of(settings_.kafka_protocol, loop->index().value, loops_.size()),
+        [loop] { return loop->random(); }));
+  }
+  health->damage.restore_accepted(
+      load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
+  if (auto opened = open_tls(); !opened) return opened;
+  if (auto opened = open_catalog(); !opened) return opened;
+  if (auto opened = open_journals(); !opened) return opened;
+  if (auto forgotten = forget_deleted_partitions(); !forgotten) return forgotten;
+  if (auto placed = place_shards(); !placed) return placed;
+  if (auto opened = open_doors(); !opened) return opened;
+  empty_spill();
+  spawn_actors();
+  open_admin_ports();
+  return ok;
+}
+
+Outcome<std::string> Node::open_tls() {
+  if (!settings_.tls.is_set()) return ok;
+  auto files = tls::load_files(settings_.tls);
+  if (!files) return Unexpected{files.error()};
+  certificates_ = std::make_unique<tls::CertificateWatch>(*loops_.front(), settings_.tls, services_.front()->metrics,
+                                                          std::move(*files));
+  for (auto& services : services_)
+    acceptors_.push_back(std::make_unique<tls::Acceptor>(services->loop, *certificates_, budget_, services->metrics,
+                                                         settings_.limits.handshake_timeout_ms));
+  return ok;
+}
+
+SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {
+  return [this, loop, start = std::move(start)](std::unique_ptr<Stream> tcp, Admission admission) {
+    tcp->limit_backlog(budget_, settings_.limits.send_timeout_ms);
+    acceptors_[loop]->shake_hands(std::move(tcp), std::move(admission), start);
+  };
+}
+
+Outcome<std::string> Node::open_catalog() {
+  Loop& loop = *loops_.front();
+  std::vector<Bytes> commands;
+  first_start_ = catalog_->state().shards == 0;
+  if (first_start_) {
+    std::string cluster_id = settings_.cluster_id;
+    if (cluster_id.empty()) cluster_id = format_topic_id(random_topic_id(loop));
+    commands.push_back(encode(InitializeCatalog{cluster_id, kShards}));
+  }
+  CreateTopics internal;
+  const TopicConfig forever{{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"durability", "sync"}};
+  shards_ = first_start_ ? kShards : catalog_->state().shards;
+  const auto add = [&](std::string_view name, std::int32_t partitions, const TopicConfig& config) {
+    NewTopic topic;
+    topic.name = name;
+    topic.id = random_topic_id(loop);
+    topic.partitions = partitions;
+    topic.config = config;
+    topic.internal = true;
+    internal.topics.push_back(std::move(topic));
+  };
+  add(kOffsetsTopic, settings_.kafka_protocol.offsets_partitions, forever);
+  add(kRetainedTopic, 1, forever);
+  add(kSpillTopic, 1, spill_config());
+  for (const std::string_view each_shard : {kQueuesTopic, kSessionsTopic}) {
+    add(each_shard, static_cast<std::int32_t>(shards_), forever);
+    for (std::uint32_t shard = 0; shard < shards_; ++shard) internal.topics.back().placement.emplace_back(shard);
+  }
+  commands.push_back(encode(internal));
+  // Topics that are there already are refused one by one, which is what we want at every later start.
+  auto applied = catalog_->apply(commands);
+  if (!applied) return Unexpected{applied.error().what};
+  next_partition_ = PartitionId{catalog_->state().next_partition_id};
+  // Every start applies a command, so this grows with every start. Past the largest epoch it stands still, and clients
+  // don't notice restarts any more.
+  const LeaderEpoch start_epoch{static_cast<std::int32_t>(
+      std::min<std::uint64_t>(catalog_->state().applied_index, std::numeric_limits<std::int32_t>::max()))};
+  auto topics = catalog_->load_topics();
+  if (!topics) return Unexpected{topics.error().what};
+  auto definitions = catalog_->load_definitions();
+  if (!definitions) return Unexpected{definitions.error().what};
+  definitions_ = std::move(*definitions);
+  CatalogChange everything{.upserts = std::move(*topics),
+                           .removed = {},
+                           .settings = std::make_shared<const ClusterSettings>(catalog_->settings()),
+                           .quotas = catalog_->quotas(),
+                           .version = 0};
+  for (auto& services : services_) {
+    services->directory.apply(everything);
+    services->cluster_id = catalog_->state().cluster_id;
+    services->start_epoch = start_epoch;
+  }
+  return ok;
+}
+
+Outcome<std::string> Node::open_doors() {
+  const SecuritySettings& given = settings_.security;
+  auto accounts = take_accounts(definitions_);
+  if (!accounts) return Unexpected{accounts.error()};
+  if (!accounts->has_administrator() && (gatehouse_.needs_login || !given.admin_password.empty())) {
+    const security::Accounts before = *accounts;
+    const std::string password = given.admin_password.empty() ? security::random_word() : given.admin_password;
+    auto made = make_administrator(*accounts, "admin", security::Password::of(password, given.scram_iterations));
+    if (made) made = store_accounts(*catalog_, before, *accounts);
+    if (!made) return made;
+    if (given.admin_password.empty()) first_password_ = password;
+  } else if (const auto* admin = accounts->find_user("admin");
+             !given.admin_password.empty() && !(admin && admin->password.matches(given.admin_password))) {
+    log::warning("access",
+                 "security.admin_password is not in use: there was an administrator before; `braid user set` changes a "
+                 "password");
+  }
+  if (!gatehouse_.needs_login && accounts->ever_had_users())
+    log::warning("access",
+                 "there are users, but who does not log in may everything; security.authentication=required ends that");
+  const auto shared = std::make_shared<const security::Accounts>(std::move(*accounts));
+  for (auto& services : services_) doors_.push_back(std::make_unique<Door>(*services, gatehouse_, shared));
+  return ok;
+}
+
+Caller Node::caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission) {
+  return {*doors_[services.loop.index().value], protocol, stream, std::move(admission)};
+}
+
+void Node::start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admission admission) {
+  mqtt::Access access(caller_of(services, "mqtt", *stream, std::move(admission)), services);
+  mqtt::spawn_session(std::move(access), std::move(stream));
+}
+
+void Node::empty_spill() {
+  services_.front()->directory.for_each([this](const TopicRef& topic) {
+    if (!is_spill_topic(*topic)) return;
+    for (const auto& placement : topic->partitions) {
+      ShardLog& log = services_[services_.front()->loop_of(placement.shard)]->log_of(placement.shard);
+      if (!log.knows(placement.id)) continue;
+      const auto state = log.state(placement.id);
+      if (state.log_start < state.end) log.set_log_start(placement.id, state.end, [](Errc) {});
+    }
+  });
+}
+
+template <class Handle>
+void Node::guard_against_failure(std::string name, const Handle& actor) {
+  caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
+      [this, name = std::move(name)](const caf::error& reason) {
+        // Killed and ended in order is how they end with the node.
+        if (!reason || reason == caf::exit_reason::kill || reason == caf::exit_reason::normal ||
+            reason == caf::exit_reason::user_shutdown)
+          return;
+        log::error("node", "{} has failed: {}", name, describe(reason));
+        if (broken_) broken_(name);
+      });
+}
+
+void Node::spawn_actors() {
+  std::vector<DirectoryActor> directories;
+  for (auto& services : services_) directories.push_back(spawn_directory_actor(services->loop, services->directory));
+  const auto catalog =
+      spawn_catalog_service(*loops_.front(), std::move(catalog_), std::move(directories), {.budget = &budget_});
+  std::vector<PartitionHost> hosts;
+  std::vector<RouterActor> routers;
+  std::vector<GroupCoordinator> coordinators;
+  std::vector<mqtt::ClientRegistry> clients;
+  std::vector<QueueHost> queues;
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    hosts.push_back(spawn_on<PartitionHostActor>(*loops_[i], *services_[i]));
+    routers.push_back(spawn_router(*loops_[i], *services_[i]));
+    clients.push_back(mqtt::spawn_client_registry(*services_[i]));
+    coordinators.push_back(spawn_group_coordinator(*services_[i]));
+    queues.push_back(spawn_queue_host(*services_[i]));
+  }
+  HealthWatchActor health;
+  for (auto& services : services_) {
+    const auto watch = spawn_health_watch(*services);
+    if (!health) health = watch;
+  }
+  const auto retained = spawn_retained(*services_.front());
+  const auto pool = spawn_partition_pool(*services_.front());
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    guard_against_failure("the partition host", hosts[i]);
+    guard_against_failure("the router", routers[i]);
+    guard_against_failure("the registry of MQTT clients", clients[i]);
+    guard_against_failure("the group coordinator", coordinators[i]);
+    guard_against_failure("the queue host", queues[i]);
+  }
+  std::vector<Services*> all;
+  for (auto& services : services_) all.push_back(services.get());
+  if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
+  if (settings_.limits.disk_free_bytes != 0) spawn_disk_watch({all.begin(), all.end()});
+  const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
+                                                   std::move(definitions_));
+  guard_against_failure("the keeper of AMQP's definitions", definitions);
+  std::vector<Door*> doors;
+  for (auto& door : doors_) doors.push_back(door.get());
+  gatehouse_.audit_writer = spawn_audit_writer(*all.front());
+  gatehouse_.keeper = spawn_account_keeper(*all.front(), std::move(doors));
+  if (gatehouse_.needs_login) tell_from_outside(gatehouse_.audit_writer, WriteAudit{});  // readers find the topic
+  guard_against_failure("the writer of the audit", gatehouse_.audit_writer);
+  guard_against_failure("the keeper of users and rules", gatehouse_.keeper);
+  guard_against_failure("the catalog service", catalog);
+  guard_against_failure("the keeper of retained messages", retained);
+  guard_against_failure("the pool of partitions for queues", pool);
+  for (auto& services : services_) {
+    services->catalog = catalog;
+    services->health_watch = health;
+    services->partition_pool = pool;
+    services->hosts = hosts;
+    services->set_routing(routers, retained);
+    services->coordinators = coordinators;
+    services->clients = clients;
+    services->queues = queues;
+  }
+}
+
+Result<NodeAddresses, std::string> Node::listen(
+    const std::function<void(std::size_t, const std::function<void()>&)>& run_on) {
+  struct Protocol {
+    std::string name;
+    const ListenerSettings& settings;
+    ConnectionGate& gate;
+    std::function<void(Services&, std::unique_ptr<Stream>, Admission)> start;
+  };
+  const Protocol protocols[] = {
+      {"mqtt", settings_.mqtt, gate_,
+       [this](Services& services, auto stream, auto admission) {
+         start_mqtt(services, std::move(stream), std::move(admission));
+       }},
+      {"mqtt_websocket", settings_.mqtt_websocket, gate_,
+       [this](Services& services, auto stream, auto admission) {
+         auto policy = websocket_policy(services.settings, *stream);
+         policy.root_path = true;
+         start_mqtt(services, mqtt::open_websocket(services.loop, std::move(stream), policy), std::move(admission));
+       }},
+      {"kafka", settings_.kafka, gate_,
+       [this](Services& services, auto stream, auto admission) {
+         kafka::Access access(caller_of(services, "kafka", *stream, std::move(admission)), services);
+         kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[services.loop.index().value]);
+       }},
+      {"amqp", settings_.amqp, gate_,
+       [this](Services& services, auto stream, auto admission) {
+         amqp::Access access(caller_of(services, "amqp", *stream, std::move(admission)), services);
+         amqp::spawn_session(std::move(access), std::move(stream));
+       }},
+      {"http", settings_.http, admin_gate_,
+       [this](Services& services, auto stream, auto admission) {
+         Caller caller = caller_of(services, "http", *stream, std::move(admission));
+         spawn_http_session(admin_ports_[services.loop.index().value], std::move(caller), std::move(stream));
+       }},
+  };
+  NodeAddresses addresses;
+  const auto open_port = [&](const Protocol& protocol, ListenerPort port) -> Outcome<std::string> {
+    const std::string name = protocol.name + (port.encrypted ? "_tls" : "");
+    for (std::size_t i = 0; i < loops_.size(); ++i) {
+      Result<Address, std::string> bound = Unexpected{std::string("the loop has stopped")};
+      run_on(i, [&] {
+        SessionFactory factory = [&services = *services_[i], start = protocol.start,
+                                  is_admin = &protocol.gate == &admin_gate_](std::unique_ptr<Stream> stream,
+                                                                             Admission admission) {
+          stream->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
+          if (is_admin) return start(services, std::move(stream), std::move(admission));
+          let_in(services, start, std::move(stream), std::move(admission));
+        };
+        if (port.encrypted) factory = behind_tls(i, std::move(factory));
+        auto actor = spawn_on<ProtocolListener>(*loops_[i], protocol.name, protocol.gate, std::move(factory));
+        bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))
+                    ->bind(protocol.settings.bind, port.number);
+        if (bound)
+          listeners_[i].push_back(actor);
+        else
+          caf::anon_send(actor, StopListening{});
+      });
+      if (!bound) return Unexpected{name + ": " + bound.error()};
+      // With port 0 the first loop chooses and the others join it.
+      port.number = bound->port;
+      if (i == 0) addresses.listeners.emplace_back(name, *bound);
+    }
+    return ok;
+  };
+  for (const auto& protocol : protocols)
+    for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
+      if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
+  services_.front()->health->listens();
+  return addresses;
+}
+
+void Node::open_admin_ports() {
+  std::vector<Services*> all;
+  for (auto& services : services_) all.push_back(services.get());
+  for (Services* services : all) {
+    admins_.push_back(std::make_unique<NodeAdmin>(all, *services));
+    AdminPort port{*admins_.back()};
+    port.local_only = is_loopback(settings_.http.bind);
+    if (settings_.mqtt.enabled)
+      port.take_mqtt = [this, services](std::unique_ptr<Stream> stream) {
+        take_websocket(*services, std::move(stream));
+      };
+    admin_ports_.push_back(std::move(port));
+  }
+}
+
+void Node::take_websocket(Services& services, std::unique_ptr<Stream> stream) {
+  const auto peer = stream->peer();
+  if (gate_.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
+    BRAID_LOG_LIMITED(warning, "http", {{"peer", peer.text()}},
+                      "refused: as many connections as limits.max_connections or its limit per address allow");
+    return;
+  }
+  const auto policy = websocket_policy(settings_, *stream);
+  const auto start = [this, policy](Services& on, std::unique_ptr<Stream> taken, Admission admission) {
+    start_mqtt(on, mqtt::open_websocket(on.loop, std::move(taken), policy), std::move(admission));
+  };
+  let_in(services, start, std::move(stream), Admission(gate_, peer.ip));
+}
+
+void Node::stop(std::function<void(bool)> done) {
+  services_.front()->health->stops();
+  Loop& home = *loops_.front();
+  // Work on every loop; `done` on the first when all have reported.
+  auto everywhere = [this, &home](std::function<void(Services&, std::function<void()>)> work) {
+    return [this, &home, work = std::move(work)](Terminator::Done finished) {
+      auto left = std::make_shared<std::size_t>(loops_.size());
+      for (std::size_t i = 0; i < loops_.size(); ++i)
+        loops_[i]->post([this, i, &home, work, left, finished] {
+          work(*services_[i], [&home, left, finished] {
+            home.post([left, finished] {
+              if (--*left == 0) finished();
+            });
+          });
+        });
+    };
+  };
+  terminator_ = std::make_unique<Terminator>(home);
+  terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
+                     for (auto& listener : listeners_[services.loop.index().value])
+                       caf::anon_send(listener, StopListening{});
+                     if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
+                     services.clients_may_come.clear();
+                     doors_[services.loop.index().value]->audit().flush();
+                     finished();
+                   }));
+  terminator_->add("finish sessions", kDrainSessionsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     services.sessions.drain(std::move(finished));
+                   }));
+  terminator_->add("close the catalog", kCloseCatalogMs,
+                   [this](Terminator::Done finished) { services_.front()->close_catalog(std::move(finished)); });
+  terminator_->add("settle queues", kDrainPartitionsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     drain_queues(services, std::move(finished));
+                   }));
+  terminator_->add("finish appends", kDrainPartitionsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     services.drain_partitions(std::move(finished));
+                   }));
+  terminator_->add("close journals", kCloseJournalsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     auto left = std::make_shared<std::size_t>(1);
+                     auto one_less = [left, finished] {
+                       if (--*left == 0) finished();
+                     };
+                     for (auto* journal : services.journals) {
+                       ++*left;
+                       journal->close([one_less](Errc) { one_less(); });
+                     }
+                     one_less();
+                   }));
+  terminator_->run(std::move(done));
+}
+
+}  // namespace braid

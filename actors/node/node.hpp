@@ -1,0 +1,120 @@
+// Braid, Apache-2.0.
+//
+// A broker, put together: opens what is stored, spawns the actors of every loop, listens, and ends all of it in order.
+// It knows loops by their interface only, so the simulated world runs the same node as production.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/access/services.hpp"
+#include "actors/admin/http_session.hpp"
+#include "actors/core/connection_gate.hpp"
+#include "actors/core/listener.hpp"
+#include "actors/door/door.hpp"
+#include "config/settings.hpp"
+#include "model/internal_topics.hpp"
+#include "model/result.hpp"
+#include "persistence/catalog/store.hpp"
+#include "persistence/journal/journal.hpp"
+#include "runtime/loop.hpp"
+#include "runtime/stream.hpp"
+#include "runtime/terminator.hpp"
+
+namespace braid {
+
+namespace kafka {
+class FetchSessions;
+}
+namespace tls {
+class Acceptor;
+class CertificateWatch;
+}  // namespace tls
+
+/// Where each protocol is listening.
+struct NodeAddresses {
+  std::vector<std::pair<std::string, Address>> listeners;
+};
+
+class Node {
+ public:
+  /// `loops` outlive the node. `catalog` is open; the node initializes it at the first start.
+  Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> catalog);
+  ~Node();
+  Node(const Node&) = delete;
+  Node& operator=(const Node&) = delete;
+
+  /// Reads catalog and journals, blocking, and spawns the actors. Before the loops run, from one thread. The error is
+  /// a sentence.
+  Outcome<std::string> open();
+  /// Binds the listeners of all loops. `run_on(i, work)` runs work on loop i and waits for it.
+  Result<NodeAddresses, std::string> listen(
+      const std::function<void(std::size_t, const std::function<void()>&)>& run_on);
+  /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, syncs and closes the
+  /// journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
+  void stop(std::function<void(bool in_time)> done);
+
+  /// Called, on any thread, when an actor that the node cannot do without has failed: what it knew is gone, and only a
+  /// restart brings it back from the log. The process should end; what was acknowledged is safe.
+  void on_broken(std::function<void(const std::string&)> broken) { broken_ = std::move(broken); }
+
+  /// Of the administrator that `open` has made, if nobody chose it; else empty.
+  std::string take_first_password() { return std::exchange(first_password_, {}); }
+
+  Services& services(std::size_t loop) { return *services_.at(loop); }
+  std::size_t loops() const { return loops_.size(); }
+
+ private:
+  Outcome<std::string> open_tls();
+  /// Puts a handshake on that loop in front of `start`.
+  SessionFactory behind_tls(std::size_t loop, SessionFactory start);
+  Outcome<std::string> open_catalog();
+  /// Users and rules; an administrator if one is needed and there is none.
+  Outcome<std::string> open_doors();
+  Outcome<std::string> open_journals();
+  /// One for each loop, and those of loops that were there at an earlier start.
+  Result<std::size_t, std::string> count_journals() const;
+  /// storage.file_bytes, and less on a small volume.
+  std::uint64_t journal_file_bytes(std::size_t journals) const;
+  Outcome<std::string> forget_deleted_partitions();
+  /// Each shard lives where its records are, and one without any wherever there is room (shard_places.hpp).
+  Outcome<std::string> place_shards();
+  /// What queues of an earlier process put on the log belongs to nobody.
+  void empty_spill();
+  void spawn_actors();
+  void open_admin_ports();
+  Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
+  void start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admission admission);
+  /// A connection to the admin port that asks for MQTT over WebSocket.
+  void take_websocket(Services& services, std::unique_ptr<Stream> stream);
+  template <class Handle>
+  void guard_against_failure(std::string name, const Handle& actor);
+
+  const Settings& settings_;
+  std::vector<Loop*> loops_;
+  std::unique_ptr<CatalogStore> catalog_;  ///< until the catalog service has it
+  RouteTable routes_;
+  MemoryBudget budget_;
+  ConnectionGate gate_, admin_gate_;                 ///< who steers the broker gets in when it is full of clients
+  std::vector<std::unique_ptr<Journal>> journals_;   ///< number i is on loop i modulo the number of loops
+  std::vector<std::unique_ptr<Services>> services_;  ///< by loop
+  Gatehouse gatehouse_{settings_};
+  std::vector<std::unique_ptr<Door>> doors_;                           ///< by loop
+  std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop
+  std::vector<std::unique_ptr<AdminApi>> admins_;                      ///< by loop
+  std::vector<AdminPort> admin_ports_;                                 ///< by loop
+  std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
+  std::vector<Definition> definitions_;                                ///< until the actor that keeps them has them
+  std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
+  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
+  std::string first_password_;
+  bool first_start_ = false;
+  std::size_t shards_ = 0;
+  PartitionId next_partition_{0};  ///< the first id that the catalog has never given out
+  std::unique_ptr<Terminator> terminator_;
+  std::function<void(const std::string&)> broken_;
+};
+
+}  // namespace braid

@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// What the journals hold at the start: whose it is, and on which loop it lives from now on.
+#include <algorithm>
+
+#include "actors/log/health/node_health.hpp"
+#include "actors/log/shard_places.hpp"
+#include "actors/node/node.hpp"
+#include "model/crc32c.hpp"
+#include "model/max_loops.hpp"
+#include "persistence/queue/types.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+std::string journal_directory(const Settings& settings, std::size_t number) {
+  return settings.storage.path + "/journal/" + std::to_string(number);
+}
+
+/// The node's identity is made with its data, and kept nowhere else.
+JournalOwner journal_owner(const Services& services, std::size_t journals) {
+  const std::uint32_t cluster = crc32c(services.cluster_id);
+  for (std::size_t number = 0; number < journals; ++number)
+    if (const auto found = Journal::find_owner(services.loop.disk(), journal_directory(services.settings, number)))
+      return {cluster, found->node};
+  return {cluster, services.loop.random() | 1};
+}
+
+}  // namespace
+
+Result<std::size_t, std::string> Node::count_journals() const {
+  std::size_t count = loops_.size();
+  for (std::size_t i = count; i < max_loops; ++i) {
+    const auto files = loops_.front()->disk().list(journal_directory(settings_, i));
+    if (files)
+      count = i + 1;
+    else if (files.error().code != IoErrc::not_found)
+      return Unexpected{files.error().what};
+  }
+  return count;
+}
+
+std::uint64_t Node::journal_file_bytes(std::size_t journals) const {
+  // Room comes back file by file, and never from those that are written now.
+  constexpr std::uint64_t kLeastFiles = 16, kLeastBytes = 1u << 20;
+  const auto volume = loops_.front()->disk().measure_volume_now(settings_.storage.path);
+  if (!volume) return settings_.storage.file_bytes;
+  return std::min(settings_.storage.file_bytes, std::max(volume->total_bytes / kLeastFiles / journals, kLeastBytes));
+}
+
+Outcome<std::string> Node::open_journals() {
+  const auto count = count_journals();
+  if (!count) return Unexpected{count.error()};
+  const std::uint64_t file_bytes = journal_file_bytes(*count);
+  const std::uint64_t memory_bytes = budget_.cache_bytes(*count);
+  const JournalOwner owner = journal_owner(*services_.front(), *count);
+  for (std::size_t number = 0; number < *count; ++number) {
+    RecoveryReport report;
+    auto& services = *services_[number % loops_.size()];
+    auto journal = Journal::open(services.loop.disk(),
+                                 {.directory = journal_directory(settings_, number),
+                                  .owner = owner,
+                                  .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
+                                  .file_bytes = file_bytes,
+                                  .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
+                                  .memory_bytes = std::min(JournalOptions().memory_bytes, memory_bytes),
+                                  .disk_refused =
+                                      [number](const IoError& error) {
+                                        BRAID_LOG_LIMITED(error, "journal", {}, "journal {}: the disk refused: {}",
+                                                          number, error.what);
+                                      }},
+                                 &report);
+    if (!journal) return Unexpected{journal.error()};
+    log::info("journal", "journal {}: {} files, {} entries scanned in {} ms, {} torn bytes cut", number, report.files,
+              report.entries_scanned, report.took_us / 1000, report.torn_bytes);
+    const bool is_known = !(*journal)->damaged_ranges().empty();  // whose records it were: health_watch.cpp says it
+    for (const auto& damage : report.damages) {
+      const std::string place = "journal " + std::to_string(number) + ": " + damage;
+      log::error("journal", "{}", place);
+      if (!is_known) services.health->damage.report(place, {.text = place, .since_ms = services.loop.now_ms()});
+    }
+    for (const LostEntries& lost : report.lost)
+      log::error("journal", "journal {}: shard {} has lost its entries {} to {}", number, lost.shard.value,
+                 lost.first.value, lost.last.value);
+    journals_.push_back(std::move(*journal));
+  }
+  return ok;
+}
+
+Outcome<std::string> Node::forget_deleted_partitions() {
+  // A crash may come between the deletion of a topic in the catalog and in the journal. But a partition that the
+  // catalog has never heard of means that the catalog is not the one of these journals: dropping it would destroy a
+  // live log.
+  for (auto& journal : journals_) {
+    for (const auto partition : journal->partitions()) {
+      // Queues have names and ids of their own; their host drops what belongs to none.
+      if (is_queue_partition(partition) && !first_start_) continue;
+      if (first_start_ || partition >= next_partition_)
+        return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
+                          std::to_string(partition.value) +
+                          ", which the catalog has never known: restore the whole data directory, catalog.db included"};
+      if (!services_.front()->directory.find_partition(partition)) journal->drop(partition, [](Errc) {});
+    }
+  }
+  return ok;
+}
+
+Outcome<std::string> Node::place_shards() {
+  struct EmptyLog {
+    PartitionId partition;
+    ShardId shard;
+    std::size_t journal;
+  };
+  std::vector<EmptyLog> empty;
+  std::vector<std::optional<std::size_t>> found(shards_);
+  for (std::size_t i = 0; i < journals_.size(); ++i) {
+    for (const PartitionId partition : journals_[i]->partitions()) {
+      const auto shard = services_.front()->find_shard(partition);
+      if (!shard || shard->value >= shards_)
+        return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
+                          std::to_string(partition.value) +
+                          ", which belongs to no shard: restore the whole data directory, catalog.db included"};
+      if (journals_[i]->state(partition).end.value == 0) {
+        empty.push_back({partition, *shard, i});
+        continue;
+      }
+      auto& place = found[shard->value];
+      if (place.value_or(i) != i)
+        return Unexpected{"both " + journal_directory(settings_, *place) + " and " + journal_directory(settings_, i) +
+                          " hold records of shard " + std::to_string(shard->value) +
+                          ", so one of them is of another time or broker: restore the whole data directory"};
+      place = i;
+    }
+  }
+  // A shard whose records have all gone stays, too: its log goes on where it ended.
+  for (std::uint32_t shard = 0; shard < shards_; ++shard)
+    for (std::size_t i = 0; i < journals_.size() && !found[shard]; ++i)
+      if (journals_[i]->shard_position(ShardId(shard)).last.value != 0) found[shard] = i;
+  const std::vector<std::size_t> places = braid::place_shards(found, loops_.size());
+  for (const EmptyLog& log : empty)
+    if (places[log.shard.value] != log.journal) journals_[log.journal]->drop(log.partition, [](Errc) {});
+  std::vector<ShardHome> homes;
+  for (const std::size_t place : places) homes.push_back({place % loops_.size(), journals_[place].get()});
+  for (std::size_t loop = 0; loop < loops_.size(); ++loop) {
+    std::vector<Journal*> own;
+    for (std::size_t i = loop; i < journals_.size(); i += loops_.size()) own.push_back(journals_[i].get());
+    services_[loop]->open_shards(std::move(own), homes);
+  }
+  return ok;
+}
+
+}  // namespace braid

@@ -1,0 +1,17 @@
+// Braid, Apache-2.0.
+//
+// The log, and the queues on it.
+#pragma once
+
+#include "actors/log/services.hpp"
+#include "actors/queues/interface.hpp"
+
+namespace braid {
+
+struct QueueServices : LogServices {
+  using LogServices::LogServices;
+
+  std::vector<QueueHost> queues;  ///< by loop
+};
+
+}  // namespace braid

@@ -1,0 +1,217 @@
+// Braid, Apache-2.0.
+//
+// The actor behind clients.hpp.
+//
+//   clients.cpp           claims of client identifiers, how connections leave them, wills
+//   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they end
+//   clients_restore.cpp   the same in the log: the start, and snapshots
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "actors/log/state_log.hpp"
+#include "actors/sessions/clients.hpp"
+#include "actors/sessions/due_queue.hpp"
+#include "actors/sessions/publisher.hpp"
+#include "actors/sessions/services.hpp"
+#include "actors/sessions/session_log.hpp"
+#include "actors/sessions/session_state.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid::mqtt {
+
+class Registry : public Pinned<ClientRegistry::base> {
+ public:
+  Registry(caf::actor_config& config, Loop& loop, SessionServices& services);
+  const char* name() const override { return "mqtt-clients"; }
+
+ protected:
+  behavior_type make_behavior() override;
+
+ private:
+  struct Claim {
+    ClaimClient request;
+    Promise<ClientClaimed> granted;
+    bool pending() const { return granted.pending(); }
+  };
+  /// A session that outlives its connection. There may be a million, most without their client.
+  struct Lasting {
+    explicit Lasting(MemoryBudget& budget) : kept(budget) {}
+    std::uint64_t number = 0;
+    std::uint32_t expiry_s = 0;
+    bool is_away = false;
+    std::uint32_t storing = 0;                          ///< records on their way into the log
+    std::uint32_t due_place = not_due;                  ///< in due_
+    std::int64_t away_since_ms = 0, away_since_us = 0;  ///< wall clock, for the log; monotonic, for what is due
+    std::uint64_t written = 0;                          ///< hash of the newest of them
+    FilterSet filters;                                  ///< with SubscriptionNotes
+    UnreleasedIds unreleased;
+    std::shared_ptr<const WillMessage> will;  ///< of its connection, or waiting for its delay
+    std::unique_ptr<Fifo<RetainedCursor>> retained;
+    KeptMemory kept;
+    bool is_over(std::int64_t now_us) const {
+      return is_away && expiry_s != never_expires && away_since_us + std::int64_t{expiry_s} * 1'000'000 <= now_us;
+    }
+  };
+  /// Of a session that is over, and has to be taken apart.
+  using LastingRef = std::shared_ptr<const Lasting>;
+  /// What a connection changed of a session; undone if it does not come to its CONNACK.
+  struct Before {
+    bool existed = false;
+    std::uint32_t expiry_s = 0;
+    std::int64_t away_since_ms = 0, away_since_us = 0;
+    std::shared_ptr<const WillMessage> will;
+  };
+  /// A claim whose session is on its way into the log.
+  struct Opening {
+    Claim claim;
+    std::size_t missing = 1;
+    bool failed = false;
+  };
+  /// Who is connected, and who wants to be.
+  struct Presence {
+    std::uint64_t connection = 0;  ///< 0: nobody is connected
+    TakeoverTarget owner;
+    std::unique_ptr<Claim> next;  ///< waits for the connection to end
+    std::unique_ptr<Opening> opening;
+    std::unique_ptr<Before> before;  ///< of the connection that is there or being opened
+    std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
+  };
+  struct Client {
+    std::unique_ptr<Presence> presence;  ///< null: the client is away
+    std::unique_ptr<Lasting> session;
+    bool is_connected() const { return presence && presence->connection != 0; }
+    bool is_opening() const { return presence && presence->opening; }
+    bool is_ending() const { return presence && presence->ending != 0; }
+    bool waits() const { return presence && presence->next && presence->next->pending(); }
+  };
+  using Clients = std::unordered_map<std::string, Client>;
+  using Entry = Clients::value_type;
+  /// What the log said of a session so far.
+  struct Loading {
+    std::unique_ptr<Lasting> session;
+    std::optional<StoredSession> record;
+  };
+  struct Shard {
+    ShardId id;
+    PartitionId partition;
+    std::unique_ptr<StateLog> log;
+    std::uint64_t next_number = 1;
+    Clients clients;
+    std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
+    std::uint64_t strange_records = 0;
+    bool damaged = false;
+    Timer retry;
+  };
+
+  // clients.cpp
+  void claim(const ClaimClient& request, Promise<ClientClaimed> promise);
+  /// The connection that has the identifier claims it once more: with what its client's DISCONNECT leaves.
+  void claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise);
+  void release(const ReleaseClient& told);
+  /// Nobody is connected: serves who waits, or forgets the client identifier.
+  void go_on(Entry& entry);
+  /// As many as may come at once.
+  void let_in();
+  void grant(Entry& entry, Claim claim);
+  void refuse(const Entry& entry, Claim& claim);
+  void publish(const WillMessage& will);
+  /// Of a session that ended with its connection: what others may get.
+  void bury(std::shared_ptr<SessionState> state);
+  void dispose(std::uint64_t session);
+  void redispatch(std::uint64_t session, const Delivery& delivery);
+  Shard* shard_of_client(std::string_view client_id);
+  Entry* find(std::string_view client_id);
+  /// The client's session, if that is the one.
+  Entry* find(std::string_view client_id, std::uint64_t session);
+
+  // clients_lasting.cpp
+  void open(Entry& entry, Claim claim);
+  void opened(Entry& entry);
+  void depart(Entry& entry, const Departure* departure);
+  void undo(Entry& entry);
+  /// Says how many sessions of the whole node are without their client now.
+  std::uint64_t count_away(int more);
+  void go_away(Entry& entry);
+  void rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound);
+  void change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise);
+  void note(const NoteIds& request, Promise<IdsNoted> promise);
+  void take_ids(Lasting& session, const UnreleasedIds& unreleased);
+  void retained_sent(const RetainedSent& told);
+  /// The session of `entry` is over. Whoever calls this goes on with the entry.
+  void end(Entry& entry);
+  void store_end(Entry& entry, StateChange change);
+  /// It is no more: its subscriptions go, from there on, and then its queue.
+  void forget(const LastingRef& session, FilterSet::Walk from = {});
+  /// Messages that wait for a member of shared subscriptions, on their way to others.
+  struct Draining;
+  void drain(const std::shared_ptr<Draining>& draining);
+  void give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run);
+  void drop_record(const Lasting& session);
+  void drop(const Lasting& session);
+  void count_kept(Entry& entry);
+  void schedule(Entry& entry);
+  void unschedule(Entry& entry);
+  void arm();
+  void fire();
+
+  // clients_restore.cpp
+  /// Writes the session's record, if it would say something new; else false, and `stored` is not called.
+  bool store(Entry& entry, std::function<void(bool)> stored);
+  void put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored);
+  Shard& shard_of_session(const Lasting& session) {
+    return *shards_.at(shard_of(queue_of_session(session.number)).value);
+  }
+  StoredSession record_of(const Entry& entry) const;
+  void adopt_shards();
+  void load(Shard& shard);
+  void apply(Shard& shard, const Bytes& key, const std::optional<Bytes>& value);
+  void loaded(Shard& shard);
+  void adopt_some(Shard& shard);
+  void adopt(Shard& shard, Loading loading);
+  void read_one();
+  /// Puts the subscriptions of some more sessions in force.
+  void subscribe_some();
+  void subscribed_one();
+  void restored(const SessionsRestored& told);
+  void tick();
+  void look_after_logs(bool disk_is_low);
+  struct SnapshotPlace {
+    std::size_t buckets = 0, bucket = 0;
+    std::string client_id = {};  ///< the session whose subscriptions are being added
+    FilterSet::Walk walk = {};
+  };
+  bool add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice);
+  bool add_live(const Entry& entry, SnapshotPlace& place, StateSlice& slice);
+
+  SessionServices& services_;
+  Publisher publisher_;
+  std::vector<std::unique_ptr<Shard>> shards_;                 ///< by number; null where another loop has it
+  std::size_t opening_ = 0;                                    ///< sessions on their way into the log
+  Fifo<std::string> waiting_;                                  ///< client identifiers whose sessions come behind those
+  std::vector<std::pair<Entry*, StateChange>> unstored_ends_;  ///< to be tried again
+  std::unordered_map<std::uint64_t, std::shared_ptr<DeliveryQueue>> buried_;  ///< queues of sessions that are over
+  struct PlaceOfEntry {
+    std::uint32_t& operator()(Entry* entry) const { return entry->second.session->due_place; }
+  };
+  DueQueue<Entry*, PlaceOfEntry> due_;  ///< sessions that end, and wills that come
+  std::int64_t armed_us_ = INT64_MAX;
+  Timer timer_, tick_;
+
+  // At the start:
+  std::size_t reading_ = 0;               ///< shards
+  std::deque<Entry*> restoring_;          ///< whose subscriptions are not in force yet
+  FilterSet::Walk restored_so_far_ = {};  ///< of the last of them
+  std::vector<LastingRef> replaced_;      ///< older sessions of the same clients
+  std::size_t missing_ = 0;               ///< answers
+  std::vector<std::uint64_t> names_;
+  std::size_t registries_restored_ = 0;
+};
+
+}  // namespace braid::mqtt

@@ -1,0 +1,227 @@
+// Braid, Apache-2.0.
+//
+// Claims of client identifiers, how connections leave them, and wills.
+#include "actors/sessions/clients.hpp"
+
+#include "actors/log/health/node_health.hpp"
+#include "actors/queues/host.hpp"
+#include "actors/routing/shared_groups.hpp"
+#include "actors/sessions/client_registry.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::mqtt {
+
+namespace {
+/// Sessions with an expiry that are opened at once. When twenty thousand clients come back in the same second, each of
+/// them means a dozen messages between actors, and whoever else is on the loop would wait behind all of those.
+constexpr std::size_t kMostOpening = 50;
+}  // namespace
+
+ShardId client_shard(const SessionServices& services, std::string_view client_id) {
+  return queue_shard(services, client_id);
+}
+
+Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& services)
+    : Pinned(config, loop), services_(services), publisher_(services, 0) {
+  services_.health->reads("MQTT sessions");
+}
+
+Registry::behavior_type Registry::make_behavior() {
+  adopt_shards();
+  const auto answer_later = [this]<class Request, class Reply>(const Request& request,
+                                                               void (Registry::*work)(const Request&, Promise<Reply>)) {
+    Promise<Reply> promise(this);
+    auto later = promise.later();
+    (this->*work)(request, std::move(promise));
+    return later;
+  };
+  return {
+      [=](const ClaimClient& request) { return answer_later(request, &Registry::claim); },
+      [this](const ReleaseClient& told) { release(told); },
+      [=](const ChangeSubscriptions& request) { return answer_later(request, &Registry::change); },
+      [this](const RetainedSent& told) { retained_sent(told); },
+      [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
+      [this](const PublishWill& request) { publish(*request.will); },
+      [this](const SessionsRestored& told) { restored(told); },
+      [this](const MessagesStored& message) { publisher_.stored(message, [](const auto&, ReasonCode) {}); },
+      [this](const Deliver& message) {
+        // Its session is over, and this was on its way.
+        for (const auto& delivery : message.deliveries) redispatch(message.session, delivery);
+      },
+      [](const DeliverMessages&) {},
+      [](const ConsumerCancelled&) {},
+  };
+}
+
+Registry::Shard* Registry::shard_of_client(std::string_view client_id) {
+  const ShardId shard = client_shard(services_, client_id);
+  return shard.value < shards_.size() ? shards_[shard.value].get() : nullptr;
+}
+
+Registry::Entry* Registry::find(std::string_view client_id) {
+  Shard* shard = shard_of_client(client_id);
+  if (!shard) return nullptr;
+  const auto at = shard->clients.find(std::string(client_id));
+  return at == shard->clients.end() ? nullptr : &*at;
+}
+
+Registry::Entry* Registry::find(std::string_view client_id, std::uint64_t session) {
+  Entry* entry = find(client_id);
+  return entry && entry->second.session && entry->second.session->number == session ? entry : nullptr;
+}
+
+void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise) {
+  Entry& entry = *shard_of_client(request.client_id)->clients.try_emplace(request.client_id).first;
+  Client& client = entry.second;
+  if (!client.presence) client.presence = std::make_unique<Presence>();
+  Presence& presence = *client.presence;
+  if (presence.connection == request.connection) return claim_again(entry, request, std::move(promise));
+  // Of several that wait only the newest matters.
+  if (client.waits()) presence.next->granted.deliver(ClientClaimed{});
+  presence.next = std::make_unique<Claim>(Claim{request, std::move(promise)});
+  if (client.is_connected())
+    send(presence.owner, TakenOver{request.clean_start});
+  else
+    go_on(entry);
+}
+
+void Registry::go_on(Entry& entry) {
+  Client& client = entry.second;
+  if (client.is_opening() || client.is_connected()) return;
+  if (!client.waits()) {
+    if (client.is_ending()) return;
+    client.presence.reset();
+    if (!client.session) shard_of_client(entry.first)->clients.erase(std::string(entry.first));
+    return;
+  }
+  const ClaimClient& request = client.presence->next->request;
+  const bool is_lasting = client.session || request.expiry_s != 0;
+  if (is_lasting && opening_ >= kMostOpening) return waiting_.push_back(entry.first);
+  if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
+  // That there is no session must hold whatever becomes of the broker. A new one's record says so as well.
+  if (!client.session && request.expiry_s == 0 && client.is_ending()) return;
+  Claim claim = std::move(*std::exchange(client.presence->next, nullptr));
+  if (client.session || claim.request.expiry_s != 0) return open(entry, std::move(claim));
+  grant(entry, std::move(claim));
+}
+
+void Registry::let_in() {
+  for (std::size_t i = 0; opening_ < kMostOpening && !waiting_.empty(); ++i) {
+    // Those that end a session take no place.
+    if (i == kMostOpening) return loop().post(guard([this] { let_in(); }));
+    if (Entry* entry = find(waiting_.pop_front())) go_on(*entry);
+  }
+}
+
+void Registry::refuse(const Entry& entry, Claim& claim) {
+  BRAID_LOG_LIMITED(error, "mqtt", {{"client", entry.first}}, "refused: the session cannot be stored");
+  ClientClaimed refused;
+  refused.failed = true;
+  claim.granted.deliver(refused);
+}
+
+void Registry::grant(Entry& entry, Claim claim) {
+  Client& client = entry.second;
+  Presence& presence = *client.presence;
+  presence.connection = claim.request.connection;
+  presence.owner = claim.request.owner;
+  ClientClaimed reply;
+  reply.granted = true;
+  if (client.session) {
+    const Lasting& session = *client.session;
+    reply.resumed = presence.before->existed;
+    auto lasting = std::make_shared<LastingSession>();
+    lasting->number = session.number;
+    const QueueId queue = queue_of_session(session.number);
+    const LogState log = services_.log_of(shard_of(queue)).state(queue_partition(queue, 0));
+    lasting->may_have_messages = !session.filters.empty() || log.log_start < log.end;
+    session.filters.all_of([&](std::string_view filter) {
+      if (is_shared(filter)) lasting->shared_filters.emplace_back(filter);
+      return true;
+    });
+    lasting->unreleased = std::make_shared<UnreleasedIds>();
+    session.unreleased.each(
+        [&](PacketId id, const UnreleasedIds::Publish& publish) { lasting->unreleased->insert(id, publish); });
+    lasting->retained = std::make_shared<Fifo<RetainedCursor>>();
+    if (client.session->retained) *lasting->retained = std::move(*std::exchange(client.session->retained, nullptr));
+    reply.lasting = std::move(lasting);
+  }
+  claim.granted.deliver(std::move(reply));
+  if (client.waits()) send(presence.owner, TakenOver{presence.next->request.clean_start});
+}
+
+void Registry::release(const ReleaseClient& told) {
+  if (told.state) bury(told.state);
+  Entry* entry = find(told.client_id);
+  if (!entry) return;
+  Client& client = entry->second;
+  if (!client.presence) return;
+  Presence& presence = *client.presence;
+  if (presence.connection == told.connection) {
+    presence.connection = 0;
+    presence.owner = nullptr;
+    if (client.session) depart(*entry, told.departure.get());
+    return go_on(*entry);
+  }
+  // It failed before it had the identifier.
+  const auto is_its = [&](const Claim& claim) { return claim.request.connection == told.connection; };
+  if (presence.opening && is_its(presence.opening->claim)) presence.opening->claim = Claim{};
+  if (presence.next && is_its(*presence.next)) presence.next.reset();
+  go_on(*entry);
+}
+
+// -- what ends with a connection --------------------------------------------------------------------------------------
+
+void Registry::publish(const WillMessage& will) {
+  Publish publish;
+  publish.payload = will.payload.view();
+  publish.qos = will.qos;
+  publish.retain = will.retain;
+  if (parse_properties(will.properties.view(), PropertyPlace::will, Sender::client, UINT16_MAX, publish.properties))
+    return;
+  Acknowledger nobody;
+  publisher_.speak_for(will.publisher);
+  publisher_.add(will.topic.view(), publish, nobody, Acknowledger::none, loop().wall_clock());
+  publisher_.flush(this, [](const auto&, ReasonCode) {});
+}
+
+void Registry::bury(std::shared_ptr<SessionState> state) {
+  for (auto& [router, request] : state->forget_requests(services_.loops))
+    send(services_.routers[router], std::move(request));
+  // Messages that a member of a shared subscription did not acknowledge go to another one; of those of QoS 2 nobody
+  // can say whether it has them [MQTT-4.8.2-5].
+  for (const auto id : state->outbound.publishes()) redispatch(state->number, state->outbound.kept(id));
+  if (state->dropped != 0)
+    BRAID_LOG_LIMITED(warning, "mqtt", {},
+                      "a session ended; {} messages were not delivered: there was no room for them", state->dropped);
+  if (!state->queue) return;
+  buried_.emplace(state->number, state->queue);
+  dispose(state->number);
+}
+
+void Registry::redispatch(std::uint64_t session, const Delivery& delivery) {
+  if (delivery.share == 0 || delivery.qos != 1) return;
+  ask(
+      this, services_.routers[routing::SharedGroups::loop_of(delivery.share, services_.loops)],
+      Redispatch{delivery.share, session, false, {delivery}}, [](const Redispatched&) {}, [](caf::error) {});
+}
+
+void Registry::dispose(std::uint64_t session) {
+  const auto at = buried_.find(session);
+  if (at == buried_.end()) return;
+  const auto queue = at->second;
+  for (const auto& delivery : queue->take_memory()) redispatch(session, delivery);
+  if (!queue->quiet()) return;
+  if (queue->shared_on_log() != 0) {
+    queue->work(this, services_, [this, session] { dispose(session); });
+    if (!queue->quiet()) return;
+  }
+  buried_.erase(session);
+  queue->give_back(this, services_);
+}
+
+ClientRegistry spawn_client_registry(SessionServices& services) {
+  return spawn_on<Registry>(services.loop, services);
+}
+
+}  // namespace braid::mqtt

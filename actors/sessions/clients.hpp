@@ -1,0 +1,156 @@
+// Braid, Apache-2.0.
+//
+// Who has which client identifier, and the sessions that outlive their connections. Client identifiers are spread over
+// the shards by hash; the registry of a loop has those of its shards, so that whatever happens to a client identifier
+// happens in one place, in one order, and in one log:
+//
+// - A second connection with the same one takes the first one's place: the first is told and has ended, will and all,
+//   before the second gets its CONNACK [MQTT-3.1.4-3].
+// - A session with an expiry is kept here, connected or not, and in the log of its shard: its subscriptions, its will,
+//   and the identifiers of QoS 2 publishes that were not released. What waits for it is in its queue, of the same shard
+//   (actors/queues/host_sessions.cpp). The actor of a connection asks here for every change, and answers its client
+//   when it is as durable as `mqtt.session_durability` says.
+// - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
+//   behind come here, to be given to others.
+//
+// The registry of a loop also publishes the wills of that loop's connections, since a session that has ended cannot
+// wait for an answer.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/log/loop_set.hpp"
+#include "actors/queues/interface.hpp"
+#include "actors/routing/interface.hpp"
+#include "codecs/mqtt/errors.hpp"
+#include "model/fifo.hpp"
+#include "runtime/spelling.hpp"
+
+namespace braid {
+struct SessionServices;
+}
+
+namespace braid::mqtt {
+
+struct SessionState;
+struct Departure;
+struct WillMessage;
+struct RetainedCursor;
+class UnreleasedIds;
+
+/// To a session: it ends.
+struct TakenOver {
+  bool clean_start = false;      ///< of the other connection that has its client identifier now: the session ends too
+  bool memory_is_short = false;  ///< there is no other: it keeps more memory than others
+};
+using TakeoverTarget = caf::typed_actor<caf::reacts_to<TakenOver>, caf::reacts_to<Deliver>>;
+
+struct ClaimClient {
+  std::string client_id;
+  std::uint64_t connection = 0;  ///< of the claimer, unique on the node
+  bool clean_start = true;
+  std::uint32_t expiry_s = 0;  ///< 0: a new session ends with this connection
+  std::shared_ptr<const WillMessage> will = {};
+  TakeoverTarget owner = {};
+};
+/// A session that outlives its connection, as its actor has to know it.
+struct LastingSession {
+  std::uint64_t number = 0;
+  bool may_have_messages = false;
+  std::vector<std::string> shared_filters = {};
+  std::shared_ptr<UnreleasedIds> unreleased;       ///< the claimer's alone, and so is this:
+  std::shared_ptr<Fifo<RetainedCursor>> retained;  ///< what subscriptions of before have not been sent
+};
+/// The claimer must not end before it has this answer: a session may be on its way to it.
+struct ClientClaimed {
+  bool granted = false;  ///< false: a still newer connection came meanwhile, or the session could not be stored
+  bool failed = false;   ///< the latter
+  bool resumed = false;
+  std::shared_ptr<const LastingSession> lasting;  ///< null: the session ends with this connection
+};
+
+/// The connection ended, if it had claimed.
+struct ReleaseClient {
+  std::string client_id;
+  std::uint64_t connection = 0;
+  std::shared_ptr<SessionState> state;         ///< of a session that ended and leaves messages behind
+  std::shared_ptr<const Departure> departure;  ///< from a lasting one
+};
+
+/// SUBSCRIBE and UNSUBSCRIBE of a lasting session. Answered when they are in force and stored.
+struct ChangeSubscriptions {
+  std::string client_id;
+  std::uint64_t session = 0;
+  bool removes = false;
+  struct Line {
+    Bytes filter;
+    SubscribeOptions options = {};
+    bool wants_retained = false, if_new = false;
+  };
+  std::vector<Line> lines;
+  SubscriberActor subscriber = {};
+};
+struct SubscriptionsChanged {
+  bool stored = true;
+  struct Line {
+    bool refused = false;  ///< as many as the session may have
+    bool existed = false;
+    std::uint64_t as_of = 0;  ///< the keeper's mark, when retained messages are wanted
+  };
+  std::vector<Line> lines;
+};
+/// All retained messages of a subscription are in the session's queue.
+struct RetainedSent {
+  std::string client_id;
+  std::uint64_t session = 0;
+  Bytes filter;
+};
+
+/// QoS 2 publishes that a lasting session has begun to receive, or that its client released. Answered when that is
+/// stored.
+struct NoteIds {
+  std::string client_id;
+  std::uint64_t session = 0;
+  std::vector<std::pair<PacketId, std::uint64_t>> begun;  ///< with their names
+  std::vector<PacketId> released;
+};
+struct IdsNoted {
+  bool stored = true;
+};
+
+/// A will to be published [MQTT-3.1.2-8].
+struct PublishWill {
+  std::shared_ptr<const WillMessage> will;
+};
+/// Among registries, when they start: the sessions of one of them are in force again.
+struct SessionsRestored {
+  std::vector<std::uint64_t> names;  ///< PublishNames of its shards
+};
+
+using ClientRegistry =
+    Interface<Answers<ClaimClient, ClientClaimed>, Takes<ReleaseClient>,
+              Answers<ChangeSubscriptions, SubscriptionsChanged>, Takes<RetainedSent>, Answers<NoteIds, IdsNoted>,
+              Takes<PublishWill>, Takes<SessionsRestored>, Takes<MessagesStored>, Takes<Deliver>,
+              Takes<DeliverMessages>, Takes<ConsumerCancelled>>;
+
+ClientRegistry spawn_client_registry(SessionServices& services);
+
+/// The shard that has a client identifier, and with it the session.
+ShardId client_shard(const SessionServices& services, std::string_view client_id);
+
+}  // namespace braid::mqtt
+
+BRAID_MESSAGE(braid::mqtt::TakenOver)
+BRAID_MESSAGE(braid::mqtt::ClaimClient)
+BRAID_MESSAGE(braid::mqtt::ClientClaimed)
+BRAID_MESSAGE(braid::mqtt::ReleaseClient)
+BRAID_MESSAGE(braid::mqtt::ChangeSubscriptions)
+BRAID_MESSAGE(braid::mqtt::SubscriptionsChanged)
+BRAID_MESSAGE(braid::mqtt::RetainedSent)
+BRAID_MESSAGE(braid::mqtt::NoteIds)
+BRAID_MESSAGE(braid::mqtt::IdsNoted)
+BRAID_MESSAGE(braid::mqtt::PublishWill)
+BRAID_MESSAGE(braid::mqtt::SessionsRestored)

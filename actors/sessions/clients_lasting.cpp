@@ -1,0 +1,475 @@
+// Braid, Apache-2.0.
+//
+// Sessions that outlive their connection. Who has a session, what it is subscribed to and when it ends is decided here
+// and written down before a client hears of it. What each moment leaves if the broker dies in it:
+//
+//   CONNECT        the session as it was before, or as the client wants it
+//   SUBSCRIBE      without SUBACK the subscription may be there or not: the client asks again
+//   QoS 2 PUBLISH  its name is kept first (actors/log/publish_names.hpp): sent again, the message comes once
+//   DISCONNECT     until the connection is closed the expiry and the will may be those of before
+//   connected      the session, away since the broker died; its will is published when its delay has passed
+#include <functional>
+
+#include "actors/routing/shared_groups.hpp"
+#include "actors/sessions/client_registry.hpp"
+#include "actors/sessions/subscription_requests.hpp"
+#include "model/tenant.hpp"
+#include "persistence/queue/message_run.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::mqtt {
+
+namespace {
+constexpr std::size_t kDrainedAtOnce = 100;
+/// Subscriptions of a session that is over; it may have a hundred thousand.
+constexpr std::size_t kForgottenAtOnce = 1000;
+}  // namespace
+
+// -- connections ------------------------------------------------------------------------------------------------------
+
+void Registry::open(Entry& entry, Claim claim) {
+  Client& client = entry.second;
+  Presence& presence = *client.presence;
+  presence.before = std::make_unique<Before>();
+  if (client.session) {
+    Lasting& session = *client.session;
+    *presence.before = {true, session.expiry_s, session.away_since_ms, session.away_since_us, session.will};
+    unschedule(entry);
+    if (std::exchange(session.is_away, false)) count_away(-1);
+  } else {
+    Shard& shard = *shard_of_client(entry.first);
+    client.session = std::make_unique<Lasting>(services_.budget);
+    client.session->number = lasting_session(session_queue(shard.id, shard.next_number++));
+    ++services_.lasting_sessions->all;
+    ++services_.metrics.mqtt_sessions;
+  }
+  Lasting& session = *client.session;
+  session.expiry_s = claim.request.expiry_s;
+  session.will = claim.request.will;  // that of before is not to come [MQTT-3.1.3-9]
+  session.away_since_ms = session.away_since_us = 0;
+  const SubscriberActor subscriber(claim.request.owner);
+  ++opening_;
+  presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
+  const auto one_done = [this, &entry](bool fine) {
+    Opening& opening = *entry.second.presence->opening;
+    opening.failed = opening.failed || !fine;
+    if (--opening.missing == 0) opened(entry);
+  };
+  ++presence.opening->missing;
+  if (!store(entry, one_done)) --presence.opening->missing;
+  if (presence.before->existed) {
+    ++presence.opening->missing;
+    rebind(session, subscriber, [one_done] { one_done(true); });
+  }
+  one_done(true);
+}
+
+void Registry::opened(Entry& entry) {
+  if (--opening_ < kMostOpening && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
+  Client& client = entry.second;
+  const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
+  if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
+  if (opening->failed) refuse(entry, opening->claim);
+  undo(entry);
+  go_on(entry);
+}
+
+void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise) {
+  const auto held = std::make_shared<Promise<ClientClaimed>>(std::move(promise));
+  const auto stored = [held](bool fine) { held->deliver(ClientClaimed{fine, !fine, false, nullptr}); };
+  if (!entry.second.session) return stored(true);
+  entry.second.session->expiry_s = request.expiry_s;
+  entry.second.session->will = request.will;
+  if (!store(entry, stored)) stored(true);
+}
+
+void Registry::undo(Entry& entry) {
+  Client& client = entry.second;
+  const std::unique_ptr<Before> before = std::move(client.presence->before);
+  Lasting& session = *client.session;
+  session.will = before->will;
+  if (!before->existed) return end(entry);
+  session.expiry_s = before->expiry_s;
+  session.away_since_ms = before->away_since_ms;
+  session.away_since_us = before->away_since_us;
+  go_away(entry);
+}
+
+void Registry::depart(Entry& entry, const Departure* departure) {
+  Lasting& session = *entry.second.session;
+  if (departure && departure->retained.size() != 0)
+    session.retained = std::make_unique<Fifo<RetainedCursor>>(departure->retained);
+  if (departure && !departure->accepted) return undo(entry);
+  entry.second.presence->before.reset();
+  // Of a connection whose actor failed there is none; its will was published.
+  if (!departure || !departure->will_waits) session.will.reset();
+  if (departure) {
+    session.expiry_s = departure->expiry_s;
+    take_ids(session, departure->unreleased);
+  }
+  if ((departure && departure->ended) || session.expiry_s == 0) return end(entry);
+  session.away_since_ms = loop().wall_clock().value;
+  session.away_since_us = loop().now_us();
+  go_away(entry);
+}
+
+std::uint64_t Registry::count_away(int more) {
+  services_.metrics.mqtt_away += static_cast<std::uint64_t>(more);
+  return services_.lasting_sessions->away += static_cast<std::uint64_t>(more);
+}
+
+void Registry::go_away(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  session.is_away = true;
+  rebind(session, SubscriberActor(), [] {});
+  if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !entry.second.waits()) {
+    BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
+                      "a session ends with its connection: mqtt.max_offline_sessions is reached");
+    ++services_.metrics.mqtt_sessions_ended;
+    return end(entry);
+  }
+  store(entry, [](bool) {});
+  count_kept(entry);
+  schedule(entry);
+}
+
+void Registry::rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound) {
+  // Whoever waits for it goes on when the last has answered.
+  const auto all = std::make_shared<std::size_t>(1);
+  const auto one_done = [all, rebound] {
+    if (--*all == 0) rebound();
+  };
+  routers_of(session.filters, loop().index().value, services_.loops).each([&](std::size_t i) {
+    ++*all;
+    ask(
+        this, services_.routers[i], Rebind{session.number, subscriber, static_cast<bool>(subscriber)},
+        [one_done](const Rebound&) { one_done(); }, [one_done](caf::error) { one_done(); });
+  });
+  one_done();
+}
+
+// -- subscriptions ----------------------------------------------------------------------------------------------------
+
+void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise) {
+  struct Work {
+    Promise<SubscriptionsChanged> promise;
+    SubscriptionsChanged reply;
+    std::size_t missing = 1;
+    void finish_one() {
+      if (--missing == 0) promise.deliver(std::move(reply));
+    }
+  };
+  const auto work = std::make_shared<Work>();
+  work->promise = std::move(promise);
+  Entry* entry = find(request.client_id, request.session);
+  if (!entry) {
+    work->reply.stored = false;
+    return work->finish_one();
+  }
+  Lasting& session = *entry->second.session;
+  const auto limit = services_.settings.mqtt_protocol.max_subscriptions;
+  const auto router_of = [&](const Bytes& filter) {
+    return is_shared(filter.view()) ? routing::share_loop(filter.view(), services_.loops) : loop().index().value;
+  };
+  std::vector<StateChange> changes;
+  SubscriptionRequests<braid::Subscribe> added(services_.loops);
+  SubscriptionRequests<braid::Unsubscribe> removed(services_.loops);
+  work->reply.lines.resize(request.lines.size());
+  for (std::size_t i = 0; i < request.lines.size(); ++i) {
+    const auto& [filter, options, wants_retained, if_new] = request.lines[i];
+    auto& line = work->reply.lines[i];
+    line.existed = session.filters.contains(filter.view());
+    const Bytes key = encode_session_key({'F', session.number, filter});
+    if (request.removes) {
+      if (!line.existed) continue;
+      session.filters.erase(filter.view());
+      changes.push_back({key, std::nullopt});
+      removed.add(i, router_of(filter)).filters.push_back(filter);
+      continue;
+    }
+    if (!line.existed) {
+      line.refused = session.filters.size() >= limit || !session.filters.has_room_for(filter.view());
+      if (line.refused) continue;
+      session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
+    }
+    char* note = session.filters.note(filter.view());
+    write_note({options, wants_retained && !(if_new && line.existed)}, note);
+    changes.push_back({key, Bytes::copy({note, subscription_note_bytes})});
+    auto& part = added.add(i, router_of(filter));
+    part.filters.emplace_back(filter, options);
+    part.wants_retained = part.wants_retained || wants_retained;
+  }
+  if (!changes.empty()) {
+    ++work->missing;
+    put(shard_of_session(session), std::move(changes), [work](bool stored) {
+      work->reply.stored = work->reply.stored && stored;
+      work->finish_one();
+    });
+  }
+  const auto failed = [work](caf::error) {
+    work->reply.stored = false;
+    work->finish_one();
+  };
+  for (auto& part : added.parts()) {
+    ++work->missing;
+    part.request.session = session.number;
+    part.request.client = client_number(entry->first);
+    part.request.tenant = tenant_number_of_client(entry->first);
+    part.request.subscriber = request.subscriber;
+    ask(
+        this, services_.routers[part.receiver], std::move(part.request),
+        [work, lines = std::move(part.lines)](const Subscribed& reply) {
+          for (const std::size_t line : lines) work->reply.lines[line].as_of = reply.as_of;
+          work->finish_one();
+        },
+        failed);
+  }
+  for (auto& part : removed.parts()) {
+    ++work->missing;
+    part.request.session = session.number;
+    ask(
+        this, services_.routers[part.receiver], std::move(part.request),
+        [work](const Unsubscribed&) { work->finish_one(); }, failed);
+  }
+  count_kept(*entry);
+  work->finish_one();
+}
+
+void Registry::retained_sent(const RetainedSent& told) {
+  Entry* entry = find(told.client_id, told.session);
+  if (!entry || !entry->second.session->filters.contains(told.filter.view())) return;
+  Lasting& session = *entry->second.session;
+  char* bytes = session.filters.note(told.filter.view());
+  SubscriptionNote note = read_note(bytes);
+  if (!std::exchange(note.retained_to_come, false)) return;
+  write_note(note, bytes);
+  put(shard_of_session(session),
+      {{encode_session_key({'F', session.number, told.filter}), Bytes::copy({bytes, subscription_note_bytes})}},
+      [](bool) {});
+}
+
+// -- QoS 2 publishes --------------------------------------------------------------------------------------------------
+
+void Registry::note(const NoteIds& request, Promise<IdsNoted> promise) {
+  Entry* entry = find(request.client_id, request.session);
+  if (!entry) return promise.deliver({false});
+  Lasting& session = *entry->second.session;
+  std::vector<StateChange> changes;
+  const auto key = [&](PacketId id) { return encode_session_key({'I', session.number, {}, id}); };
+  for (const PacketId id : request.released) {
+    session.unreleased.erase(id);
+    changes.push_back({key(id), std::nullopt});
+  }
+  for (const auto& [id, name] : request.begun) {
+    // What became of it is known when the connection has ended in order.
+    session.unreleased.insert(id, {name, true, true});
+    ByteWriter value(8);
+    value.u64(name);
+    changes.push_back({key(id), value.finish()});
+  }
+  put(shard_of_session(session), std::move(changes),
+      [held = std::make_shared<Promise<IdsNoted>>(std::move(promise))](bool stored) { held->deliver({stored}); });
+}
+
+void Registry::take_ids(Lasting& session, const UnreleasedIds& unreleased) {
+  UnreleasedIds before = std::exchange(session.unreleased, UnreleasedIds());
+  unreleased.each([&](PacketId id, const UnreleasedIds::Publish& publish) {
+    session.unreleased.insert(id, publish);
+    before.erase(id);
+  });
+  // Released while the connection ended. The log has to know: the client will use them for other messages.
+  std::vector<StateChange> changes;
+  before.each([&](PacketId id, const UnreleasedIds::Publish&) {
+    changes.push_back({encode_session_key({'I', session.number, {}, id}), std::nullopt});
+  });
+  if (!changes.empty()) put(shard_of_session(session), std::move(changes), [](bool) {});
+}
+
+// -- the end ----------------------------------------------------------------------------------------------------------
+
+void Registry::end(Entry& entry) {
+  unschedule(entry);
+  const std::shared_ptr<Lasting> session = std::move(entry.second.session);
+  if (entry.second.presence) entry.second.presence->before.reset();
+  if (session->is_away) count_away(-1);
+  --services_.lasting_sessions->all;
+  --services_.metrics.mqtt_sessions;
+  if (session->will && session->is_away) publish(*session->will);
+  session->kept.set(this, 0, [] {});
+  StateChange change{encode_session_key({'S', session->number}), std::nullopt};
+  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
+  if (has_shared_filters(session->filters)) change.value = encode_session({entry.first});
+  if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
+    put(shard_of_session(*session), {std::move(change)}, [](bool) {});
+  } else {
+    if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
+    ++entry.second.presence->ending;
+    store_end(entry, std::move(change));
+  }
+  forget(session);
+}
+
+void Registry::store_end(Entry& entry, StateChange change) {
+  put(*shard_of_client(entry.first), {change}, [this, &entry, change](bool stored) {
+    Client& client = entry.second;
+    if (stored) {
+      --client.presence->ending;
+      return go_on(entry);
+    }
+    unstored_ends_.emplace_back(&entry, change);
+    if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(entry, *client.presence->next);
+  });
+}
+
+struct Registry::Draining {
+  LastingRef session;
+  std::size_t under_way = 0;  ///< to routers
+  bool asking = false, empty = false;
+};
+
+void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
+  // Answers come behind all that the routers have sent to the queue.
+  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
+  std::size_t left = kForgottenAtOnce;
+  const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
+    if (left-- == 0) return false;
+    const std::size_t router = is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value;
+    requests.add(0, router).filters.push_back(Bytes::copy(filter));
+    return true;
+  });
+  const auto missing = std::make_shared<std::size_t>(1);
+  const auto one_done = [this, session, walk, is_last, missing] {
+    if (--*missing != 0) return;
+    if (!is_last) return forget(session, walk);
+    if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
+    drop(*session);
+  };
+  for (auto& part : requests.parts()) {
+    ++*missing;
+    part.request.session = session->number;
+    ask(
+        this, services_.routers[part.receiver], std::move(part.request),
+        [one_done](const Unsubscribed&) { one_done(); }, [one_done](caf::error) { one_done(); });
+  }
+  one_done();
+}
+
+void Registry::drain(const std::shared_ptr<Draining>& draining) {
+  const Lasting& session = *draining->session;
+  if (draining->empty && draining->under_way == 0) {
+    drop_record(session);
+    return drop(session);
+  }
+  if (draining->asking || draining->empty || draining->under_way >= kDrainedAtOnce) return;
+  draining->asking = true;
+  // Nothing is acknowledged: until all have been given on the queue has them, and a restart begins anew.
+  GetMessage request;
+  request.queue = queue_of_session(session.number);
+  request.session = QueueConsumer(ClientRegistry(this));
+  ask(
+      this, services_.queues[loop().index().value], std::move(request),
+      [this, draining](const MessageGot& got) {
+        draining->asking = false;
+        draining->empty = got.runs.empty();
+        if (!draining->empty) give_on(draining, got.runs.front());
+        drain(draining);
+      },
+      [](caf::error) {});
+}
+
+void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run) {
+  RunWalker walker(run);
+  RecordView record;
+  if (!walker.next(record)) return;
+  auto delivery = read_delivery(walker, record);
+  // Of QoS 2 nobody can say whether the client has it [MQTT-4.8.2-5].
+  if (!delivery || delivery->share == 0 || delivery->qos != 1) return;
+  ++draining->under_way;
+  const auto one_done = [this, draining] {
+    --draining->under_way;
+    drain(draining);
+  };
+  const std::uint64_t share = delivery->share;
+  ask(
+      this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
+      Redispatch{share, draining->session->number, false, {std::move(*delivery)}},
+      [one_done](const Redispatched&) { one_done(); }, [one_done](caf::error) { one_done(); });
+}
+
+void Registry::drop_record(const Lasting& session) {
+  put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::nullopt}}, [](bool) {});
+}
+
+void Registry::drop(const Lasting& session) {
+  send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session.number)});
+}
+
+void Registry::count_kept(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  std::uint64_t bytes = sizeof(Entry) + sizeof(Lasting) + 128 + 2 * session.filters.memory_bytes() +
+                        session.filters.size() * indexed_filter_bytes + session.unreleased.memory_bytes();
+  if (session.will) bytes += session.will->memory_bytes();
+  if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
+  session.kept.set(this, bytes, [this, &entry] {
+    Client& client = entry.second;
+    if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
+    if (client.is_opening()) return;
+    BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
+                      "a session whose client is away ends: memory is short, and it takes more than others");
+    ++services_.metrics.mqtt_sessions_ended;
+    end(entry);
+    go_on(entry);
+  });
+}
+
+// -- time -------------------------------------------------------------------------------------------------------------
+
+void Registry::schedule(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  unschedule(entry);
+  constexpr std::int64_t second_us = 1'000'000;
+  std::int64_t wait_s = INT64_MAX;
+  if (session.expiry_s != never_expires) wait_s = session.expiry_s;
+  if (session.will) wait_s = std::min(wait_s, std::int64_t{session.will->delay_s});
+  if (wait_s == INT64_MAX) return;
+  due_.insert(&entry, session.away_since_us + wait_s * second_us);
+  arm();
+}
+
+void Registry::unschedule(Entry& entry) {
+  if (entry.second.session->due_place != not_due) due_.erase(&entry);
+}
+
+void Registry::arm() {
+  const std::int64_t next_us = due_.empty() || !services_.clients_may_come.is_open() ? INT64_MAX : due_.next_us();
+  if (next_us == armed_us_) return;
+  armed_us_ = next_us;
+  if (next_us == INT64_MAX) {
+    timer_.cancel();
+    return;
+  }
+  const std::int64_t wait_ms = (next_us - loop().now_us() + 999) / 1000;
+  timer_ = after(std::max<std::int64_t>(wait_ms, 0), [this] { fire(); });
+}
+
+void Registry::fire() {
+  constexpr std::size_t most = 200;  // many may have been due while the broker was down
+  const std::int64_t now_us = loop().now_us();
+  for (std::size_t i = 0; i < most && !due_.empty() && due_.next_us() <= now_us; ++i) {
+    Entry& entry = *due_.next();
+    Lasting& session = *entry.second.session;
+    if (session.is_over(now_us)) {
+      end(entry);
+      go_on(entry);
+      continue;
+    }
+    publish(*session.will);
+    session.will.reset();
+    store(entry, [](bool) {});
+    schedule(entry);
+  }
+  armed_us_ = INT64_MAX;
+  arm();
+}
+
+}  // namespace braid::mqtt

@@ -1,0 +1,340 @@
+// Braid, Apache-2.0.
+//
+// Sessions in the log of their shard, and the start from it: each registry reads the sessions of its shards, puts their
+// subscriptions in force, tells the queue host which queues there are, and then the other registries. When all have,
+// the loops let clients in: whatever is published from then on finds the sessions.
+#include <algorithm>
+
+#include "actors/log/health/health_watch.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/routing/shared_groups.hpp"
+#include "actors/sessions/client_registry.hpp"
+#include "model/internal_topics.hpp"
+#include "model/tenant.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::mqtt {
+
+namespace {
+constexpr std::int64_t kTickMs = 1000, kRetryMs = 1000;
+/// Subscriptions that are put in force at once.
+constexpr std::size_t kAtOnce = 500;
+/// Sessions that are taken out of what was read in one turn.
+constexpr std::size_t kAdoptedAtOnce = 200;
+/// Of one slice of a snapshot: among a million, no session is in any cache, and one sync answers many slices.
+constexpr std::size_t kSnapshotBuckets = 150;
+/// Behind a start the logs of all shards may be due.
+constexpr std::size_t kSnapshotsPerTick = 4;
+}  // namespace
+
+// -- writing ----------------------------------------------------------------------------------------------------------
+
+void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored) {
+  const bool waits = services_.settings.mqtt_protocol.session_durability != Durability::memory;
+  shard.log->put(this, std::move(changes), loop().wall_clock(), [stored, waits](Errc error) {
+    if (waits) stored(error == Errc::none);
+  });
+  if (!waits) stored(true);
+}
+
+StoredSession Registry::record_of(const Entry& entry) const {
+  const Lasting& session = *entry.second.session;
+  StoredSession record{entry.first, session.expiry_s, 0, session.will};
+  // Of a session that never ends it does not matter, so it is not written each time that its client comes and goes.
+  if (session.expiry_s != never_expires || session.will) record.away_since_ms = session.away_since_ms;
+  return record;
+}
+
+bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
+  Lasting& session = *entry.second.session;
+  Bytes record = encode_session(record_of(entry));
+  const std::uint64_t hash = std::hash<std::string_view>{}(record.view());
+  if (std::exchange(session.written, hash) == hash && session.storing == 0) return false;
+  ++session.storing;
+  put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::move(record)}},
+      [this, client_id = entry.first, number = session.number, stored = std::move(stored)](bool fine) {
+        if (Entry* known = find(client_id, number)) {
+          --known->second.session->storing;
+          if (!fine) known->second.session->written = 0;
+        }
+        stored(fine);
+      });
+  return true;
+}
+
+void Registry::look_after_logs(bool disk_is_low) {
+  if (!services_.clients_may_come.is_open()) return;
+  std::size_t begun = 0;
+  for (auto& shard : shards_) {
+    if (begun == kSnapshotsPerTick) return;
+    if (!shard || !(shard->log->snapshot_due() || (disk_is_low && shard->log->snapshot_makes_room()))) continue;
+    ++begun;
+    shard->log->snapshot(this, [this, &shard = *shard, place = SnapshotPlace()](StateSlice& slice) mutable {
+      return add_live(shard, place, slice);
+    });
+  }
+}
+
+bool Registry::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
+  // A table that has grown has its sessions in other places.
+  if (std::exchange(place.buckets, shard.clients.bucket_count()) != shard.clients.bucket_count()) {
+    place.bucket = 0;
+    place.client_id.clear();
+  }
+  for (std::size_t looked_at = 0; place.bucket < place.buckets; ++place.bucket) {
+    if (slice.is_full() || ++looked_at > kSnapshotBuckets) return true;
+    for (auto at = shard.clients.begin(place.bucket); at != shard.clients.end(place.bucket); ++at) {
+      if (!place.client_id.empty() && at->first != place.client_id) continue;
+      if (at->second.session && !add_live(*at, place, slice)) return true;
+      place.client_id.clear();
+    }
+    // Whoever was to go on with has gone: the others of the bucket once more.
+    if (!std::exchange(place.client_id, {}).empty()) --place.bucket;
+  }
+  return false;
+}
+
+bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& slice) {
+  const Lasting& session = *entry.second.session;
+  if (place.client_id.empty()) {
+    place.walk = {};
+    slice.add({encode_session_key({'S', session.number}), encode_session(record_of(entry))});
+    session.unreleased.each([&](PacketId id, const UnreleasedIds::Publish& publish) {
+      ByteWriter name(8);
+      name.u64(publish.name);
+      slice.add({encode_session_key({'I', session.number, {}, id}), name.finish()});
+    });
+  }
+  const bool complete = session.filters.walk(place.walk, [&](std::string_view filter, const char* note) {
+    if (slice.is_full()) return false;
+    slice.add(
+        {encode_session_key({'F', session.number, Bytes::copy(filter)}), Bytes::copy({note, subscription_note_bytes})});
+    return true;
+  });
+  if (!complete) place.client_id = entry.first;
+  return complete;
+}
+
+// -- the start --------------------------------------------------------------------------------------------------------
+
+void Registry::adopt_shards() {
+  tick_ = after(kTickMs, [this] { tick(); });
+  services_.when_disk_is_low.push_back(guard([this] { look_after_logs(true); }));
+  const auto topic = services_.directory.find(kSessionsTopic);
+  shards_.resize(topic ? topic->partitions.size() : 0);
+  for (std::size_t i = 0; i < shards_.size(); ++i) {
+    const auto& placement = topic->partitions[i];
+    if (services_.loop_of(placement.shard) != loop().index().value) continue;
+    auto& shard = shards_.at(placement.shard.value);
+    shard = std::make_unique<Shard>();
+    shard->id = placement.shard;
+    shard->partition = placement.id;
+    ++reading_;
+  }
+  // Others wait for this one as well.
+  ++reading_;
+  for (auto& shard : shards_)
+    if (shard) load(*shard);
+  read_one();
+}
+
+void Registry::tick() {
+  tick_ = after(kTickMs, [this] { tick(); });
+  for (auto& [entry, change] : std::exchange(unstored_ends_, {})) store_end(*entry, std::move(change));
+  look_after_logs(false);
+  services_.publish_names.trim(services_.expiry_clock.now());
+}
+
+void Registry::load(Shard& shard) {
+  shard.loading.clear();
+  shard.strange_records = 0;
+  shard.damaged = false;
+  shard.log = std::make_unique<StateLog>(services_.partitions, shard.partition, StateLog::in_each_shard());
+  const LogState log = services_.log_of(shard.id).state(shard.partition);
+  if (log.log_start == log.end) return loaded(shard);  // most shards of most brokers never had a session
+  shard.log->recover(
+      this, [this, &shard](const Bytes& key, const std::optional<Bytes>& value) { apply(shard, key, value); },
+      [this, &shard](const DamagedRange& range) {
+        shard.damaged = true;
+        report_damage(services_, shard.id, range);
+      },
+      [this, &shard](Errc error) {
+        if (error == Errc::none) return loaded(shard);
+        log::error("mqtt", "the sessions of shard {} cannot be read: {}; trying again", shard.id.value,
+                   to_string(error));
+        shard.retry = after(kRetryMs, [this, &shard] { load(shard); });
+      });
+}
+
+void Registry::apply(Shard& shard, const Bytes& bytes, const std::optional<Bytes>& value) {
+  const auto key = decode_session_key(bytes);
+  if (!key) {
+    ++shard.strange_records;
+    return;
+  }
+  shard.next_number = std::max(shard.next_number, session_queue_number(queue_of_session(key->session)) + 1);
+  if (key->kind == 'S' && !value) {
+    shard.loading.erase(key->session);
+    return;
+  }
+  Loading& loading = shard.loading[key->session];
+  if (!loading.session) {
+    loading.session = std::make_unique<Lasting>(services_.budget);
+    loading.session->number = key->session;
+  }
+  Lasting& session = *loading.session;
+  switch (key->kind) {
+    case 'S':
+      loading.record = decode_session(*value);
+      if (!loading.record) ++shard.strange_records;
+      session.written = std::hash<std::string_view>{}(value->view());
+      break;
+    case 'F':
+      if (!value) {
+        session.filters.erase(key->filter.view());
+      } else if (value->size() == subscription_note_bytes && session.filters.has_room_for(key->filter.view())) {
+        session.filters.insert(key->filter.view(), session.filters.empty() ? loop().random() : 0,
+                               subscription_note_bytes);
+        std::copy_n(value->view().data(), subscription_note_bytes, session.filters.note(key->filter.view()));
+      } else {
+        ++shard.strange_records;
+      }
+      break;
+    default:
+      if (value)
+        session.unreleased.insert(key->packet_id, {ByteReader(*value).u64(), true, true});
+      else
+        session.unreleased.erase(key->packet_id);
+  }
+}
+
+void Registry::loaded(Shard& shard) {
+  // What a newer version wrote must not be taken for nothing: the queues of unknown sessions are dropped.
+  if (shard.strange_records > 0) {
+    log::error("mqtt", "the sessions of shard {} have {} records that this version does not understand", shard.id.value,
+               shard.strange_records);
+    return quit(caf::make_error(caf::exit_reason::unhandled_exception));
+  }
+  if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
+  adopt_some(shard);
+}
+
+void Registry::adopt_some(Shard& shard) {
+  KeepSessionQueues kept{shard.id, {}, false, !shard.damaged};
+  for (std::size_t i = 0; i < kAdoptedAtOnce && !shard.loading.empty(); ++i) {
+    auto loading = shard.loading.extract(shard.loading.begin());
+    if (!loading.mapped().record) continue;
+    kept.queues.push_back(queue_of_session(loading.key()));
+    adopt(shard, std::move(loading.mapped()));
+  }
+  kept.last = shard.loading.empty();
+  if (kept.last) shard.loading.rehash(0);
+  ask(
+      this, services_.queues[loop().index().value], std::move(kept),
+      [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
+        if (!last) return adopt_some(shard);
+        shard.next_number = std::max(shard.next_number, reply.next_number);
+        services_.publish_names.load(services_.log_of(shard.id), services_.expiry_clock.now(),
+                                     guard([this](const std::vector<std::uint64_t>& names) {
+                                       names_.insert(names_.end(), names.begin(), names.end());
+                                       read_one();
+                                     }));
+      },
+      [this](caf::error reason) { quit(std::move(reason)); });
+}
+
+void Registry::adopt(Shard& shard, Loading loading) {
+  StoredSession& record = *loading.record;
+  auto [at, fresh] = shard.clients.try_emplace(record.client_id);
+  if (!fresh) {
+    // Its client began anew, and the broker ended before the old session was forgotten.
+    if (at->second.session->number > loading.session->number) return replaced_.push_back(std::move(loading.session));
+    std::erase(restoring_, &*at);
+    unschedule(*at);
+    count_away(-1);
+    replaced_.push_back(std::move(at->second.session));
+  } else {
+    ++services_.lasting_sessions->all;
+    ++services_.metrics.mqtt_sessions;
+  }
+  at->second.session = std::move(loading.session);
+  Lasting& session = *at->second.session;
+  session.expiry_s = record.expiry_s;
+  session.will = record.will;
+  session.is_away = true;
+  count_away(1);
+  // A client that was connected went when the broker did; nobody knows when that was, so its time begins now.
+  const std::int64_t now_ms = loop().wall_clock().value;
+  session.away_since_ms = record.away_since_ms != 0 ? std::min(record.away_since_ms, now_ms) : now_ms;
+  session.away_since_us = loop().now_us() - (now_ms - session.away_since_ms) * 1000;
+  session.filters.all_of([&](std::string_view filter) {
+    const SubscriptionNote note = read_note(session.filters.note(filter));
+    if (!note.retained_to_come) return true;
+    if (!session.retained) session.retained = std::make_unique<Fifo<RetainedCursor>>();
+    // Those that the keeper finds in its log, which have the mark 0. What is retained from now on waits in the queue.
+    session.retained->push_back({Bytes::copy(filter), {}, note.options.qos, note.options.subscription_identifier, 0});
+    return true;
+  });
+  store(*at, [](bool) {});
+  count_kept(*at);
+  schedule(*at);
+  if (!session.filters.empty()) restoring_.push_back(&*at);
+}
+
+void Registry::read_one() {
+  if (--reading_ == 0) subscribe_some();
+}
+
+void Registry::subscribe_some() {
+  std::vector<std::vector<braid::Subscribe>> by_router(services_.loops);
+  for (std::size_t room = kAtOnce; room != 0 && !restoring_.empty();) {
+    const std::string& client_id = restoring_.back()->first;
+    const Lasting& session = *restoring_.back()->second.session;
+    const bool whole = session.filters.walk(restored_so_far_, [&](std::string_view filter, const char* note) {
+      if (room == 0) return false;
+      --room;
+      auto& requests =
+          by_router[is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value];
+      if (requests.empty() || requests.back().session != session.number)
+        requests.push_back(
+            {session.number, client_number(client_id), false, {}, {}, false, tenant_number_of_client(client_id)});
+      requests.back().filters.emplace_back(Bytes::copy(filter), read_note(note).options);
+      return true;
+    });
+    if (!whole) break;
+    restoring_.pop_back();
+    restored_so_far_ = {};
+  }
+  missing_ = 1;
+  for (std::size_t router = 0; router < by_router.size(); ++router) {
+    if (by_router[router].empty()) continue;
+    ++missing_;
+    ask(
+        this, services_.routers[router],
+        RestoreSubscriptions{std::make_shared<std::vector<braid::Subscribe>>(std::move(by_router[router]))},
+        [this](const Subscribed&) { subscribed_one(); }, [this](caf::error reason) { quit(std::move(reason)); });
+  }
+  subscribed_one();
+}
+
+void Registry::subscribed_one() {
+  if (--missing_ != 0) return;
+  if (!restoring_.empty()) return loop().post(guard([this] { subscribe_some(); }));
+  restoring_.shrink_to_fit();
+  const SessionsRestored restored{std::exchange(names_, {})};
+  for (const auto& registry : services_.clients) send(registry, restored);
+}
+
+void Registry::restored(const SessionsRestored& told) {
+  services_.publish_names.know(told.names, services_.expiry_clock.now());
+  if (++registries_restored_ < services_.clients.size()) return;
+  services_.health->has_read("MQTT sessions");
+  services_.clients_may_come.open(loop());
+  for (const auto& session : std::exchange(replaced_, {})) {
+    if (!has_shared_filters(session->filters)) drop_record(*session);
+    forget(session);
+  }
+  arm();
+}
+
+}  // namespace braid::mqtt

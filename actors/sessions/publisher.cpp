@@ -1,0 +1,106 @@
+// Braid, Apache-2.0.
+#include "actors/sessions/publisher.hpp"
+
+#include <tuple>
+#include <utility>
+
+#include "model/murmur2.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::mqtt {
+
+namespace {
+/// A batch beyond this is sent on before more is added, so that no single batch holds up a loop.
+constexpr std::size_t kGoodBatchBytes = 1u << 20;
+}  // namespace
+
+const Publisher::Way& Publisher::way_of(std::string_view name) {
+  if (way_is_known_ && way_.name == name) return way_;
+  way_is_known_ = true;
+  way_.name = name;
+  way_.topic = services_.routes.topic_for(name, services_.directory);
+  if (way_.topic) {
+    const auto index = partition_for_key(name, static_cast<std::int32_t>(way_.topic->partitions.size()));
+    way_.partition = way_.topic->partition(PartitionIndex{index})->id;
+  } else {
+    way_.partition = PartitionId{};
+    way_.loops = services_.interest.loops(first_level(name));
+  }
+  return way_;
+}
+
+void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger& acknowledger, Receipt receipt,
+                    Timestamp now, const PublishOnce& once) {
+  const auto flags = static_cast<std::uint8_t>(static_cast<unsigned>(publish.qos) |
+                                               (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
+  acknowledger.expect(receipt);
+  const Way& way = way_of(topic);
+  if (!way.topic) {
+    if (way.loops.empty() && !publish.retain) return acknowledger.finish(receipt, ReasonCode::no_matching_subscribers);
+    live_loops_ |= way.loops;
+  } else if (publish.qos == QoS::at_most_once && services_.disk_space->low()) {
+    ++services_.metrics.mqtt_dropped;
+    return;
+  }
+  if (put(group_for(way.topic, way.partition), now, topic, publish, flags, receipt, once)) {
+    if (publish.retain) acknowledger.expect(receipt);
+    return;
+  }
+  if (!way.topic) return acknowledger.finish(receipt, ReasonCode::quota_exceeded);
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"topic", topic}}, "a message of {} bytes is refused: topic '{}' takes {}",
+                    publish.payload.size(), way.topic->name, way.topic->settings.max_message_bytes);
+  ++services_.metrics.mqtt_dropped;
+  acknowledger.finish(receipt, ReasonCode::packet_too_large);
+}
+
+Publisher::Group& Publisher::group_for(const TopicRef& topic, PartitionId partition) {
+  for (auto& group : groups_)
+    if (group.partition == partition && (group.topic == nullptr) == (topic == nullptr)) return group;
+  const std::size_t max_bytes =
+      topic ? static_cast<std::size_t>(topic->settings.max_message_bytes) : BatchBuilder::kMaxBatchBytes;
+  return groups_.emplace_back(topic, partition, max_bytes);
+}
+
+bool Publisher::put(Group& group, Timestamp now, std::string_view topic, const Publish& publish, std::uint8_t flags,
+                    Receipt receipt, const PublishOnce& once) {
+  // One that may be there already is judged alone.
+  if (!group.builder.empty() && (once.again || group.builder.bytes() > kGoodBatchBytes)) full_.push_back(seal(group));
+  if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties)) {
+    if (group.builder.empty()) return false;
+    full_.push_back(seal(group));
+    if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties)) return false;
+  }
+  group.flags.push_back(static_cast<char>(flags));
+  if (once.name != 0) {
+    group.names.resize(group.flags.size());
+    group.names.back() = once.name;
+  }
+  if (receipt != Acknowledger::none) group.receipts.push_back(receipt);
+  if (publish.retain) {
+    group.retains = true;
+    if (receipt != Acknowledger::none) group.retained.push_back(receipt);
+  }
+  if (once.again) {
+    full_.push_back(seal(group));
+    full_.back().once.again = true;
+  }
+  return true;
+}
+
+Publisher::Sealed Publisher::seal(Group& group) {
+  Sealed sealed;
+  sealed.topic = group.topic;
+  sealed.partition = group.partition;
+  std::tie(sealed.batch, sealed.flags) = group.builder.finish_with(group.flags);
+  if (!group.names.empty())
+    sealed.once.names =
+        Bytes::copy({reinterpret_cast<const char*>(group.names.data()), group.names.size() * sizeof(std::uint64_t)});
+  group.names.clear();
+  sealed.receipts = std::exchange(group.receipts, {});
+  sealed.retains = std::exchange(group.retains, false);
+  sealed.retained = std::exchange(group.retained, {});
+  group.flags.clear();
+  return sealed;
+}
+
+}  // namespace braid::mqtt

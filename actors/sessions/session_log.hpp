@@ -1,0 +1,50 @@
+// Braid, Apache-2.0.
+//
+// What of sessions with an expiry is in the log of their shard, as keys and values of a state log (`__sessions`):
+//
+//   'S' session              client identifier, expiry, since when its client is away, will
+//   'F' session filter       the options of a subscription, and whether its retained messages are still to be sent
+//   'I' session identifier   the name of a QoS 2 publish that was not released
+//
+// A session ends with its 'S'; what else the log has of it means nothing then. Numbers in keys are big-endian.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "actors/log/state_log.hpp"
+#include "actors/sessions/session_state.hpp"
+
+namespace braid::mqtt {
+
+struct StoredSession {
+  std::string client_id;
+  std::uint32_t expiry_s = 0;
+  /// Wall clock. 0: the client is connected, or it does not matter since nothing is due.
+  std::int64_t away_since_ms = 0;
+  std::shared_ptr<const WillMessage> will = {};  ///< of the connection, or waiting for its delay
+};
+
+struct SessionKey {
+  char kind = 0;  ///< one of the letters above
+  std::uint64_t session = 0;
+  Bytes filter = {};
+  PacketId packet_id = {};
+};
+Bytes encode_session_key(const SessionKey& key);
+/// Nothing for what is no key of ours.
+std::optional<SessionKey> decode_session_key(const Bytes& key);
+
+Bytes encode_session(const StoredSession& session);
+std::optional<StoredSession> decode_session(const Bytes& value);
+
+/// The options of a subscription in the few bytes that FilterSet keeps with its filter, and that are its value.
+inline constexpr std::uint8_t subscription_note_bytes = 5;
+struct SubscriptionNote {
+  SubscribeOptions options;
+  bool retained_to_come = false;
+};
+void write_note(const SubscriptionNote& note, char* to);
+SubscriptionNote read_note(const char* from);
+
+}  // namespace braid::mqtt

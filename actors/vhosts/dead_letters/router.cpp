@@ -1,0 +1,323 @@
+// Braid, Apache-2.0.
+#include "actors/vhosts/dead_letters/router.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/dead_letters/history.hpp"
+#include "actors/vhosts/dead_letters/part_arrivals.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/definitions/stored.hpp"
+#include "actors/vhosts/delays/interface.hpp"
+#include "actors/vhosts/message_record.hpp"
+#include "config/check.hpp"
+#include "model/batch_builder.hpp"
+#include "runtime/log.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid::amqp {
+
+namespace {
+
+constexpr std::size_t kDeadLetterBatchBytes = 1u << 20;
+
+/// One answer for all the batches that dead letters became.
+struct Routing {
+  /// One that has to arrive.
+  struct Letter {
+    PartArrivals::Letter where;
+    bool kept = false;                   ///< some queue has not taken it
+    std::vector<QueueId> taken_by = {};  ///< noted where there are several
+  };
+  Promise<DeadLettersRouted> promise;
+  std::size_t missing = 1;
+  bool done = true;
+  QueueId from;
+  DeadReason reason = DeadReason::rejected;
+  std::vector<Letter> letters;  ///< all of them, or none when what nobody takes is gone
+};
+
+class DeadLetterRouter : public Pinned<QueueListener::base> {
+ public:
+  DeadLetterRouter(caf::actor_config& config, Loop& loop, VhostServices& services)
+      : Pinned(config, loop), services_(services) {}
+  const char* name() const override { return "amqp-dead-letters"; }
+
+ protected:
+  behavior_type make_behavior() override {
+    return {[this](const QueueGone& gone) {
+              part_arrivals_.erase(gone.queue);
+              send(services_.amqp_definitions, gone);
+            },
+            [this](const DeadLetters& letters) { return route(letters); }};
+  }
+
+ private:
+  struct Target {
+    QueueId queue;
+    std::uint32_t loop = 0;
+  };
+  /// Consecutive messages that go to the same queues in the same way are one batch: their order stays.
+  struct Group {
+    std::vector<Target> targets;
+    std::uint8_t priority = 0;
+    bool persistent = false;
+
+    bool same(const Group& other) const {
+      return priority == other.priority && persistent == other.persistent &&
+             std::equal(targets.begin(), targets.end(), other.targets.begin(), other.targets.end(),
+                        [](const auto& a, const auto& b) { return a.queue == b.queue; });
+    }
+  };
+
+  caf::result<DeadLettersRouted> route(const DeadLetters& letters) {
+    auto routing = std::make_shared<Routing>();
+    routing->promise = Promise<DeadLettersRouted>(this);
+    routing->from = letters.queue;
+    routing->reason = letters.reason;
+    if (letters.keep)
+      for (const MessageRun& run : letters.runs)
+        for (std::uint32_t i = 0; i < run.count; ++i)
+          routing->letters.push_back({{run.priority, Offset(run.first.value + i)}});
+    const auto later = routing->promise.later();
+    if (const auto delayed = parse_delay_queue_name(letters.name)) {
+      go_on(letters, *delayed, routing);
+    } else {
+      if (!letters.keep)  // else each when it has arrived
+        for (const MessageRun& run : letters.runs) count(letters.reason, run.count);
+      bury(letters, routing);
+    }
+    flush(routing);
+    one_finished(*routing);
+    return later;
+  }
+
+  void count(DeadReason reason, std::uint64_t messages) {
+    LoopMetrics& metrics = services_.metrics;
+    (reason == DeadReason::rejected  ? metrics.amqp_dead_rejected
+     : reason == DeadReason::expired ? metrics.amqp_dead_expired
+     : reason == DeadReason::maxlen  ? metrics.amqp_dead_maxlen
+                                     : metrics.amqp_dead_delivery_limit) += messages;
+  }
+
+  void one_finished(Routing& routing) {
+    if (--routing.missing > 0) return;
+    DeadLettersRouted reply{routing.done, {}};
+    for (std::uint32_t place = 0; place < routing.letters.size(); ++place) {
+      const Routing::Letter& letter = routing.letters[place];
+      if (!letter.kept) {
+        part_arrivals_.erase(routing.from, letter.where);
+        continue;
+      }
+      reply.kept.push_back(place);
+      part_arrivals_.add(routing.from, letter.where, letter.taken_by);
+    }
+    count(routing.reason, routing.letters.size() - reply.kept.size());
+    routing.promise.deliver(std::move(reply));
+  }
+
+  /// What has to arrive waits while there is nobody for it; what has reached some of its queues is for the others.
+  void keep_or_narrow(Routing& routing, std::uint32_t place, std::vector<Target>& targets, std::string_view queue) {
+    Routing::Letter& letter = routing.letters[place];
+    if (const auto* takers = part_arrivals_.find(routing.from, letter.where)) {
+      std::erase_if(targets, [&](const Target& target) {
+        return std::find(takers->begin(), takers->end(), target.queue) != takers->end();
+      });
+    } else if (targets.empty()) {
+      letter.kept = true;
+      BRAID_LOG_LIMITED(warning, "amqp", {{"queue", queue}},
+                        "dead letters stay in their queue: no queue is there for them");
+    }
+  }
+
+  /// Without a dead-letter exchange a dead letter is just gone, as in RabbitMQ, unless it has to arrive.
+  void bury(const DeadLetters& letters, const std::shared_ptr<Routing>& routing) {
+    const auto name = parse_host_name(letters.name);
+    const auto definition = QueueDefinition::decode(letters.definition);
+    const auto vhost = name && definition ? services_.amqp.find(name->vhost) : nullptr;
+    if (!vhost) return;
+    const QueuePlace* source = vhost->find_queue(name->queue);
+    static const PolicyRules none;
+    const std::shared_ptr<const PolicyRules> rules = source ? source->rules : nullptr;
+    const auto target = dead_letter_target(*definition, rules ? *rules : none);
+    const auto exchange = target ? vhost->topology().find_exchange(target->exchange) : std::nullopt;
+    if (!exchange) {
+      for (Routing::Letter& letter : routing->letters) letter.kept = target.has_value();
+      return;
+    }
+    const Death death{name->queue, letters.reason, target->routing_key};
+    // A binding was checked when it was made, and so was the queue's own key. By the default exchange a message
+    // chooses its queues itself: not those that lead into topics.
+    const bool chooses = target->exchange.empty() && needs_login(services_.settings);
+    const auto is_barred = [&](const QueuePlace& to) {
+      return chooses && (to.exclusive_to == bridge_owner || (to.type == QueueType::stream && !target->routing_key));
+    };
+    for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
+      if (!history_.record(message, death, loop().wall_clock())) return;
+      MessageRecordEncoder::Publish publish;
+      publish.exchange = target->exchange;
+      publish.routing_key = death.new_routing_key.value_or(message.routing_key);
+      publish.properties = history_.encoded();
+      publish.body = std::span(&message.body, 1);
+      if (!death.new_routing_key) publish.bcc = message.bcc;
+      publish.dead_lettered = true;
+      std::vector<Target> targets;
+      Vhost& topology = vhost->topology();
+      const auto add = [&](const Routed& routed) {
+        for (const QueueNumber number : routed.queues)
+          if (!history_.is_cycle(topology.queue_name(number)) && !is_barred(vhost->place(number)))
+            targets.push_back(target_at(vhost->place(number)));
+      };
+      with_bcc(history_.properties(), publish.bcc, [&](const BasicProperties& properties) {
+        const Publication publication{publish.routing_key, properties};
+        const Routed routed = topology.route(*exchange, publication);
+        // A dead letter does not wait, wherever it is sent.
+        const std::vector<ExchangeNumber> delayed(routed.delayed.begin(), routed.delayed.end());
+        add(routed);
+        for (const ExchangeNumber each : delayed) add(topology.route_after_delay(each, publication));
+      });
+      if (letters.keep) keep_or_narrow(*routing, place, targets, name->queue);
+      append(publish, history_.properties(), std::move(targets), routing, place);
+    });
+  }
+
+  /// As if it were published now: its time to live begins, and "x-delay" says by its sign that it has waited.
+  void go_on(const DeadLetters& letters, const DelayQueue& waited, const std::shared_ptr<Routing>& routing) {
+    const auto vhost = services_.amqp.find(waited.vhost);
+    const auto exchange = vhost ? vhost->topology().find_exchange(waited.exchange) : std::nullopt;
+    if (!exchange) return;
+    for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
+      BasicProperties before, now;
+      if (decode_properties(message.properties, stored_limits, before)) return;
+      const std::string_view encoded =
+          with_header(message.properties, "x-delay", FieldValue::integer(-delay_ms(before)), scratch_);
+      if (decode_properties(encoded, stored_limits, now)) return;
+      MessageRecordEncoder::Publish publish;
+      publish.exchange = message.exchange;
+      publish.routing_key = message.routing_key;
+      publish.properties = encoded;
+      if (now.has(PropertyFlag::expiration) && parse_expiration(now.expiration)) publish.expiration = now.expiration;
+      publish.body = std::span(&message.body, 1);
+      publish.bcc = message.bcc;
+      publish.dead_lettered = message.dead_lettered;
+      std::vector<Target> targets;
+      with_bcc(now, message.bcc, [&](const BasicProperties& properties) {
+        for (const QueueNumber number :
+             vhost->topology().route_after_delay(*exchange, {message.routing_key, properties}).queues)
+          targets.push_back(target_at(vhost->place(number)));
+      });
+      append(publish, now, std::move(targets), routing, place);
+    });
+  }
+
+  static Target target_at(const QueuePlace& place) { return {place.queue, place.loop}; }
+
+  /// `each(message, place among them)`
+  template <class Each>
+  void for_each(const DeadLetters& letters, Each&& each) {
+    std::uint32_t place = 0;
+    for (const MessageRun& run : letters.runs) {
+      RunWalker walker(run);
+      RecordView record;
+      MessageRecord message;
+      while (walker.next(record)) {
+        reader_.read(record, message);
+        each(message, place++);
+      }
+    }
+  }
+
+  /// Routing sees "BCC", which is no part of the message any more.
+  template <class Route>
+  static void with_bcc(const BasicProperties& properties, const Array& bcc, Route&& route) {
+    if (bcc.empty()) return route(properties);
+    BasicProperties seen = properties;
+    TableWriter headers;
+    for (const Field& field : properties.headers) headers.put(field.name, field.value);
+    headers.put("BCC", FieldValue::array(bcc));
+    seen.headers = headers.table();
+    seen.set(PropertyFlag::headers);
+    route(seen);
+  }
+
+  void append(const MessageRecordEncoder::Publish& publish, const BasicProperties& properties,
+              std::vector<Target> targets, const std::shared_ptr<Routing>& routing, std::uint32_t place) {
+    if (targets.empty()) return;
+    std::sort(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue < b.queue; });
+    targets.erase(
+        std::unique(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue == b.queue; }),
+        targets.end());
+    Group group{std::move(targets), properties.priority, properties.persistent()};
+    if (!group_.same(group) || batch_.bytes() > kDeadLetterBatchBytes) flush(routing);
+    group_ = std::move(group);
+    encoder_.add(batch_, loop().wall_clock(), publish);
+    if (!routing->letters.empty()) places_.push_back(place);
+  }
+
+  /// What the queues of a loop have said of a batch of letters that have to arrive.
+  static void note_arrivals(Routing& routing, const std::vector<std::uint32_t>& places,
+                            const std::vector<QueueId>& queues, bool several, const Published& published) {
+    for (const QueueId queue : queues) {
+      std::size_t taken = places.size();
+      if (published.error != QueueErrc::none ||
+          std::find(published.unknown.begin(), published.unknown.end(), queue) != published.unknown.end())
+        taken = 0;
+      for (const auto& refusal : published.refused)
+        if (refusal.queue == queue) taken = std::min<std::size_t>(taken, refusal.from);
+      for (std::size_t i = 0; i < places.size(); ++i) {
+        Routing::Letter& letter = routing.letters[places[i]];
+        if (i >= taken)
+          letter.kept = true;
+        else if (several)
+          letter.taken_by.push_back(queue);
+      }
+    }
+  }
+
+  void flush(const std::shared_ptr<Routing>& routing) {
+    if (batch_.empty()) return;
+    const Bytes batch = batch_.finish();
+    const auto places = std::make_shared<const std::vector<std::uint32_t>>(std::exchange(places_, {}));
+    const bool several = group_.targets.size() > 1;
+    for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
+      PublishToQueues request{batch, {}, group_.priority, group_.persistent};
+      for (const Target& target : group_.targets)
+        if (target.loop == at) request.queues.push_back(target.queue);
+      if (request.queues.empty()) continue;
+      ++routing->missing;
+      // Where a queue refuses it for its length, or has gone, a letter that need not arrive is lost: "at most once".
+      const auto answered = [this, routing, places, several, queues = request.queues](const Published& published) {
+        if (!routing->letters.empty())
+          note_arrivals(*routing, *places, queues, several, published);
+        else if (published.error != QueueErrc::none)
+          routing->done = false;
+        one_finished(*routing);
+      };
+      ask(this, services_.queues[at], std::move(request), answered, [answered](const caf::error&) {
+        Published failed;
+        failed.error = QueueErrc::shutting_down;
+        answered(failed);
+      });
+    }
+    group_ = {};
+  }
+
+  VhostServices& services_;
+  MessageRecordReader reader_;
+  MessageRecordEncoder encoder_;
+  DeathHistory history_;
+  BatchBuilder batch_;
+  Group group_;
+  std::vector<std::uint32_t> places_;  ///< of the letters in the batch, when they have to arrive
+  PartArrivals part_arrivals_;
+  std::string scratch_;
+};
+
+}  // namespace
+
+QueueListener spawn_dead_letter_router(VhostServices& services) {
+  return spawn_on<DeadLetterRouter>(services.loop, services);
+}
+
+}  // namespace braid::amqp

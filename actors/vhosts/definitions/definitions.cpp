@@ -1,0 +1,410 @@
+// Braid, Apache-2.0.
+#include "actors/vhosts/definitions/definitions.hpp"
+
+#include <algorithm>
+
+#include "actors/vhosts/dead_letters/router.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/delays/interface.hpp"
+#include "actors/vhosts/topic_names.hpp"
+#include "cluster/catalog_service.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::amqp {
+
+namespace {
+
+constexpr std::int64_t kDefinitionsRetryMs = 1000;
+/// Of one command to the catalog, about.
+constexpr std::size_t kCommandBytes = 8u << 20;
+constexpr std::size_t kMaxVhostNameBytes = 255;
+
+std::string without_line_ends(const std::string& name) {
+  std::string clean;
+  std::copy_if(name.begin(), name.end(), std::back_inserter(clean), [](char c) { return c != '\r' && c != '\n'; });
+  return clean;
+}
+
+/// As it is kept: names without line ends, arguments in one order, and nobody's.
+DefineBinding clean(const DefineBinding& binding) {
+  DefineBinding cleaned = binding;
+  cleaned.source = without_line_ends(binding.source);
+  cleaned.destination = without_line_ends(binding.destination);
+  cleaned.arguments = Bytes::copy(in_order(Table(binding.arguments.view())));
+  return cleaned;
+}
+
+}  // namespace
+
+DefinitionsKeeper::DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
+                                     std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners,
+                                     TopicBridge bridge, std::vector<Definition> stored)
+    : Pinned(config, loop),
+      services_(services),
+      replicas_(std::move(replicas)),
+      listeners_(std::move(listeners)),
+      bridge_(std::move(bridge)),
+      stored_(std::move(stored)),
+      memory_(services.budget, MemoryOf::queues) {}
+
+DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, TopicBridge bridge,
+                                   std::vector<Definition> stored) {
+  std::vector<DefinitionReplica> replicas;
+  std::vector<QueueListener> listeners;
+  for (VhostServices* each : services) {
+    if (each != services.front()) replicas.push_back(spawn_definition_replica(each->loop, each->amqp));
+    listeners.push_back(spawn_dead_letter_router(*each));
+  }
+  auto definitions = spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas),
+                                                 std::move(listeners), std::move(bridge), std::move(stored));
+  for (VhostServices* each : services) {
+    each->amqp_definitions = definitions;
+    each->amqp_delays = spawn_delays(*each);
+  }
+  return definitions;
+}
+
+DefinitionsKeeper::behavior_type DefinitionsKeeper::make_behavior() {
+  find_queues();
+  return {
+      [this](const OpenVhost& request) { return restored_.when_open(this, request, &DefinitionsKeeper::open); },
+      [this](const DefineExchange& request) {
+        return restored_.when_open<DefineExchange, Defined>(this, request, &DefinitionsKeeper::define);
+      },
+      [this](const DropExchange& request) {
+        return restored_.when_open<DropExchange, Defined>(this, request, &DefinitionsKeeper::drop);
+      },
+      [this](const DefineBinding& request) { return restored_.when_open(this, request, &DefinitionsKeeper::bind); },
+      [this](const DropBinding& request) {
+        return restored_.when_open(this, request, &DefinitionsKeeper::change<DropBinding>);
+      },
+      [this](const DefineVhost& request) {
+        return restored_.when_open<DefineVhost, Defined>(this, request, &DefinitionsKeeper::define);
+      },
+      [this](const DropVhost& request) {
+        return restored_.when_open<DropVhost, Defined>(this, request, &DefinitionsKeeper::drop);
+      },
+      [this](const DefinePolicy& request) {
+        return restored_.when_open<DefinePolicy, Defined>(this, request, &DefinitionsKeeper::define);
+      },
+      [this](const DropPolicy& request) {
+        return restored_.when_open<DropPolicy, Defined>(this, request, &DefinitionsKeeper::drop);
+      },
+      [this](const DefineQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::declare); },
+      [this](const DropQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::remove); },
+      [this](const EmptyQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::purge); },
+      [this](const QueueGone& message) { gone(message); },
+  };
+}
+
+// -- batches ----------------------------------------------------------------------------------------------------------
+
+void DefinitionsKeeper::watch(VhostView& view) {
+  Vhost& topology = view.topology();
+  topology.watch({.binding_goes =
+                      [this, &topology](const Binding& binding) {
+                        const Destination to = binding.destination;
+                        const DefineBinding gone{topology.name(),
+                                                 to.is_exchange(),
+                                                 std::string(topology.exchange_name(binding.source)),
+                                                 std::string(to.is_exchange() ? topology.exchange_name(to.exchange())
+                                                                              : topology.queue_name(to.queue())),
+                                                 binding.key,
+                                                 Bytes::copy(binding.arguments),
+                                                 ConnectionNumber::none};
+                        count_binding(gone, false);
+                        if (topology.is_durable(binding)) next_.edits.push_back(forget(amqp::store(gone)));
+                      },
+                  .exchange_goes =
+                      [this, &topology](ExchangeNumber number) {
+                        const auto info = topology.info(number);
+                        if (!info.durable) return;
+                        DefineExchange exchange;
+                        exchange.vhost = topology.name();
+                        exchange.name = info.name;
+                        next_.edits.push_back(forget(amqp::store(exchange)));
+                      }});
+}
+
+void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new) {
+  if (binding.source != bridge_exchange || binding.vhost != default_vhost || binding.destination == bridge_queue)
+    return;
+  const auto filter = to_topic_filter(binding.key);
+  if (!filter) return;
+  const Bytes bytes = Bytes::copy(*filter);
+  // What is added and removed within one batch is neither.
+  const auto change = [&bytes](std::vector<Bytes>& list, std::vector<Bytes>& opposite) {
+    if (std::erase(opposite, bytes) == 0) list.push_back(bytes);
+  };
+  auto& count = topic_filters_[*filter];
+  if (is_new) {
+    if (count++ == 0) change(next_filters_.add, next_filters_.remove);
+  } else if (--count == 0) {
+    topic_filters_.erase(*filter);
+    change(next_filters_.remove, next_filters_.add);
+  }
+}
+
+Refusal DefinitionsKeeper::apply(DefinitionChange change) {
+  auto refused = services_.amqp.apply(change);
+  if (!refused && !replicas_.empty()) next_.changes.push_back(std::move(change));
+  return refused;
+}
+
+void DefinitionsKeeper::when_everywhere(Answer answer) {
+  next_.answers.push_back(std::move(answer));
+  schedule();
+}
+
+void DefinitionsKeeper::schedule() {
+  if (busy_ || scheduled_) return;
+  scheduled_ = true;
+  loop().at_turn_end(guard([this] {
+    scheduled_ = false;
+    if (!busy_ && !next_.empty()) start_batch();
+  }));
+}
+
+void DefinitionsKeeper::start_batch() {
+  busy_ = true;
+  count_memory();
+  storing_failed_ = false;
+  retry_.cancel();
+  now_ = std::exchange(next_, {});
+  parts_missing_ = 1;
+  if (!now_.changes.empty()) {
+    const auto changes = std::make_shared<const std::vector<DefinitionChange>>(std::move(now_.changes));
+    parts_missing_ += replicas_.size();
+    // A loop that is gone has nobody left who could ask it.
+    for (const auto& replica : replicas_)
+      ask(
+          this, replica, DefinitionsChanged{changes}, [this](const DefinitionsSeen&) { one_finished(); },
+          [this](const caf::error&) { one_finished(); });
+  }
+  if (!next_filters_.add.empty() || !next_filters_.remove.empty()) {
+    ++parts_missing_;
+    ask(
+        this, bridge_, std::exchange(next_filters_, {}), [this](const TopicFiltersSet&) { one_finished(); },
+        [this](const caf::error&) { one_finished(); });
+  }
+  std::vector<DefinitionEdit> part;
+  std::size_t bytes = 0;
+  for (const auto& edit : now_.edits) {
+    part.push_back(edit);
+    bytes += edit.key.size() + (edit.value ? edit.value->size() : 0);
+    if (bytes < kCommandBytes) continue;
+    store(std::exchange(part, {}));
+    bytes = 0;
+  }
+  if (!part.empty()) store(std::move(part));
+  one_finished();
+}
+
+void DefinitionsKeeper::store(std::vector<DefinitionEdit> edits) {
+  ++parts_missing_;
+  ask(
+      this, services_.catalog, AlterDefinitions{std::move(edits)},
+      [this](const DefinitionsAltered& altered) {
+        if (altered.error != Errc::none) {
+          log::error("amqp", "definitions were not stored and are kept for another try: {}", altered.reason);
+          storing_failed_ = true;
+        }
+        one_finished();
+      },
+      [this](const caf::error&) {
+        storing_failed_ = true;
+        one_finished();
+      });
+}
+
+void DefinitionsKeeper::one_finished() {
+  if (--parts_missing_ == 0) finish_batch();
+}
+
+/// What was not stored is in force nevertheless, as its askers are told, and will be stored with the next batch: edits
+/// may be repeated.
+void DefinitionsKeeper::finish_batch() {
+  const Batch batch = std::exchange(now_, {});
+  const bool stored = !storing_failed_;
+  if (!stored) {
+    next_.edits.insert(next_.edits.begin(), batch.edits.begin(), batch.edits.end());
+    retry_ = after(kDefinitionsRetryMs, [this] {
+      if (!busy_) start_batch();
+    });
+  }
+  busy_ = false;
+  for (const auto& answer : batch.answers) answer(stored);
+  if (!next_.answers.empty() || !next_.changes.empty() || (stored && !next_.edits.empty())) schedule();
+}
+
+// -- virtual hosts, exchanges, bindings -------------------------------------------------------------------------------
+
+Refusal DefinitionsKeeper::check_limit(std::string_view verb, std::string_view kind, const std::string& name,
+                                       std::string_view counted, const VhostView& view, std::size_t there,
+                                       std::size_t limit) const {
+  if (there < limit) return check_memory(verb, kind, name);
+  return TopologyError{ReplyCode::precondition_failed, "cannot " + std::string(verb) + " " + std::string(kind) + " '" +
+                                                           name + "': " + std::string(counted) + " limit in vhost '" +
+                                                           view.name() + "' (" + std::to_string(limit) +
+                                                           ") is reached"};
+}
+
+Refusal DefinitionsKeeper::check_memory(std::string_view verb, std::string_view kind, const std::string& name) const {
+  if (!memory_.is_full()) return {};
+  return TopologyError{ReplyCode::precondition_failed,
+                       "cannot " + std::string(verb) + " " + std::string(kind) + " '" + name +
+                           "': definitions take all of limits.memory_budget_bytes that they may"};
+}
+
+void DefinitionsKeeper::count_memory() {
+  std::size_t bytes = 0;
+  services_.amqp.for_each([&](const VhostView& view) { bytes += view.memory_bytes(); });
+  memory_.set(bytes * services_.loops);
+}
+
+std::size_t DefinitionsKeeper::own_objects(const VhostView& view) {
+  return view.find_queue(bridge_queue) ? 1 : 0;
+}
+
+void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise) {
+  if (!services_.amqp.find(request.name)) return promise.deliver({no_vhost(request.name)});
+  answer_later(std::move(promise), Defined{});
+}
+
+/// For what needs nothing but to be applied.
+template <class Request>
+void DefinitionsKeeper::change(const Request& request, Promise<Defined> promise) {
+  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
+  answer_later(std::move(promise), Defined{});
+}
+
+void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> promise) {
+  DefineExchange exchange = request;
+  exchange.name = without_line_ends(request.name);
+  exchange.arguments = request.arguments.compact();
+  const auto view = services_.amqp.find(request.vhost);
+  const bool is_new = view && !view->topology().find_exchange(exchange.name);
+  if (is_new)
+    if (auto full = check_limit("declare", "exchange", exchange.name, "exchange", *view,
+                                view->topology().declared_exchanges(), services_.settings.amqp_protocol.max_exchanges))
+      return promise.deliver({std::move(full)});
+  if (auto refused = apply({exchange})) return promise.deliver({std::move(refused)});
+  if (!is_new) return answer_later(std::move(promise), Defined{});
+  if (exchange.durable) next_.edits.push_back(amqp::store(exchange));
+  const auto held = std::make_shared<Promise<Defined>>(std::move(promise));
+  find_policies(exchange.vhost, exchange.name, std::nullopt, [this, exchange, held](const PolicySearch& search) {
+    if (const std::string alternate = alternate_of(search); !alternate.empty())
+      apply({SetAlternateExchange{exchange.vhost, exchange.name, alternate}});
+    answer_later(std::move(*held), Defined{});
+  });
+}
+
+void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promise) {
+  const auto view = services_.amqp.find(request.vhost);
+  if (!view) return promise.deliver({no_vhost(request.vhost)});
+  if (auto refused = view->topology().check_delete(request.name, request.if_unused))
+    return promise.deliver({std::move(refused)});
+  // One with very many bindings goes in parts, some a turn.
+  const auto number = view->topology().find_exchange(without_line_ends(request.name));
+  if (!number || view->topology().bindings_of_exchange(*number) <= Vhost::bindings_at_once)
+    return change(request, std::move(promise));
+  apply({TrimBindings{request.vhost, true, without_line_ends(request.name)}});
+  schedule();
+  loop().post(guard([this, request, held = std::make_shared<Promise<Defined>>(std::move(promise))] {
+    drop(request, std::move(*held));
+  }));
+}
+
+void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
+  const DefineBinding binding = clean(request);
+  const auto view = services_.amqp.find(binding.vhost);
+  const std::size_t before = view ? view->topology().bindings() : 0;
+  if (view && view->topology().is_missing(binding.to_exchange, binding.destination, binding.source, binding.key,
+                                          Table(binding.arguments.view())))
+    if (auto full = check_limit("bind", binding.to_exchange ? "exchange" : "queue", binding.destination, "binding",
+                                *view, before - own_objects(*view), services_.settings.amqp_protocol.max_bindings))
+      return promise.deliver({std::move(full)});
+  if (auto refused = apply({binding})) return promise.deliver({std::move(refused)});
+  const Vhost& topology = view->topology();
+  if (topology.bindings() > before) count_binding(binding, true);
+  const auto durable_exchange = [&](const std::string& name) {
+    return topology.info(*topology.find_exchange(name)).durable;
+  };
+  const bool durable = durable_exchange(binding.source) &&
+                       (binding.to_exchange ? durable_exchange(binding.destination)
+                                            : topology.is_durable(*topology.find_queue(binding.destination)));
+  if (durable) next_.edits.push_back(amqp::store(binding));
+  answer_later(std::move(promise), Defined{});
+}
+
+void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> promise) {
+  if (request.name.empty() || request.name.size() > kMaxVhostNameBytes || request.name.find('\0') != std::string::npos)
+    return promise.deliver({TopologyError{ReplyCode::precondition_failed,
+                                          "the name of a vhost has 1 to 255 bytes and no zero among them"}});
+  const auto there = services_.amqp.find(request.name);
+  if (!there)
+    if (auto full = check_memory("add", "vhost", request.name)) return promise.deliver({std::move(full)});
+  if (!there || there->definition() != request) {
+    apply({request});
+    if (!there) watch(*services_.amqp.find(request.name));
+    next_.edits.push_back(amqp::store(request));
+  }
+  answer_later(std::move(promise), Defined{});
+}
+
+/// A virtual host that is not to be found any more, while what was in it goes.
+struct DefinitionsKeeper::VhostEnd {
+  std::shared_ptr<VhostView> view;
+  Promise<Defined> promise;
+  std::uint32_t queue = 0, binding = 0, exchange = 0;  ///< the next of each
+};
+
+/// Its queues go at their hosts, and with them what they hold; whoever is connected finds it deleted.
+void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise) {
+  const auto view = services_.amqp.find(request.name);
+  if (!view) return promise.deliver({no_vhost(request.name)});
+  if (request.name == default_vhost)
+    return promise.deliver(
+        {TopologyError{ReplyCode::precondition_failed, "vhost '/' stays: there AMQP meets topics and MQTT"}});
+  for (const bool of_operator : {false, true})
+    for (const auto& [name, policy] : view->policies(of_operator))
+      next_.edits.push_back(forget(amqp::store(policy->definition())));
+  apply({request});
+  const auto end = std::make_shared<VhostEnd>(VhostEnd{view, std::move(promise)});
+  if (drop_some(*end)) return;
+  // Another one of its name must not come before all of this one has gone.
+  restored_.go_on(this, [this, end] {
+    schedule();
+    return drop_some(*end);
+  });
+}
+
+bool DefinitionsKeeper::drop_some(VhostEnd& end) {
+  const VhostView& view = *end.view;
+  Vhost& topology = end.view->topology();
+  std::uint32_t left = Vhost::bindings_at_once;
+  for (; end.queue < view.queue_numbers(); ++end.queue) {
+    const auto number = static_cast<QueueNumber>(end.queue);
+    const QueuePlace& place = view.place(number);
+    if (place.queue.value == 0) continue;
+    if (left-- == 0) return false;
+    if (place.type == QueueType::stream)
+      drop_own_topic(stream_topic(view.name(), topology.queue_name(number)), [](const Refusal&) {});
+    // Nobody waits for the answer, and CAF takes the longer to find an answer's place the more are missing.
+    tell_from_outside(services_.queues[place.loop], DeleteQueue{place.queue});
+  }
+  if (topology.each_binding_of(end.binding, left, topology.watcher().binding_goes)) return false;
+  for (; end.exchange < topology.exchange_numbers(); ++end.exchange) {
+    const auto number = static_cast<ExchangeNumber>(end.exchange);
+    if (!topology.is_in_use(number)) continue;
+    if (left-- == 0) return false;
+    const std::string_view name = topology.exchange_name(number);
+    if (!name.empty() && !name.starts_with("amq.")) topology.watcher().exchange_goes(number);
+  }
+  topology.watch({});
+  next_.edits.push_back(forget(amqp::store(DefineVhost{view.name()})));
+  answer_later(std::move(end.promise), Defined{});
+  return true;
+}
+
+}  // namespace braid::amqp

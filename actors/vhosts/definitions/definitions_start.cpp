@@ -1,0 +1,170 @@
+// Braid, Apache-2.0.
+//
+// What was there before: virtual hosts and exchanges from the catalog, queues from their hosts, which policies apply to
+// them, then what connects them. Requests wait until all of it is in force on every loop.
+#include <unordered_set>
+
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/delays/interface.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::amqp {
+
+/// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them.
+void DefinitionsKeeper::find_queues() {
+  answers_missing_ = services_.queues.size() + 1;
+  for (const auto& host : services_.queues)
+    ask(
+        this, host, DescribeQueues{}, [this](const QueuesDescribed& described) { found(described); },
+        [this](const caf::error&) { found({}); });
+  found({});
+}
+
+void DefinitionsKeeper::found(const QueuesDescribed& described) {
+  for (const auto& queue : described.queues)
+    if (queue.owner == QueueOwner::amqp && !parse_delay_queue_name(queue.name)) found_.push_back(queue);
+  if (--answers_missing_ == 0) restore();
+}
+
+void DefinitionsKeeper::restore() {
+  restore_stored(false);
+  restore_queues();
+  restore_policies();
+}
+
+void DefinitionsKeeper::restore_stored(bool bindings) {
+  for (const auto& each : stored_) {
+    if ((each.kind == DefinitionKind::amqp_binding) != bindings) continue;
+    auto change = load(each);
+    const DefinitionChange copy = change.value_or(DefinitionChange{});
+    const Refusal refused = change ? apply(std::move(*change)) : TopologyError{};
+    if (!refused) {
+      if (const auto* binding = std::get_if<DefineBinding>(&copy.what)) count_binding(*binding, true);
+      continue;
+    }
+    // A binding of a queue that is not there any more; anything else would be damage that the catalog cannot see.
+    if (!bindings) log::error("amqp", "a stored definition was refused: {}", refused->text);
+    next_.edits.push_back({each.kind, each.key, std::nullopt});
+  }
+}
+
+void DefinitionsKeeper::restore_queues() {
+  const std::string bridge_name = host_name(default_vhost, bridge_queue);
+  for (const auto& queue : found_) {
+    if (queue.name == bridge_name) continue;
+    const auto name = parse_host_name(queue.name);
+    const auto definition = QueueDefinition::decode(queue.definition);
+    const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+    const auto rules = view && definition ? check_queue(*definition, queue.name, false)
+                                          : Result<QueueRules, TopologyError>(Unexpected{TopologyError{}});
+    const auto loop_index = static_cast<std::uint32_t>(queue_loop(services_, queue.name));
+    if (!rules) {
+      log::warning("amqp", "a queue that belongs to no virtual host is deleted");
+      ask(
+          this, services_.queues[loop_index], DeleteQueue{queue.queue}, [](const QueueEmptied&) {},
+          [](const caf::error&) {});
+      continue;
+    }
+    QueuePlace place{queue.queue,
+                     loop_index,
+                     rules->settings.max_priority,
+                     rules->type,
+                     definition->durable,
+                     definition->auto_delete,
+                     rules->settings.single_active_consumer,
+                     connection_number(queue.exclusive_to),
+                     consumer_timeout_ms_of(*definition)};
+    apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
+    if (place.type == QueueType::stream)
+      send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});
+    if (definition->owns_topic) own_topics_.insert(stream_topic(name->vhost, name->queue));
+  }
+}
+
+void DefinitionsKeeper::restore_policies() {
+  const auto missing = std::make_shared<std::size_t>(1);
+  const auto one_less = [this, missing] {
+    if (--*missing == 0) finish_restore();
+  };
+  services_.amqp.for_each([&](const VhostView& view) {
+    if (view.policies(false).empty() && view.policies(true).empty()) return;
+    ++*missing;
+    refresh_names(view.name(), [one_less](const Refresh&) { one_less(); });
+  });
+  one_less();
+}
+
+void DefinitionsKeeper::finish_restore() {
+  // A policy may have been stored and the process ended before its queues had the new rules.
+  for (const auto& queue : found_)
+    if (const auto wanted = wanted_settings(queue); wanted && *wanted != queue.settings)
+      ask(
+          this, services_.queues[queue_loop(services_, queue.name)], ChangeQueue{queue.queue, *wanted},
+          [](const QueueChanged&) {}, [](const caf::error&) {});
+  restore_stored(true);
+  if (!stored_.empty() || !found_.empty())
+    log::info("amqp", "{} definitions and {} queues restored", stored_.size() - next_.edits.size(), found_.size());
+  stored_ = std::vector<Definition>();
+  found_ = std::vector<QueueDescription>();
+  services_.amqp.for_each([this](VhostView& view) { watch(view); });
+  start_bridge();
+}
+
+/// amq.topic leads to the bridge before anybody can publish to it.
+void DefinitionsKeeper::start_bridge() {
+  if (services_.queues.empty()) return get_ready();
+  DeclareQueue request;
+  request.name = host_name(default_vhost, bridge_queue);
+  request.definition = QueueDefinition{true, false, false, {}}.encode();
+  const auto host = static_cast<std::uint32_t>(queue_loop(services_, request.name));
+  ask(
+      this, services_.queues[host], std::move(request),
+      [this, host](const QueueDeclared& declared) { bridge_declared(declared, host); },
+      [this](const caf::error&) { get_ready(); });
+}
+
+void DefinitionsKeeper::bridge_declared(const QueueDeclared& declared, std::uint32_t host) {
+  if (declared.error != QueueErrc::none) {
+    log::error("amqp", "amq.topic does not reach MQTT and topics: its queue could not be declared");
+    return get_ready();
+  }
+  QueuePlace place;
+  place.queue = declared.queue;
+  place.loop = host;
+  place.exclusive_to = bridge_owner;
+  const std::string vhost(default_vhost), queue(bridge_queue);
+  apply({AddQueue{vhost, queue, place}});
+  apply({DefineBinding{vhost, false, std::string(bridge_exchange), queue, "#", {}, bridge_owner}});
+  send(bridge_, StartBridge{declared.queue, host, {}});
+  get_ready();
+}
+
+void DefinitionsKeeper::get_ready() {
+  when_everywhere([this](bool) {
+    listen();
+    restored_.open(this);
+  });
+}
+
+/// From now on hosts tell when a queue goes; what went since they were asked is missing in the answer.
+void DefinitionsKeeper::listen() {
+  for (std::size_t at = 0; at < services_.queues.size(); ++at)
+    ask(
+        this, services_.queues[at], ListenToQueues{QueueOwner::amqp, listeners_[at]},
+        [this, at](const QueuesDescribed& described) {
+          std::unordered_set<QueueId> there;
+          for (const auto& queue : described.queues) there.insert(queue.queue);
+          std::vector<QueueGone> missing;
+          services_.amqp.for_each([&](VhostView& view) {
+            view.for_each_queue([&](std::string_view queue, const QueuePlace& place) {
+              if (place.loop == at && !there.contains(place.queue))
+                missing.push_back({place.queue, host_name(view.name(), queue), QueueOwner::amqp});
+            });
+          });
+          for (const auto& each : missing) gone(each);
+        },
+        [](const caf::error&) {});
+}
+
+}  // namespace braid::amqp

@@ -1,0 +1,104 @@
+// Braid, Apache-2.0.
+//
+// Streams: queues on their way to the topic of their name. A declaration makes the topic when there is none, with what
+// its arguments say of retention; one that is there stays as it is. Messages are routed to the queue like to any other,
+// so a confirmed one reaches its topic whatever happens, and the bridge (actors/topic_bridge) carries them there.
+#include <algorithm>
+
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/interval.hpp"
+
+namespace braid::amqp {
+
+namespace {
+
+/// A record has the headers of its message, at most 1 MiB, twice.
+constexpr std::int64_t kMaxHeaderBytes = 4ll << 20;
+
+/// As a stream is in RabbitMQ: one log, which keeps everything unless it is told otherwise.
+NewTopic topic_of(const std::string& name, const Table& arguments, const Settings& settings) {
+  NewTopic topic;
+  topic.name = name;
+  topic.config["retention.ms"] = "-1";
+  topic.config["retention.bytes"] = "-1";
+  if (const auto age = arguments.find("x-max-age"))
+    topic.config["retention.ms"] = std::to_string(parse_interval_ms(age->as_text()).value_or(-1));
+  if (const auto bytes = arguments.find("x-max-length-bytes"))
+    topic.config["retention.bytes"] = std::to_string(bytes->as_integer());
+  // What the session takes, the topic has to take.
+  const auto largest = static_cast<std::int64_t>(settings.amqp_protocol.max_message_bytes) + kMaxHeaderBytes;
+  topic.config["max.message.bytes"] =
+      std::to_string(std::max<std::int64_t>(largest, settings.topic_defaults.max_message_bytes));
+  return topic;
+}
+
+TopologyError topic_problem(const std::string& queue, Errc error, const std::string& reason) {
+  const bool refused =
+      error == Errc::invalid_topic_name || error == Errc::invalid_setting || error == Errc::invalid_partitions;
+  return {refused ? ReplyCode::precondition_failed : ReplyCode::internal_error,
+          "no topic for stream queue '" + queue + "': " + (reason.empty() ? std::string(to_string(error)) : reason)};
+}
+
+}  // namespace
+
+void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQueue to_host,
+                                       Promise<QueueDefined> promise) {
+  const DefineQueue& request = declaration.request;
+  const auto refuse = [](Promise<QueueDefined>& to, TopologyError error) {
+    to.deliver({std::move(error), {}, {}, 0, 0});
+  };
+  const std::string topic_name = stream_topic(request.vhost, request.name);
+  const VhostView* owner = services_.amqp.stream_owner(topic_name);
+  if (owner && owner->name() != request.vhost)
+    return refuse(promise, {ReplyCode::precondition_failed,
+                            "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
+                                topic_name + "' is that of a stream in vhost '" + owner->name() + "'"});
+  if (const TopicRef topic = services_.directory.find(topic_name)) {
+    if (topic->internal)
+      return refuse(promise, {ReplyCode::access_refused, "topic '" + topic_name + "' is the broker's own"});
+    return declare_at_host(declaration, std::move(to_host), std::move(promise));
+  }
+  CreateTopics create;
+  create.topics.push_back(topic_of(topic_name, declaration.wanted.table(), services_.settings));
+  const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
+  ask(
+      this, services_.catalog, std::move(create),
+      [this, declaration, to_host = std::move(to_host), held, refuse](const TopicsApplied& applied) {
+        Errc error = applied.error;
+        std::string reason = applied.reason;
+        if (error == Errc::none && !applied.topics.empty()) {
+          error = applied.topics.front().error;
+          reason = applied.topics.front().reason;
+        }
+        if (error != Errc::none && error != Errc::topic_exists)
+          return refuse(*held, topic_problem(declaration.request.name, error, reason));
+        Declaration made = declaration;
+        made.wanted.owns_topic = error == Errc::none;
+        DeclareQueue queue = to_host;
+        if (!queue.passive) queue.definition = made.wanted.encode();
+        declare_at_host(made, std::move(queue), std::move(*held));
+      },
+      [held, refuse](const caf::error&) {
+        refuse(*held, {ReplyCode::internal_error, "the node is shutting down"});
+      });
+}
+
+/// Its queue is gone; with it goes the topic that was made for it.
+void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped) {
+  if (own_topics_.erase(topic) == 0) return dropped({});
+  DeleteTopics drop;
+  drop.topics.push_back({topic, {}});
+  ask(
+      this, services_.catalog, std::move(drop),
+      [topic, dropped](const TopicsApplied& applied) {
+        Errc error = applied.error;
+        if (error == Errc::none && !applied.topics.empty()) error = applied.topics.front().error;
+        if (error == Errc::none || error == Errc::unknown_topic) return dropped({});
+        dropped(topic_problem(topic, error, applied.reason));
+      },
+      [dropped](const caf::error&) {
+        dropped(TopologyError{ReplyCode::internal_error, "the node is shutting down"});
+      });
+}
+
+}  // namespace braid::amqp

@@ -1,0 +1,179 @@
+// Braid, Apache-2.0.
+//
+// The definitions as one loop has them. Every loop applies the same changes in the same order, so all of them route
+// alike.
+#include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+
+namespace braid::amqp {
+
+namespace {
+
+std::string queue_in(std::string_view name, const std::string& vhost) {
+  return "queue '" + std::string(name) + "' in vhost '" + vhost + "'";
+}
+
+}  // namespace
+
+TopologyError VhostView::no_queue(std::string_view name) const {
+  return {ReplyCode::not_found, "no " + queue_in(name, this->name())};
+}
+
+TopologyError VhostView::locked(std::string_view name) const {
+  return {ReplyCode::resource_locked,
+          "cannot obtain exclusive access to locked " + queue_in(name, this->name()) +
+              ". It could be originally declared on another connection or the exclusive property value "
+              "does not match that of the original declaration."};
+}
+
+Refusal VhostView::check_access(std::string_view name, const QueuePlace& place, ConnectionNumber who) const {
+  return place.usable_by(who) ? Refusal() : locked(name);
+}
+
+std::size_t VhostView::memory_bytes() const {
+  std::size_t bytes = sizeof(*this) + topology_.memory_bytes() + topology_.queues() * sizeof(QueuePlace);
+  for (const PolicyMap& policies : policies_)
+    for (const auto& [name, policy] : policies)
+      bytes += sizeof(Policy) + policy->definition().pattern.size() + policy->definition().definition.size();
+  return bytes;
+}
+
+VhostDirectory::VhostDirectory(std::uint64_t seed) : seed_(seed) {
+  apply({DefineVhost{std::string(default_vhost)}});
+}
+
+std::string stream_topic(std::string_view vhost, std::string_view queue) {
+  if (vhost == default_vhost) return std::string(queue);
+  std::string topic(vhost);
+  topic += '.';
+  topic += queue;
+  return topic;
+}
+
+const VhostView* VhostDirectory::stream_owner(std::string_view topic) const {
+  for (const auto& [name, vhost] : vhosts_) {
+    std::string_view queue = topic;
+    if (name != default_vhost) {
+      if (!topic.starts_with(name) || topic.size() <= name.size() + 1 || topic[name.size()] != '.') continue;
+      queue.remove_prefix(name.size() + 1);
+    }
+    const QueuePlace* place = vhost->find_queue(queue);
+    if (place && place->type == QueueType::stream) return vhost.get();
+  }
+  return nullptr;
+}
+
+std::shared_ptr<VhostView> VhostDirectory::find(std::string_view vhost) const {
+  const auto found = vhosts_.find(vhost);
+  return found == vhosts_.end() ? nullptr : found->second;
+}
+
+namespace {
+
+/// Changes of what is in one virtual host.
+class Applier {
+ public:
+  Applier(Vhost& topology, std::vector<QueuePlace>& places, std::array<PolicyMap, 2>& policies)
+      : topology_(topology), places_(places), policies_(policies) {}
+
+  Refusal operator()(const DefineExchange& change) {
+    return topology_.declare_exchange({.name = change.name,
+                                       .type = change.type,
+                                       .durable = change.durable,
+                                       .auto_delete = change.auto_delete,
+                                       .internal = change.internal,
+                                       .arguments = Table(change.arguments.view())});
+  }
+  Refusal operator()(const DropExchange& change) { return topology_.delete_exchange(change.name, change.if_unused); }
+  Refusal operator()(const DefineBinding& change) {
+    const Table arguments(change.arguments.view());
+    if (change.to_exchange) return topology_.bind_exchange(change.destination, change.source, change.key, arguments);
+    return topology_.bind_queue(change.destination, change.source, change.key, arguments, change.who);
+  }
+  Refusal operator()(const DropBinding& change) {
+    const Table arguments(change.arguments.view());
+    if (change.to_exchange) return topology_.unbind_exchange(change.destination, change.source, change.key, arguments);
+    return topology_.unbind_queue(change.destination, change.source, change.key, arguments, change.who);
+  }
+  Refusal operator()(const AddQueue& change) {
+    // What is declared exclusive is gone after a restart, however durable it was called.
+    const bool durable = change.place.durable && change.place.exclusive_to == ConnectionNumber::none;
+    const auto number = static_cast<std::size_t>(topology_.add_queue(change.name, durable, change.place.exclusive_to));
+    if (number >= places_.size()) places_.resize(number + 1);
+    places_[number] = change.place;
+    return {};
+  }
+  Refusal operator()(const RemoveQueue& change) {
+    if (const auto number = topology_.find_queue(change.name)) {
+      places_[static_cast<std::size_t>(*number)] = {};
+      topology_.remove_queue(*number);
+    }
+    return {};
+  }
+
+  Refusal operator()(const DefinePolicy& change) {
+    auto policy = Policy::make(change);
+    if (!policy) return TopologyError{ReplyCode::precondition_failed, policy.error()};
+    policies_[change.of_operator ? 1 : 0][change.name] = std::move(*policy);
+    return {};
+  }
+  Refusal operator()(const DropPolicy& change) {
+    if (policies_[change.of_operator ? 1 : 0].erase(change.name) > 0) return {};
+    return TopologyError{ReplyCode::not_found, (change.of_operator ? "no operator policy '" : "no policy '") +
+                                                   change.name + "' in vhost '" + change.vhost + "'"};
+  }
+  Refusal operator()(const SetQueueRules& change) {
+    if (const auto number = topology_.find_queue(change.name))
+      places_[static_cast<std::size_t>(*number)].rules = change.rules;
+    return {};
+  }
+  Refusal operator()(const SetAlternateExchange& change) {
+    if (const auto number = topology_.find_exchange(change.name))
+      topology_.set_default_alternate(*number, change.alternate);
+    return {};
+  }
+  Refusal operator()(const TrimBindings& change) {
+    if (change.of_exchange) {
+      if (const auto number = topology_.find_exchange(change.name)) topology_.trim_exchange(*number);
+    } else if (const auto queue = topology_.find_queue(change.name)) {
+      topology_.trim_queue(*queue);
+    }
+    return {};
+  }
+
+ private:
+  Vhost& topology_;
+  std::vector<QueuePlace>& places_;
+  std::array<PolicyMap, 2>& policies_;
+};
+
+}  // namespace
+
+Refusal VhostDirectory::apply(const DefinitionChange& change) {
+  if (const auto* added = std::get_if<DefineVhost>(&change.what)) {
+    auto& view = vhosts_[added->name];
+    if (!view) view = std::make_shared<VhostView>(added->name, seed_);
+    view->definition_ = std::make_shared<const DefineVhost>(*added);
+    return {};
+  }
+  if (const auto* dropped = std::get_if<DropVhost>(&change.what)) {
+    if (const auto gone = vhosts_.extract(dropped->name)) gone.mapped()->deleted_ = true;
+    return {};
+  }
+  return std::visit(
+      [this](const auto& what) -> Refusal {
+        if constexpr (requires { what.vhost; }) {
+          const auto view = find(what.vhost);
+          if (!view) return TopologyError{ReplyCode::not_allowed, "vhost '" + what.vhost + "' not found"};
+          ++view->version_;
+          using What = std::decay_t<decltype(what)>;
+          if constexpr (std::is_same_v<What, DefinePolicy> || std::is_same_v<What, DropPolicy>)
+            ++view->policies_version_;
+          return Applier(view->topology_, view->places_, view->policies_)(what);
+        }
+        return {};
+      },
+      change.what);
+}
+
+}  // namespace braid::amqp

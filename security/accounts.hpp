@@ -1,0 +1,100 @@
+// Braid, Apache-2.0.
+//
+// All users and rules, as a value. A copy shares everything with its original until it is changed, and then all but
+// what changed: so every loop, and every thread that checks a password or writes a list, has one that nobody changes
+// under it, and a change among a hundred thousand users copies some hundred pointers.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "security/password.hpp"
+#include "security/rule.hpp"
+
+namespace braid::security {
+
+/// Who has not logged in, as Kafka calls it. It can have rules, but is no user.
+inline constexpr std::string_view kAnonymous = "ANONYMOUS";
+/// Roles that need no rules; RabbitMQ's tags of these names mean about the same.
+inline constexpr std::string_view kAdministrator = "administrator", kMonitoring = "monitoring";
+
+using Roles = std::set<std::string, std::less<>>;
+
+struct User {
+  std::string serial = random_word();  ///< tells it from an earlier user of the same name
+  Password password = {};
+  Roles roles = {};
+  std::string tenant = {};
+  std::string token_digest = {};  ///< SHA-256 of its bearer token; empty: it has none
+
+  bool administers_all() const { return tenant.empty() && roles.contains(kAdministrator); }
+  friend bool operator==(const User&, const User&) = default;
+};
+
+/// What there is of one subject.
+struct Account {
+  std::optional<User> user;
+  std::set<Rule> rules;
+  /// A tenant's user of this name was deleted. Its certificate must not come back as somebody without a tenant.
+  bool was_bound = false;
+
+  /// `visit(rule)` for the rules of a kind that are not literal.
+  template <class Visit>
+  void each_pattern(Kind kind, Visit visit) const {
+    for (auto at = rules.lower_bound(Rule{kind});
+         at != rules.end() && at->kind == kind && at->names.form() != Pattern::Form::literal; ++at)
+      visit(*at);
+  }
+};
+
+class Accounts {
+ public:
+  /// Of one subject and kind. Each is tried whenever that subject asks for something.
+  static constexpr std::size_t kMostPatterns = 1000;
+
+  /// Null when there is nothing.
+  std::shared_ptr<const Account> find(std::string_view subject) const;
+  const User* find_user(std::string_view name) const;
+  bool has_administrator() const;
+  bool ever_had_users() const { return !secret.empty(); }
+  /// These two in the order of names. With many users they are not for a loop.
+  void each_user(const std::function<void(std::string_view name, const User&)>& visit) const;
+  void each_rule(const std::function<void(const std::string& subject, const Rule&)>& visit) const;
+
+  /// Errors are sentences.
+  Outcome<std::string> put_user(std::string_view name, User user);
+  /// Its rules stay.
+  void remove_user(std::string_view name);
+  void note_was_bound(std::string_view name);
+  Outcome<std::string> add_rule(const std::string& subject, const Rule& rule);
+  /// Says how many.
+  std::size_t remove_rules(const std::string& subject, const std::function<bool(const Rule&)>& unwanted);
+
+  /// For each subject that may differ from how `before` has it.
+  void each_change(
+      const Accounts& before,
+      const std::function<void(const std::string& subject, const Account& was, const Account& is)>& visit) const;
+
+  /// What is told of users that do not exist is made up from it, the same after every restart.
+  std::string secret;
+
+ private:
+  using Bucket = std::map<std::string, std::shared_ptr<Account>, std::less<>>;
+  static std::size_t bucket_of(std::string_view subject);
+  std::vector<const Bucket::value_type*> sorted() const;
+  void change(const std::string& subject, const std::function<void(Account&)>& work);
+
+  std::array<std::shared_ptr<Bucket>, 256> buckets_;
+};
+using AccountsRef = std::shared_ptr<const Accounts>;
+
+/// So that the next of that name has none. False when there is no such user.
+bool remove_with_rules(Accounts& accounts, std::string_view name);
+/// Gives `name` this password and the role of an administrator, whether or not it was there.
+Outcome<std::string> make_administrator(Accounts& accounts, std::string_view name, Password password);
+
+}  // namespace braid::security

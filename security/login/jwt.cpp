@@ -1,0 +1,161 @@
+// Braid, Apache-2.0.
+#include "security/login/jwt.hpp"
+
+#include <cjose/cjose.h>
+#include <openssl/crypto.h>
+
+#include "model/tenant.hpp"
+#include "security/text.hpp"
+
+namespace braid::security {
+
+namespace {
+
+constexpr std::size_t kLeastRsaBits = 2048;
+/// By how much the issuer's clock may be ahead.
+constexpr double kSkewMs = 30'000;
+
+/// cjose believes what it is given, and aborts over a '=' in the wrong place: it gets nothing that is not well formed.
+bool is_base64url(std::string_view text) {
+  const auto is_digit = [](unsigned char c) { return std::isalnum(c) || c == '-' || c == '_'; };
+  return !text.empty() && text.size() % 4 != 1 && std::all_of(text.begin(), text.end(), is_digit);
+}
+
+/// Of a JWK only what makes the public key; no key unless both of its numbers are well formed.
+std::string public_part(const Json& jwk) {
+  Json::Object part{{"kty", jwk.text("kty")}, {"crv", jwk.text("crv")}};
+  for (const char* name : {"n", "e", "x", "y"}) {
+    std::string number = jwk.text(name);
+    number.erase(number.find_last_not_of('=') + 1);
+    if (is_base64url(number)) part.emplace_back(name, std::move(number));
+  }
+  return part.size() == 4 ? to_json(part) : "{}";
+}
+
+/// The next part of a token, off its front.
+Json take_part(std::string_view& token) {
+  return parse_json(from_base64(take_until(token, '.')).value_or("")).value_or({});
+}
+
+const Json* find_claim(const Json& claims, std::string_view path) {
+  if (const Json* whole = claims.find(path)) return whole;  // names such as https://example.org/roles
+  const Json* at = &claims;
+  while (at && !path.empty()) at = at->find(take_until(path, '.'));
+  return at;
+}
+
+std::string text_claim(const Json& claims, std::string_view path) {
+  const Json* value = find_claim(claims, path);
+  return value && value->get<std::string>() ? *value->get<std::string>() : std::string();
+}
+
+std::optional<double> time_claim_ms(const Json& claims, std::string_view name) {
+  const Json* value = claims.find(name);
+  if (value && value->get<std::int64_t>()) return static_cast<double>(*value->get<std::int64_t>()) * 1000;
+  if (value && value->get<double>()) return *value->get<double>() * 1000;
+  return std::nullopt;
+}
+
+Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings& settings, double now_ms) {
+  const double expires_ms = time_claim_ms(claims, "exp").value_or(0);
+  if (expires_ms <= now_ms) return Unexpected{"the token has run out, or has no exp"};
+  if (time_claim_ms(claims, "nbf").value_or(0) > now_ms + kSkewMs) return Unexpected{"the token does not hold yet"};
+  if (!settings.issuer.empty() && claims.text("iss") != settings.issuer)
+    return Unexpected{"the token has another issuer"};
+  const auto audiences = claims.items("aud");
+  const bool for_us = settings.audience.empty()
+                          ? !claims.find("aud")
+                          : claims.text("aud") == settings.audience ||
+                                std::count(audiences.begin(), audiences.end(), Json(settings.audience)) != 0;
+  if (!for_us) return Unexpected{"the token's aud is not security.jwt.audience"};
+
+  Principal principal{.name = text_claim(claims, settings.user_claim),
+                      .expires_ms = static_cast<std::int64_t>(std::min(expires_ms, 1e15))};
+  if (!settings.roles_claim.empty()) principal.roles = read_roles(find_claim(claims, settings.roles_claim));
+  if (settings.tenant_claim.empty()) return principal;
+  principal.tenant = text_claim(claims, settings.tenant_claim);
+  if (!is_valid_tenant(principal.tenant)) return Unexpected{"the token names no tenant"};
+  return principal;
+}
+
+}  // namespace
+
+struct KeySet::Key {
+  std::string id, algorithm;
+  bool is_rsa = false;
+  std::shared_ptr<cjose_jwk_t> jwk;
+
+  bool has_signed(std::string_view token) const {
+    std::string_view signature = token;
+    const std::string_view header = take_until(signature, '.'), claims = take_until(signature, '.');
+    const std::size_t key_bytes = (cjose_jwk_get_keysize(jwk.get(), nullptr) + 7) / 8;
+    if (!is_base64url(header) || !is_base64url(claims) || !is_base64url(signature) ||
+        signature.size() * 3 / 4 != (is_rsa ? 1 : 2) * key_bytes)
+      return false;
+    const std::unique_ptr<cjose_jws_t, decltype(&cjose_jws_release)> jws(
+        cjose_jws_import(token.data(), token.size(), nullptr), cjose_jws_release);
+    return jws && cjose_jws_verify(jws.get(), jwk.get(), nullptr);
+  }
+};
+
+bool looks_like_jwt(std::string_view text) {
+  return text.starts_with("eyJ") && std::count(text.begin(), text.end(), '.') == 2;
+}
+
+Result<KeySet, std::string> KeySet::parse(std::string_view text) {
+  const Json all = parse_json(text).value_or({});
+  if (!all.find("keys")) return Unexpected{"expected a JWKS: {\"keys\": [...]}"};
+  KeySet set;
+  for (const Json& each : all.items("keys")) {
+    const bool is_rsa = each.text("kty") == "RSA";
+    if ((!is_rsa && each.text("kty") != "EC") || each.text("use") == "enc") continue;
+    const std::string json = public_part(each);
+    const std::shared_ptr<cjose_jwk_t> jwk(cjose_jwk_import(json.data(), json.size(), nullptr), cjose_jwk_release);
+    if (!jwk || (is_rsa && cjose_jwk_get_keysize(jwk.get(), nullptr) < kLeastRsaBits)) continue;
+    set.keys_.push_back(std::make_shared<const Key>(Key{each.text("kid"), each.text("alg"), is_rsa, jwk}));
+  }
+  return set;
+}
+
+std::vector<const KeySet::Key*> KeySet::keys_for(std::string_view token) const {
+  std::vector<const Key*> found;
+  if (!looks_like_jwt(token)) return found;
+  const Json header = take_part(token);
+  if (header.find("crit")) return found;
+  const std::string id = header.text("kid"), algorithm = header.text("alg");
+  for (const auto& key : keys_) {
+    const bool fits =
+        key->is_rsa ? algorithm.starts_with("RS") || algorithm.starts_with("PS") : algorithm.starts_with("ES");
+    if (fits && (id.empty() || id == key->id) && (key->algorithm.empty() || key->algorithm == algorithm))
+      found.push_back(key.get());
+  }
+  return found;
+}
+
+bool KeySet::has_key_for(std::string_view token) const {
+  return !keys_for(token).empty();
+}
+
+Result<Principal, std::string> KeySet::verify(std::string_view token, const JwtSettings& settings,
+                                              std::int64_t now_ms) const {
+  const auto keys = keys_for(token);
+  const bool is_signed = std::any_of(keys.begin(), keys.end(), [&](const Key* key) { return key->has_signed(token); });
+  OPENSSL_thread_stop();  // its errors would be taken for those of the next handshake on this thread
+  if (!is_signed) return Unexpected{"no key of security.jwt.keys has signed the token"};
+  take_until(token, '.');
+  return read_claims(take_part(token), settings, static_cast<double>(now_ms));
+}
+
+Roles read_roles(const Json* value) {
+  Roles roles;
+  if (const auto* list = value ? value->get<Json::Array>() : nullptr)
+    for (const Json& each : *list)
+      if (const auto* role = each.get<std::string>()) roles.insert(*role);
+  if (const auto* words = value ? value->get<std::string>() : nullptr)
+    for (std::string_view rest = *words; !rest.empty();)
+      for (std::string_view word = take_until(rest, ' '); !word.empty();) roles.emplace(take_until(word, ','));
+  roles.erase("");
+  return roles;
+}
+
+}  // namespace braid::security

@@ -1,0 +1,33 @@
+// Braid, Apache-2.0.
+//
+// Tokens that somebody else has signed (RFC 7519), with RSA or ECDSA. Only keys that the operator named count: what a
+// token says about its key chooses among those, and "none" and shared secrets are no signatures (RFC 8725).
+#pragma once
+
+#include "config/settings.hpp"
+#include "security/rights.hpp"
+
+namespace braid::security {
+
+bool looks_like_jwt(std::string_view text);
+
+/// Never changes, so any thread may use it.
+class KeySet {
+ public:
+  /// A JWKS (RFC 7517). Keys that are not for signatures, or too weak, are left out. The error is a sentence.
+  static Result<KeySet, std::string> parse(std::string_view text);
+
+  bool has_key_for(std::string_view token) const;
+  /// A tenth of a millisecond and more. The error says why not, for the audit.
+  Result<Principal, std::string> verify(std::string_view token, const JwtSettings& settings, std::int64_t now_ms) const;
+
+ private:
+  struct Key;
+  std::vector<const Key*> keys_for(std::string_view token) const;
+  std::vector<std::shared_ptr<const Key>> keys_;
+};
+
+/// A list of texts, or one with blanks or commas between the names.
+Roles read_roles(const Json* value);
+
+}  // namespace braid::security

@@ -1,0 +1,104 @@
+// Braid, Apache-2.0.
+//
+// OpenLDAP's client brings a second TLS library and ten others along, which would cost every start and every `braid`
+// command. So it is loaded when a directory is first asked.
+#include <dlfcn.h>
+#include <ldap.h>
+#include <sys/time.h>
+
+#include "security/login/sources.hpp"
+
+namespace braid::security {
+
+namespace {
+
+void* ldap_library() {
+  static void* const library = []() -> void* {
+    for (const char* name : {"libldap.so.2", "libldap-2.5.so.0"})
+      if (void* loaded = ::dlopen(name, RTLD_NOW)) return loaded;
+    return nullptr;
+  }();
+  return library;
+}
+#define BRAID_LDAP(function) reinterpret_cast<decltype(&ldap_##function)>(::dlsym(ldap_library(), "ldap_" #function))
+
+/// A directory takes "Ada" and " ada" for "ada", whose denies they would escape. These need no escaping either.
+bool has_one_spelling(std::string_view user) {
+  return user.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._@-") == std::string_view::npos;
+}
+
+/// RFC 4515, section 3.
+std::string in_filter(std::string_view value) {
+  std::string text;
+  for (const char c : value)
+    text += c == '\\' ? "\\5c" : c == '(' ? "\\28" : c == ')' ? "\\29" : c == '*' ? "\\2a" : std::string(1, c);
+  return text;
+}
+
+int configure(LDAP* directory, const SourceSettings& settings) {
+  const int version = LDAP_VERSION3, demand = LDAP_OPT_X_TLS_DEMAND, as_client = 0;
+  const timeval timeout{settings.timeout_ms / 1000, settings.timeout_ms % 1000 * 1000};
+  int error = LDAP_SUCCESS;
+  const auto set = [&](int option, const void* value) {
+    if (BRAID_LDAP(set_option)(directory, option, value) != LDAP_OPT_SUCCESS) error = LDAP_PARAM_ERROR;
+  };
+  set(LDAP_OPT_PROTOCOL_VERSION, &version);
+  set(LDAP_OPT_REFERRALS, nullptr);
+  set(LDAP_OPT_NETWORK_TIMEOUT, &timeout);
+  set(LDAP_OPT_TIMEOUT, &timeout);
+  set(LDAP_OPT_X_TLS_REQUIRE_CERT, &demand);
+  if (settings.ca.empty()) return error;
+  set(LDAP_OPT_X_TLS_CACERTFILE, settings.ca.c_str());
+  set(LDAP_OPT_X_TLS_NEWCTX, &as_client);
+  return error;
+}
+
+int find_roles(LDAP* directory, const std::string& below, const std::string& dn, Roles& roles) {
+  const std::string filter = "(|(member=" + in_filter(dn) + ")(uniqueMember=" + in_filter(dn) + "))";
+  char cn[] = "cn";
+  char* wanted[] = {cn, nullptr};
+  LDAPMessage* found = nullptr;
+  const int error = BRAID_LDAP(search_ext_s)(directory, below.c_str(), LDAP_SCOPE_SUBTREE, filter.c_str(), wanted, 0,
+                                             nullptr, nullptr, nullptr, LDAP_NO_LIMIT, &found);
+  const std::shared_ptr<LDAPMessage> owned(found, BRAID_LDAP(msgfree));
+  if (error != LDAP_SUCCESS) return error;
+  for (LDAPMessage* group = BRAID_LDAP(first_entry)(directory, found); group;
+       group = BRAID_LDAP(next_entry)(directory, group)) {
+    const std::shared_ptr<berval*> names(BRAID_LDAP(get_values_len)(directory, group, cn), BRAID_LDAP(value_free_len));
+    if (names && *names) roles.emplace((*names)->bv_val, (*names)->bv_len);
+  }
+  return LDAP_SUCCESS;
+}
+
+}  // namespace
+
+SourceAnswer ask_directory(const SourceSettings& settings, const std::string& user, const std::string& password) {
+  // A bind without a password succeeds, as nobody (RFC 4513, 5.1.2).
+  if (password.empty() || password.find('\0') != std::string::npos || !has_one_spelling(user)) return {std::nullopt};
+  if (!ldap_library()) return Unexpected{"security.ldap.url: OpenLDAP's libldap is not installed"};
+  const auto away = [](int error) {
+    return Unexpected{std::string("security.ldap.url: ") + BRAID_LDAP(err2string)(error)};
+  };
+
+  LDAP* directory = nullptr;
+  if (const int error = BRAID_LDAP(initialize)(&directory, settings.ldap_url.c_str())) return away(error);
+  const std::shared_ptr<LDAP> owned(directory, [](LDAP* open) { BRAID_LDAP(unbind_ext)(open, nullptr, nullptr); });
+  if (const int error = configure(directory, settings)) return away(error);
+
+  std::string dn = settings.ldap_user_dn, secret = password;
+  dn.replace(dn.find("%u"), 2, user);
+  berval credentials{secret.size(), secret.data()};
+  const int bound =
+      BRAID_LDAP(sasl_bind_s)(directory, dn.c_str(), LDAP_SASL_SIMPLE, &credentials, nullptr, nullptr, nullptr);
+  if (LDAP_API_ERROR(bound) || bound == LDAP_BUSY || bound == LDAP_UNAVAILABLE) return away(bound);
+  if (bound != LDAP_SUCCESS) return {std::nullopt};
+  Principal principal{user};
+  // Not without its roles: they may have denies.
+  if (!settings.ldap_groups_dn.empty())
+    if (const int error = find_roles(directory, settings.ldap_groups_dn, dn, principal.roles)) return away(error);
+  return {std::move(principal)};
+}
+
+#undef BRAID_LDAP
+
+}  // namespace braid::security

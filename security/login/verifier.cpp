@@ -1,0 +1,217 @@
+// Braid, Apache-2.0.
+#include "security/login/verifier.hpp"
+
+#include "model/tenant.hpp"
+#include "model/utf8.hpp"
+#include "security/login/sources.hpp"
+#include "security/text.hpp"
+
+namespace braid::security {
+
+namespace {
+
+/// "braid.USER.SECRET", the user in base64.
+constexpr std::string_view kTokenBegins = "braid.";
+/// Anybody can send tokens with keys that nobody knows, and a source that hangs would make all wait for it.
+constexpr std::int64_t kLookForKeyEveryMs = 5000, kLeftAloneMs = 1000;
+
+Verdict refused(std::string why) {
+  return {Verdict::Is::refused, std::move(why)};
+}
+
+Verdict accepted(Principal principal, const Accounts& accounts) {
+  if (!is_valid_name(principal.name) || principal.name == kAnonymous) return refused("that is no name of a user");
+  if (const auto account = accounts.find(user_subject(principal.name));
+      account && account->was_bound && principal.tenant.empty())
+    return refused("that user of a tenant was deleted");
+  return {Verdict::Is::accepted, {}, complete(std::move(principal), accounts)};
+}
+
+/// Of somebody whom a token or a source vouches for. Where people choose their own names one will choose `admin`.
+Verdict vouched(Principal principal, const Accounts& accounts) {
+  const User* user = accounts.find_user(principal.name);
+  if (user && user->password.is_set()) return refused("a user of that name has a password here");
+  if (!principal.tenant.empty() && (!is_valid_tenant(principal.tenant) || (user && user->tenant != principal.tenant)))
+    return refused("the tenant is none, or not that user's");
+  return accepted(std::move(principal), accounts);
+}
+
+const Password* password_of(std::string_view name, const Accounts& accounts) {
+  const User* user = accounts.find_user(name);
+  return user && user->password.is_set() ? &user->password : nullptr;
+}
+
+std::string stamp_of(std::string_view name, const Accounts& accounts) {
+  const User* user = accounts.find_user(name);
+  return user ? user->serial + user->password.stamp() + user->token_digest + user->tenant : std::string();
+}
+
+std::string both_of(const Claim& claim) {
+  return std::to_string(claim.user.size()) + ':' + claim.user + claim.secret;
+}
+
+std::optional<std::string> owner_of_token(std::string_view token, const Accounts& accounts) {
+  if (!token.starts_with(kTokenBegins)) return std::nullopt;
+  std::string_view rest = token.substr(kTokenBegins.size());
+  auto name = from_base64(take_until(rest, '.'));
+  const User* user = name ? accounts.find_user(*name) : nullptr;
+  return same_secret(digest(Hash::sha256, token), user ? user->token_digest : "") ? name : std::nullopt;
+}
+
+/// Also when the clock was put back.
+bool is_within(std::int64_t span_ms, std::int64_t since_ms, std::int64_t now_ms) {
+  return std::abs(now_ms - since_ms) < span_ms;
+}
+
+}  // namespace
+
+std::string make_token(std::string_view name, User& user) {
+  std::string token = std::string(kTokenBegins) + to_base64(name) + '.' + random_word();
+  std::erase(token, '=');
+  user.token_digest = digest(Hash::sha256, token);
+  return token;
+}
+
+bool Verifier::can_judge(const Claim& claim, const Accounts& accounts) const {
+  if (claim.by != Claim::By::password && claim.by != Claim::By::transport) return true;
+  return accounts.find_user(claim.user) || is_jwt(claim) || (claim.by == Claim::By::password && has_sources());
+}
+
+std::optional<Verdict> Verifier::recall(const Question& question) {
+  const auto& [claim, accounts, now_ms] = question;
+  const Password* password = password_of(claim.user, *accounts);
+  switch (claim.by) {
+    case Claim::By::nothing:
+      return refused(claim.user.empty() ? "what it sent makes no sense"
+                                        : "wrong password, or no keys for that mechanism");
+    case Claim::By::transport:
+      return accepted({claim.user}, *accounts);
+    case Claim::By::scram:
+      return password && password->stamp() == claim.secret ? accepted({claim.user}, *accounts)
+                                                           : refused("the password has changed meanwhile");
+    case Claim::By::session: {
+      const auto session = sessions_.find(claim.secret);
+      if (!session || now_ms >= session->principal.expires_ms ||
+          session->stamp != stamp_of(session->principal.name, *accounts))
+        return refused("the session is over");
+      return accepted(session->principal, *accounts);
+    }
+    case Claim::By::password:
+    case Claim::By::token:
+      break;
+  }
+  if (const auto owner = owner_of_token(claim.secret, *accounts); owner && (claim.user.empty() || claim.user == owner))
+    return accepted({*owner}, *accounts);
+  if (is_jwt(claim)) return std::nullopt;
+  if (claim.by == Claim::By::token) return refused("no such token");
+  if (claim.secret.empty() || !is_valid_name(claim.user)) return refused("no password, or no name of a user");
+  const auto known = passwords_.find(both_of(claim));
+  if (known && password && known->stamp == password->stamp()) return accepted({claim.user}, *accounts);
+  if (known && !password && known->stamp.empty() && is_within(settings_.sources.cache_ms, known->since_ms, now_ms))
+    return vouched(known->principal, *accounts);
+  return std::nullopt;
+}
+
+std::optional<Verdict> Verifier::compute(const Question& question) {
+  const auto& [claim, accounts, now_ms] = question;
+  if (is_jwt(claim)) {
+    const auto known = keys();
+    return known && known->has_key_for(claim.secret) ? std::optional(check_jwt(question)) : std::nullopt;
+  }
+  // A fleet that shares a password waits here all at once.
+  if (auto meanwhile = recall(question)) return meanwhile;
+  const Password* password = password_of(claim.user, *accounts);
+  // As much work whether or not there is such a user.
+  if (!password || !password->foreign_hash.empty())
+    stretch(Hash::sha256, claim.secret, claim.user, settings_.scram_iterations);
+  if (!password) return has_sources() ? std::nullopt : std::optional(refused("no such user, or it has no password"));
+  if (!password->matches(claim.secret)) return refused("wrong password");
+  Verdict verdict = accepted({claim.user}, *accounts);
+  if (!password->foreign_hash.empty()) verdict.keys = Password::of(claim.secret, settings_.scram_iterations);
+  passwords_.put(both_of(claim), {{}, now_ms, (verdict.keys ? *verdict.keys : *password).stamp()});
+  return verdict;
+}
+
+Verdict Verifier::consult(const Question& question) {
+  if (!is_jwt(question.claim)) return ask_sources(question);
+  // The issuer may have a new key. Who comes meanwhile waits for it too.
+  std::unique_lock lock(refresh_mutex_);
+  if (!is_within(kLookForKeyEveryMs, looked_for_key_ms_, question.now_ms)) {
+    looked_for_key_ms_ = question.now_ms;
+    if (const auto read = refresh_keys(); !read) return {Verdict::Is::unavailable, read.error()};
+  }
+  lock.unlock();
+  return check_jwt(question);
+}
+
+Verdict Verifier::ask_sources(const Question& question) {
+  const auto& [claim, accounts, now_ms] = question;
+  if (auto meanwhile = recall(question)) return *meanwhile;
+  if (!is_utf8(claim.secret)) return refused("the password is no text");
+  const SourceSettings& sources = settings_.sources;
+  const std::pair<const std::string&, decltype(&ask_directory)> all[] = {{sources.http_url, ask_http_service},
+                                                                         {sources.ldap_url, ask_directory}};
+  std::string away;
+  for (std::size_t i = 0; i < std::size(all); ++i) {
+    if (all[i].first.empty()) continue;
+    // By when the question came: those that queued up behind one that hung do not wait their own time as well.
+    if (is_within(kLeftAloneMs, failed_ms_[i], now_ms)) {
+      away = "a source did not answer a moment ago";
+      continue;
+    }
+    const SourceAnswer answer = all[i].second(sources, claim.user, claim.secret);
+    if (!answer) {
+      away = answer.error();
+      // One that stumbles over a name is still there for all others.
+      if (!away.ends_with(kUnclearAnswer)) failed_ms_[i] = now_ms;
+    } else if (*answer) {
+      passwords_.put(both_of(claim), {**answer, now_ms});
+      return vouched(**answer, *accounts);
+    }
+  }
+  if (away.empty()) {
+    passwords_.forget(both_of(claim));
+    return refused("no source knows that user with that password");
+  }
+  const auto known = passwords_.find(both_of(claim));
+  if (known && known->stamp.empty() && is_within(sources.cache_ms + sources.grace_ms, known->since_ms, now_ms))
+    return vouched(known->principal, *accounts);
+  return {Verdict::Is::unavailable, away};
+}
+
+std::shared_ptr<const KeySet> Verifier::keys() const {
+  const std::lock_guard lock(keys_mutex_);
+  return keys_;
+}
+
+Outcome<std::string> Verifier::refresh_keys() {
+  const auto text = fetch_document(settings_.sources, settings_.jwt.keys);
+  auto read = text ? KeySet::parse(*text) : Unexpected{text.error()};
+  if (!read) return Unexpected{"security.jwt.keys: " + read.error()};
+  const std::lock_guard lock(keys_mutex_);
+  keys_ = std::make_shared<const KeySet>(std::move(*read));
+  return ok;
+}
+
+Verdict Verifier::check_jwt(const Question& question) const {
+  const auto& [claim, accounts, now_ms] = question;
+  const auto known = keys();
+  if (!known) return {Verdict::Is::unavailable, "security.jwt.keys could not be read yet"};
+  auto principal = known->verify(claim.secret, settings_.jwt, now_ms);
+  if (!principal) return refused(principal.error());
+  // Beside a password clients have to send some name, and send any.
+  if (claim.by == Claim::By::token && !claim.user.empty() && claim.user != principal->name)
+    return refused("the token is another user's");
+  return vouched(std::move(*principal), *accounts);
+}
+
+std::string Verifier::begin_session(const Principal& principal, const Accounts& accounts, std::int64_t now_ms) {
+  Remembered::Entry entry{principal, now_ms, stamp_of(principal.name, accounts)};
+  entry.principal.expires_ms =
+      std::min(principal.expires_ms != 0 ? principal.expires_ms : INT64_MAX, now_ms + kSessionMs);
+  std::string secret = random_word();
+  sessions_.put(secret, std::move(entry));
+  return secret;
+}
+
+}  // namespace braid::security

@@ -1,0 +1,93 @@
+// Braid, Apache-2.0.
+#include "security/stored_accounts.hpp"
+
+#include "security/text.hpp"
+
+namespace braid::security {
+
+namespace {
+
+constexpr const char* kKeyFields[] = {"scram_sha_256", "scram_sha_512"};
+constexpr std::string_view kWasBound = "was bound";
+
+std::string user_sentence(const std::string& subject, const std::optional<User>& was, const User& is) {
+  std::string sentence = (was ? "changed " : "created ") + subject + ", roles:";
+  for (const std::string& role : is.roles) sentence += ' ' + role;
+  if (is.roles.empty()) sentence += " none";
+  if (!is.tenant.empty()) sentence += ", tenant " + is.tenant;
+  if (was && was->password != is.password) sentence += ", another password";
+  if (was && was->token_digest != is.token_digest) sentence += ", another token";
+  return sentence;
+}
+
+}  // namespace
+
+Json stored_user(const User& user) {
+  Json::Object object{{"serial", user.serial}, {"roles", Json::Array(user.roles.begin(), user.roles.end())}};
+  for (std::size_t i = 0; i < user.password.keys.size(); ++i)
+    if (user.password.keys[i]) object.emplace_back(kKeyFields[i], user.password.keys[i]->text());
+  if (user.password.keys_apart) object.emplace_back("keys_apart", true);
+  if (!user.password.foreign_hash.empty()) object.emplace_back("foreign_hash", user.password.foreign_hash);
+  if (!user.tenant.empty()) object.emplace_back("tenant", user.tenant);
+  if (!user.token_digest.empty()) object.emplace_back("token_digest", to_base64(user.token_digest));
+  return object;
+}
+
+std::optional<User> read_stored_user(const Json& object) {
+  const auto token = from_base64(object.text("token_digest"));
+  const auto password = object.find("foreign_hash") ? Password::of_foreign(object.text("foreign_hash")) : Password{};
+  if (!token || !password || object.text("serial").empty()) return std::nullopt;
+  User user{object.text("serial"), *password, {}, object.text("tenant"), *token};
+  for (const Json& role : object.items("roles")) {
+    if (!role.get<std::string>()) return std::nullopt;
+    user.roles.insert(*role.get<std::string>());
+  }
+  for (std::size_t i = 0; i < user.password.keys.size(); ++i) {
+    user.password.keys[i] = ScramKeys::parse(static_cast<Hash>(i), object.text(kKeyFields[i]));
+    if (object.find(kKeyFields[i]) && !user.password.keys[i]) return std::nullopt;
+  }
+  user.password.keys_apart = object.find("keys_apart") != nullptr;
+  return user;
+}
+
+std::vector<StoredChange> changes_between(const Accounts& before, const Accounts& after) {
+  std::vector<StoredChange> changes;
+  if (before.secret != after.secret) changes.push_back({"secret", after.secret, {}});
+  after.each_change(before, [&](const std::string& subject, const Account& was, const Account& is) {
+    if (is.user && is.user != was.user)
+      changes.push_back({subject, to_json(stored_user(*is.user)), user_sentence(subject, was.user, *is.user)});
+    if (!is.user && (was.user || was.was_bound != is.was_bound))
+      changes.push_back(
+          {subject, is.was_bound ? std::optional<std::string>(kWasBound) : std::nullopt, "deleted " + subject});
+    for (const bool added : {false, true})
+      for (const Rule& rule : (added ? is : was).rules) {
+        if ((added ? was : is).rules.contains(rule)) continue;
+        const std::string value = to_json(to_json_object(subject, rule));
+        changes.push_back({"rule:" + digest(Hash::sha256, value), added ? std::optional(value) : std::nullopt,
+                           (added ? "added: " : "removed: ") + to_string(subject, rule)});
+      }
+  });
+  return changes;
+}
+
+Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::string_view value) {
+  const std::string_view kind = take_until(key, ':');
+  if (kind == "secret") {
+    accounts.secret = value;
+    return ok;
+  }
+  if (kind == "user" && value == kWasBound) {
+    accounts.note_was_bound(key);
+    return ok;
+  }
+  const Json object = parse_json(value).value_or({});
+  if (kind == "rule") {
+    const auto read = read_rule(object);
+    return read ? accounts.add_rule(read->subject, read->rule) : Unexpected{read.error()};
+  }
+  auto user = kind == "user" ? read_stored_user(object) : std::nullopt;
+  if (!user) return Unexpected{"it is neither a user nor a rule"};
+  return accounts.put_user(key, std::move(*user));
+}
+
+}  // namespace braid::security

@@ -1,0 +1,59 @@
+# Braid, Apache-2.0.
+#
+# Any request of Kafka in any version, as kafka-python writes and reads it: clients send few of them, and only the newest.
+import struct
+
+from kafka.protocol import admin, consumer, metadata, producer, sasl
+from kafka.record import MemoryRecordsBuilder
+
+from tls_case import receive
+
+MESSAGES = {name: getattr(module, name) for module in (admin, consumer, metadata, producer, sasl) for name in dir(module)
+            if name.endswith(("Request", "Response"))}
+
+
+def batch():
+    builder = MemoryRecordsBuilder(2, 0, 1024)
+    builder.append(None, None, b"x")
+    builder.close()
+    return bytes(builder.buffer())
+
+
+def filled(kind, version, values):
+    """With `values` for the fields of those names, wherever they are, and one element in every other list of structs."""
+    fields = {}
+    for name, field in kind.fields.items():
+        if field.for_version_q(version):
+            if name in values and not (field.is_struct_array() and values[name]):
+                fields[name] = values[name]
+            elif field.is_struct_array():
+                fields[name] = [filled(field.data_class, version, values)]
+    return kind(**fields)
+
+
+def found(message, name):
+    """All values of fields of that name."""
+    if isinstance(message, list):
+        return [value for each in message for value in found(each, name)]
+    return [value for field in getattr(message, "fields", ()) if isinstance(field, str)  # a UUID has other fields
+            for value in ([getattr(message, field)] if field == name else found(getattr(message, field), name))]
+
+
+def ask(connection, request, version, **values):
+    """The answer; None when the connection ends."""
+    message = filled(MESSAGES[request + "Request"], version, values)
+    message.API_VERSION = version
+    message.with_header()
+    try:
+        connection.sendall(message.encode(header=True, framed=True))
+        length = receive(connection, 4)
+    except ConnectionError:
+        return None
+    if not length:
+        return None
+    return MESSAGES[request + "Response"].decode(receive(connection, struct.unpack(">i", length)[0]), version=version, header=True)
+
+
+def log_in(connection, message, mechanism="PLAIN"):
+    assert ask(connection, "SaslHandshake", 1, mechanism=mechanism).error_code == 0
+    return ask(connection, "SaslAuthenticate", 2, auth_bytes=message.encode())

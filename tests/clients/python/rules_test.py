@@ -1,0 +1,278 @@
+# Braid, Apache-2.0.
+#
+# What a client may, beyond the table: wildcards, changes on open connections, ways around a rule by another protocol,
+# tenants, quotas, the audit, and the spellings of other brokers.
+import time
+
+import confluent_kafka.admin
+import paho.mqtt.client as paho
+import pika
+
+import kafka_requests
+from broker import eventually
+from secured import PASSWORD, PATIENCE_S, SecuredCase, basic
+
+
+class RulesTest(SecuredCase):
+    def setUp(self):
+        super().setUp()
+        self.start("kafka.quota_window=1s")
+        self.root = self.paho("admin")
+
+    def kafka(self, user):
+        connection = self.tcp(self.broker.ports["kafka"])
+        self.assertEqual(kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code, 0)
+        return connection
+
+    def assert_refused(self, connection, call):
+        channel = connection.channel()
+        channel.confirm_delivery()
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "403", call, channel)
+
+    def test_a_wildcard_brings_only_what_is_allowed_live_retained_and_stored(self):
+        self.topic("kept")
+        self.user("ada", "read mqtt:a/#", "read mqtt:kept/#")
+        self.rules("deny * read mqtt:a/secret", "deny user:ada read topic:kept")
+        names = ("b", "a/secret", "kept/x", "a/open")
+        for lasting in (False, True):
+            for name in names:
+                self.root.publish(name, "x", retain=True)
+            ada = self.paho("ada", client_id="ada", version=paho.MQTTv311, lasting=lasting)
+            self.assertEqual([ada.subscribe(each) for each in ("a/secret", "b/#", "kept/#", "$share/g/a/#", "#")], [0x80] * 4 + [1])
+            self.assertEqual(ada.until("a/open"), [])
+            for name in (*names, "a/end"):
+                self.root.publish(name)
+            self.assertEqual(ada.until("a/end"), ["a/open"])
+            ada.close()
+
+    def test_no_detour_leads_into_a_topic(self):
+        self.topic("pay")
+        self.user("ada", "all queue:jobs*", "all exchange:jobs*", "write exchange:amq.default", "write topic:pay", "write mqtt:pay/%c/#")
+        self.rules("deny user:ada write queue:closed")
+        self.root.subscribe("#")
+        self.assertEqual(self.produce(self.librdkafka("ada"), "pay"), 29, "where it could choose any key")
+        dying = {"x-message-ttl": 0, "x-dead-letter-exchange": ""}
+        with self.pika("admin") as admin, self.pika("ada") as ada:
+            admin.channel().queue_declare("stream", durable=True, arguments={"x-queue-type": "stream"})
+            self.assert_refused(ada, lambda c: c.queue_declare("jobs", arguments=dying | {"x-dead-letter-routing-key": "closed"}))
+            self.assert_refused(ada, lambda c: c.exchange_declare("jobs", arguments={"alternate-exchange": ""}))
+            channel = ada.channel()
+            channel.exchange_declare("jobs", "fanout")
+            channel.queue_declare("jobs", arguments=dying)
+            channel.queue_declare("jobs-dead")
+            channel.queue_bind("jobs", "jobs")
+            channel.basic_publish("jobs", "pay.bob", "x", pika.BasicProperties(headers={"CC": ["amq.topic.bridge", "stream", "jobs-dead"]}))
+            self.assertEqual(next(channel.consume("jobs-dead"))[2], b"x")
+        self.paho("ada", client_id="own").publish("pay/own", "own")
+        self.assertEqual([self.records("admin", each) for each in ("stream", "pay")], [[], ["own"]])
+
+    def test_no_name_widens_a_rule(self):
+        self.rules("allow * all mqtt:dev/%c/#", "allow * all mqtt:home/%u", "allow * read mqtt:end")
+        for name in ("#", "+", "other/x"):
+            client = self.paho(self.user(name), client_id=name)
+            client.subscribe("#")
+            for each in ("dev/other/x", "home/other", "home/other/x", "end"):
+                self.root.publish(each)
+            self.assertEqual(client.until("end"), [])
+        self.rules("allow * all queue:~^{username}$", "allow user:ada all queue:*", "deny * all queue:payroll")
+        for user, name in ((".*", "other"), ("ada", "pay\nroll")):
+            with self.pika(self.user(user)) as connection:
+                connection.channel().queue_declare(user)
+                self.assert_refused(connection, lambda channel: channel.queue_declare(name))
+
+    def test_a_rule_for_an_address_range(self):
+        self.rules(f"allow user:{self.user('ada')} read mqtt:a", **{"from": "127.1.0.0/16"})
+        self.assertEqual([self.paho("ada", source=each).subscribe("a") for each in ("127.1.2.3", "127.2.2.3")], [1, 0x87])
+
+    def test_a_changed_rule_and_a_deleted_user_reach_open_connections(self):
+        self.topic("t")
+        self.user("ada", "all topic:t", "all queue:*", "all mqtt:#")
+        mqtt, amqp, kafka = self.paho("ada", will="will"), self.pika("ada"), self.kafka("ada")
+        members = [self.paho("ada", client_id=f"m{lasting}", version=paho.MQTTv311, lasting=lasting) for lasting in (False, True)]
+        for member in (*members, self.root):
+            member.subscribe("$share/g/work")
+        self.root.subscribe("will")
+        mqtt.subscribe("#")
+        channel = amqp.channel()
+        channel.queue_declare("q")
+        channel.basic_consume("q", print)
+        fetch = lambda **more: kafka_requests.ask(kafka, "Fetch", 11, topic="t", forgotten_topics_data=[], min_bytes=1, max_wait_ms=1, **more)
+        session = fetch(session_epoch=0).session_id
+        self.assertEqual(fetch(session_id=session, session_epoch=1, topics=[]).responses, [])
+        before = self.metrics()["mqtt_subscriptions"]
+
+        self.rules("deny user:ada read topic:t", "deny user:ada read queue:q", "deny user:ada read mqtt:work")
+        self.assertIn(29, kafka_requests.found(fetch(session_id=session, session_epoch=2, topics=[]), "error_code"))
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "403", channel.start_consuming)
+        self.await_metric("mqtt_subscriptions", lambda now: now == before - 2)
+        for name in ("t/x", "work", "work", "work", "end"):
+            self.root.publish(name)
+        self.assertEqual(mqtt.until("end"), [])
+        self.assertEqual([self.root.next()[0] for _ in range(3)], ["work"] * 3)
+
+        self.assertEqual(self.braid("user", "delete", "ada").returncode, 0)
+        self.user("ada", roles=["administrator"])  # is somebody else
+        self.assertEqual(mqtt.ends.get(timeout=PATIENCE_S), 0x87)
+        self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "320", amqp.sleep, PATIENCE_S)
+        self.assertEqual(kafka.recv(1), b"")
+        self.root.publish("will", "none before")
+        self.assertEqual(self.root.next(), ("will", "none before"))
+
+    def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
+        self.topic("payroll")
+        self.user("eve", "write mqtt:#", "all queue:*", "all exchange:*")
+        self.paho("eve").publish("payroll/x", "forged")
+        with self.pika("eve") as connection:
+            own = connection.channel()
+            own.queue_declare("q")
+            own.queue_bind("q", "amq.topic", "chat.#")
+            own.basic_publish("amq.topic", "chat.x", b"live names are open, as in RabbitMQ")
+            self.assertTrue(own.basic_get("q")[0])
+            for call in (lambda c: c.basic_publish("amq.topic", "payroll.x", b"forged"),
+                         lambda c: c.basic_publish("", "payroll.x", b"forged", pika.BasicProperties(headers={"CC": ["amq.topic.bridge"]})),
+                         *(lambda c, key=key: c.queue_bind("q", "amq.topic", key) for key in ("payroll.#", "#", "*.x", "$SYS.#", "dev%2Eorders.#")),
+                         lambda c: c.exchange_bind("amq.fanout", "amq.to\npic", "#"),
+                         lambda c: c.exchange_bind("amq.topic", "amq.fanout"),
+                         lambda c: c.exchange_declare("x", arguments={"alternate-exchange": "amq.topic"}),
+                         lambda c: c.queue_declare("d", arguments={"x-dead-letter-exchange": "amq.topic"}),
+                         lambda c: c.queue_declare("payroll", durable=True, arguments={"x-queue-type": "stream"})):
+                self.assert_refused(connection, call)
+            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404", own.basic_consume, "payroll", print)
+        self.assertEqual(self.records("admin", "payroll"), [])
+
+    def test_two_tenants_use_the_same_names_and_see_nothing_else(self):
+        self.topic("outside")
+        tenants = ("dev", "ops")
+        away = lambda tenant: self.paho(tenant, client_id="same", version=paho.MQTTv311, lasting=True)
+        for tenant in tenants:
+            self.user(tenant, tenant=tenant, roles=["administrator"])
+            self.assertEqual(self.produce(self.librdkafka(tenant), "orders", f"kafka of {tenant}"), 0)
+            client = away(tenant)
+            self.assertEqual([client.subscribe(each) for each in ("#", "$SYS/#", "$share/g/+/shared")], [1] * 3)
+            client.close()
+        self.broker.kill()
+        self.broker.start()
+        self.paho("admin", client_id="dev.same").publish("outside/shared", "x", retain=True)
+        for tenant in tenants:
+            for name in ("orders/1", "live/shared", "end"):
+                self.paho(tenant).publish(name, f"mqtt of {tenant}", retain=name == "end")
+        for tenant in tenants:
+            client, own = away(tenant), [f"kafka of {tenant}", f"mqtt of {tenant}"]
+            self.assertCountEqual([client.next() for _ in range(4)], [(name, own[1]) for name in ("orders/1", "live/shared", "live/shared", "end")])
+            client.subscribe("+/#")
+            self.assertEqual(client.next(), ("end", own[1]))
+            self.assertEqual(self.records("admin", f"{tenant}.orders"), own)
+            read = self.kcat(self.librdkafka(tenant) | {"auto.offset.reset": "earliest"}, "-G", "g", "-c", 2, "orders")
+            self.assertEqual(read.stdout.splitlines(), own)
+            kafka = self.kafka(tenant)
+            for request, version, field, names in (("Metadata", 12, "name", ["orders"]), ("ListGroups", 4, "group_id", ["g"]), ("OffsetFetch", 7, "name", ["orders"])):
+                self.assertEqual(kafka_requests.found(kafka_requests.ask(kafka, request, version, topics=None, group_id="g"), field), names)
+            foreign = kafka_requests.ask(self.kafka("admin"), "Metadata", 12, name="outside").topics[0].topic_id
+            self.assertEqual(kafka_requests.ask(kafka, "DeleteTopics", 6, name=None, topic_id=foreign).responses[0].error_code, 100)
+            with self.pika(tenant) as connection:
+                channel = connection.channel()
+                channel.basic_qos(prefetch_count=1)
+                self.assertEqual(next(channel.consume("orders", arguments={"x-stream-offset": "first"}))[2].decode(), own[0])
+            self.assertEqual([each["name"] for each in self.http("GET", "/api/v1/topics", headers=basic(tenant))[1]["topics"]], ["orders"])
+            self.assertEqual(self.http("GET", "/api/v1/users", headers=basic(tenant))[0], 403)
+            self.assertTrue(client.messages.empty())
+        self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "dev", vhost="ops")
+
+    def test_a_users_quota_holds_over_mqtt_and_amqp(self):
+        for user in ("producer", "consumer"):
+            self.user(user, roles=["administrator"])
+            kafka_requests.ask(self.kafka("admin"), "AlterClientQuotas", 1, entity_type="user", entity_name=user, key=f"{user}_byte_rate", value=1e5)
+        body = "x" * 10_000
+
+        def over_mqtt(sender, receiver):
+            sender, receiver = self.paho(sender), self.paho(receiver)
+            receiver.subscribe("a")
+            for _ in range(25):
+                sender.publish("a", body)
+                receiver.next()
+            receiver.close()
+
+        def over_amqp(sender, receiver):
+            with self.pika(sender) as one, self.pika(receiver) as other:
+                sender, receiver = one.channel(), other.channel()
+                sender.queue_declare("q")
+                sender.confirm_delivery()
+                for _ in range(25):
+                    sender.basic_publish("", "q", body)
+                    self.assertTrue(receiver.basic_get("q", auto_ack=True)[0])
+
+        for carry in (over_mqtt, over_amqp):
+            for users in (("producer", "admin"), ("admin", "consumer")):
+                began = time.monotonic()
+                carry(*users)
+                self.assertGreater(time.monotonic() - began, 1.3, (carry, users))
+
+    def test_the_audit_has_changes_and_refusals_and_is_not_flooded(self):
+        self.topic("t")
+        eve, began = self.paho(self.user("eve", "describe topic:*"), version=paho.MQTTv311), time.monotonic()
+        for i in range(3000):
+            eve.client.publish(f"forbidden/{i}")
+        self.await_metric("access_denials_total", lambda count: count == 3000)
+        seconds = time.monotonic() - began
+        eventually(lambda: sum(each["count"] for each in self.audit() if each["event"] in ("denied", "left_out")) == 3000)
+        events = [(each["user"], each["event"], each["what"]) for each in self.audit()]
+        self.assertLess(len(events), 20 + 12 * seconds)
+        for event in (("admin", "changed", "created user:eve, roles: none"), ("admin", "changed", "added: allow user:eve describe topic:*"),
+                      ("admin", "allowed", "create topic:t"), ("eve", "denied", "write mqtt:forbidden/0")):
+            self.assertIn(event, events)
+        self.assertIn(29, kafka_requests.found(kafka_requests.ask(self.kafka("eve"), "Fetch", 4, topic="__audit"), "error_code"))
+        self.assertEqual(self.produce(self.librdkafka("admin"), "__audit"), 17)
+
+    def test_kafkas_acls_are_the_same_rules(self):
+        kinds = confluent_kafka.admin
+        admin = kinds.AdminClient(self.librdkafka("admin"))
+        made = kinds.AclBinding("topic", "ord", "prefixed", f"User:{self.user('ada')}", "*", "write", "allow")
+        admin.create_acls([made])[made].result()
+        self.braid("acl", "deny", "*", "write", "topic:ordinary", "--from", "127.0.0.1")
+        self.assertEqual([self.braid("acl", "test", "ada", "publish", f"topic:{name}").stdout for name in ("orders", "ordinary", "other")],
+                         ["allowed: allow user:ada write topic:ord*\n", "denied: deny * write topic:ordinary from 127.0.0.1\n", "denied: no rule allows it\n"])
+        bearing_on = lambda name: kinds.AclBindingFilter("topic", name, "match", None, None, "any", "any")
+        self.assertCountEqual(admin.describe_acls(bearing_on("ordinary")).result(),
+                              [made, kinds.AclBinding("topic", "ordinary", "literal", "User:*", "127.0.0.1", "write", "deny")])
+        self.topic("orders")
+        ada = kinds.AdminClient(self.librdkafka("ada"))
+        described = ada.describe_topics(confluent_kafka.TopicCollection(["orders"]), include_authorized_operations=True)["orders"].result()
+        self.assertEqual({each.name for each in described.authorized_operations}, {"WRITE", "DESCRIBE"})
+        self.assertEqual(self.produce(self.librdkafka("ada"), "ordnance"), 29, "to write is not to create")
+        self.assertEqual(list(admin.delete_acls([bearing_on("orders")]).values())[0].result(), [made])
+        self.braid("acl", "remove", "deny", "*", "write", "topic:ordinary", "--from", "127.0.0.1")
+        self.assertEqual(len(self.braid("acl", "list").stdout.splitlines()), 1)
+
+    def test_rabbitmqs_permissions_are_too_and_an_export_brings_all_back(self):
+        self.admin("PUT", "/api/vhosts/dev")
+        self.admin("PUT", "/api/users/ada", {"password": PASSWORD, "tags": "monitoring,management"})
+        given = {"permissions": {"configure": "^ada", "write": ".*", "read": ""},
+                 "topic-permissions": {"exchange": "amq.topic", "write": r"^{username}\.", "read": ".*"}}
+        for path, permission in given.items():
+            self.assertEqual([self.http("PUT", f"/api/{path}/dev/ada", permission)[0] for _ in range(2)], [201, 204])
+            self.assertEqual(self.admin("GET", f"/api/{path}"), [{"user": "ada", "vhost": "dev", **permission}])
+        self.rules("deny user:ada configure queue:ada-not", vhost="dev")
+        export = self.admin("GET", "/api/definitions")
+        self.admin("DELETE", "/api/vhosts/dev")
+        self.assertEqual(self.admin("GET", "/api/v1/rules"), {"rules": []})
+        self.admin("DELETE", "/api/users/ada")
+        self.admin("POST", "/api/definitions", export)
+        self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "ada")
+        with self.pika("ada", vhost="dev") as connection:
+            channel = connection.channel()
+            channel.basic_publish("amq.topic", "ada.x", b"", pika.BasicProperties(user_id="ada"))
+            channel.queue_declare("ada-1")
+            for call in (lambda c: c.queue_declare("other"), lambda c: c.queue_declare("ada-not"), lambda c: c.basic_get("ada-1"),
+                         lambda c: c.basic_publish("amq.topic", "bob.x", b""),
+                         lambda c: c.basic_publish("amq.topic", "ada.x", b"", pika.BasicProperties(headers={"BCC": ["bob.x"]}))):
+                self.assert_refused(connection, call)
+        self.assertEqual([self.http("GET", path, headers=basic("ada"))[0] for path in ("/metrics", "/api/definitions")], [200, 403])
+
+    def test_and_so_is_mosquittos_file_whole_or_not_at_all(self):
+        text = "pattern write dev/%c/#\ntopic read open/#\n\nuser ada\ntopic readwrite a/#\ntopic deny a/my secret\ntopic read b/100%u\n"
+        self.assertIn("line 8", self.braid("acl", "import", "-", input=text + "topic denied a/other\n").stderr)
+        self.assertEqual(self.braid("acl", "export").stdout, "")
+        self.braid("acl", "import", "-", input=text.replace("\n", "\r\n"))
+        self.assertEqual(self.braid("acl", "export").stdout, text)
+        ada = self.paho(self.user("ada"))
+        self.assertEqual([ada.subscribe(each) for each in ("a/x", "b/100%u", "a/my secret", "open/x", "b/100ada")], [1, 1] + [0x87] * 3)
