@@ -2,6 +2,8 @@
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
 pkg_check_modules(RABBITMQ REQUIRED IMPORTED_TARGET librabbitmq)
 add_library(bench_load STATIC EXCLUDE_FROM_ALL load.cpp)
+find_package(OpenSSL REQUIRED)
+target_link_libraries(bench_load PRIVATE OpenSSL::SSL)
 foreach(program mqtt_load session_load amqp_load nats_load kafka_load across_load bridge)
   add_executable(bench_${program} EXCLUDE_FROM_ALL ${program}.cpp)
   target_link_libraries(bench_${program} PRIVATE bench_load Threads::Threads)

@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = ROOT / "build/release"
 START_TIMEOUT_S = 90
 STOP_TIMEOUT_S = 30
+os.environ["OPENSSL_CONF"] = str(ROOT / "bench/peers/openssl.cnf")
 
 
 class Absent(Exception):
@@ -62,10 +63,19 @@ def version_of(*command):
     return lines[0].strip() if lines else "unknown"
 
 
+def certificate(directory):
+    """A file with a new key, ECDSA P-256, and its certificate."""
+    made = directory / "broker.pem"
+    made.write_bytes(subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -keyout - "
+                                    "-subj /CN=127.0.0.1 -config /dev/null".split(), check=True, capture_output=True).stdout)
+    return made
+
+
 class Broker:
     """One kind of broker. `durability` is a word of Braid: memory, os (synced in the background) or sync."""
     name = ""
     listens_itself = True
+    tls = False  # on the port that is measured
 
     def __init__(self):
         self.process = None
@@ -146,7 +156,12 @@ class Braid(Broker):
                      "--set", f"topic_defaults.durability={durability}", "--set", "listeners.http.port=0"]
         ports = {"mqtt": port, "kafka": port + 1} if protocol == "across" else {protocol: port}
         for name in ("mqtt", "kafka", "amqp"):
-            arguments += ["--set", f"listeners.{name}.port={ports.get(name, 0)}"]
+            arguments += ["--set", f"listeners.{name}.{'tls_port' if self.tls else 'port'}={ports.get(name, 0)}"]
+        if self.tls:
+            pem = certificate(directory)
+            for setting in (f"tls.certificate={pem}", f"tls.key={pem}", "listeners.http.tls_port=off",
+                            *(f"listeners.{name}.port=off" for name in ("mqtt", "kafka", "amqp"))):
+                arguments += ["--set", setting]
         for setting in self.more:
             arguments += ["--set", setting]
         return arguments, {}
@@ -196,9 +211,10 @@ class Mosquitto(Broker):
         kept = "false" if durability == "memory" else f"true\npersistence_location {directory}/"
         config = directory / "mosquitto.conf"
         user = "user root\n" if os.geteuid() == 0 else ""
+        tls = "certfile {0}\nkeyfile {0}\n".format(certificate(directory)) if self.tls else ""
         config.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\npersistence {kept}\nset_tcp_nodelay true\n"
                           "max_inflight_messages 1024\nmax_queued_messages 1000000\nlog_type error\n"
-                          f"sys_interval 0\n{user}")
+                          f"sys_interval 0\n{user}{tls}")
         return [self.binary, "-c", config], {}
 
     def settings(self, protocol, durability):
@@ -293,6 +309,9 @@ class Kafka(Broker):
 
     def command(self, directory, port, protocol, durability):
         config = directory / "server.properties"
+        tls = (f"ssl.keystore.type=PEM\nssl.keystore.location={certificate(directory)}\n"
+               "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\n") if self.tls else ""
+        tls += f"ssl.truststore.type=PEM\nssl.truststore.location={directory}/broker.pem\n" if self.tls else ""
         config.write_text(
             "process.roles=broker,controller\nnode.id=1\n"
             f"controller.quorum.bootstrap.servers=127.0.0.1:{port + 1}\n"
@@ -301,7 +320,7 @@ class Kafka(Broker):
             "inter.broker.listener.name=PLAINTEXT\ncontroller.listener.names=CONTROLLER\n"
             f"log.dirs={directory}/data\nnum.partitions=1\noffsets.topic.replication.factor=1\n"
             "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n"
-            "group.initial.rebalance.delay.ms=0\n")
+            "group.initial.rebalance.delay.ms=0\n" + tls)
         subprocess.run([*self.java(), "kafka.tools.StorageTool", "format", "--standalone", "--cluster-id",
                         "4L6g3nShT-eMCtK--X86sw", "--config", str(config)], check=True, capture_output=True)
         return [*self.java(), "kafka.Kafka", config], {}

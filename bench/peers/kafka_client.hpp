@@ -13,7 +13,11 @@ namespace braid::bench {
 
 using Config = std::vector<std::pair<std::string, std::string>>;
 
-inline rd_kafka_conf_t* configured(const Config& config) {
+/// What all clients of the program are told.
+inline Config common_config;
+
+inline rd_kafka_conf_t* configured(Config config) {
+  config.insert(config.end(), common_config.begin(), common_config.end());
   auto* made = rd_kafka_conf_new();
   char error[512];
   for (const auto& [name, value] : config)

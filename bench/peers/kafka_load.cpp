@@ -346,6 +346,7 @@ int main(int argc, char** argv) try {
   const Plan plan(options);
   const Settings settings(options);
   options.finish();
+  if (plan.tls) common_config = {{"security.protocol", "ssl"}, {"enable.ssl.certificate.verification", "false"}};
   for (std::size_t i = 0; i < plan.topics; ++i)
     create_topic(settings.bootstrap, topic_name(settings, i), settings.partitions, settings.topic_config);
   settings.parked != 0 ? park(settings, plan) : run(settings, plan);

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -39,7 +40,9 @@ Plan::Plan(Options& options)
       rate(options.real("rate", 0)),
       warmup_s(options.real("warmup", 1)),
       seconds(options.real("seconds", 3)),
-      fan(options.number("fan", 1)) {
+      fan(options.number("fan", 1)),
+      tls(options.flag("tls")),
+      password(options.text("password", "")) {
   if (payload_bytes < sizeof(Stamp)) throw std::runtime_error("a payload holds at least a stamp of 16 bytes");
 }
 
@@ -66,10 +69,40 @@ int connect_to(const std::string& host, std::uint16_t port, std::size_t number, 
 
 Client::Client(Load& load, int socket) : load_(load), socket_(socket) {
   ::fcntl(socket_, F_SETFL, ::fcntl(socket_, F_GETFL) | O_NONBLOCK);
+  if (!load.plan().tls) return;
+  static SSL_CTX* const context = SSL_CTX_new(TLS_client_method());
+  tls_ = SSL_new(context);
+  SSL_set_mode(tls_, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
+  SSL_set_read_ahead(tls_, 1);
+  SSL_set_fd(tls_, socket_);
+  SSL_set_connect_state(tls_);
 }
 
 Client::~Client() {
+  SSL_free(tls_);
   ::close(socket_);
+}
+
+std::size_t Client::encrypted(int result) const {
+  if (result > 0) return static_cast<std::size_t>(result);
+  const int why = SSL_get_error(tls_, result);
+  if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE) fail("TLS");
+  return 0;
+}
+
+std::size_t Client::send_some(const char* data, std::size_t size) {
+  if (tls_) return encrypted(SSL_write(tls_, data, static_cast<int>(size)));
+  const auto sent = ::send(socket_, data, size, MSG_NOSIGNAL);
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) fail("send");
+  return sent < 0 ? 0 : static_cast<std::size_t>(sent);
+}
+
+std::size_t Client::receive_some(char* data, std::size_t size) {
+  if (tls_) return encrypted(SSL_read(tls_, data, static_cast<int>(size)));
+  const auto got = ::recv(socket_, data, size, 0);
+  if (got == 0) throw std::runtime_error("the broker closed a connection");
+  if (got < 0 && errno != EAGAIN && errno != EINTR) fail("recv");
+  return got < 0 ? 0 : static_cast<std::size_t>(got);
 }
 
 void Client::write(const char* data, std::size_t size) {
@@ -82,15 +115,14 @@ void Client::write(const char* data, std::size_t size) {
 void Client::flush() {
   std::size_t done = 0;
   while (done < out_.size()) {
-    const auto sent = ::send(socket_, out_.data() + done, out_.size() - done, MSG_NOSIGNAL);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent < 0 && errno != EAGAIN) fail("send");
-    if (sent < 0) break;
-    done += static_cast<std::size_t>(sent);
+    const std::size_t sent = send_some(out_.data() + done, out_.size() - done);
+    if (sent == 0) break;
+    done += sent;
   }
   out_.erase(0, done);
-  if (out_.empty() == !waits_to_write_) return;
-  waits_to_write_ = !out_.empty();
+  const bool waits = !out_.empty() && !(tls_ && SSL_want_read(tls_));
+  if (waits == waits_to_write_) return;
+  waits_to_write_ = waits;
   epoll_event event{};
   event.events = waits_to_write_ ? EPOLLIN | EPOLLOUT : EPOLLIN;
   event.data.ptr = this;
@@ -99,20 +131,20 @@ void Client::flush() {
 
 void Client::receive() {
   auto& block = load_.block_;
-  const auto got = ::recv(socket_, block.data(), block.size(), 0);
-  if (got == 0) throw std::runtime_error("the broker closed a connection");
-  if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-  if (got < 0) fail("recv");
-  load_.now_ns_ = now_ns();
-  const auto size = static_cast<std::size_t>(got);
-  if (in_.empty()) {
-    const auto used = take(block.data(), size);
-    in_.assign(block.data() + used, size - used);
-  } else {
-    in_.append(block.data(), size);
-    in_.erase(0, take(in_.data(), in_.size()));
+  const bool in_handshake = tls_ && !SSL_is_init_finished(tls_);
+  while (const std::size_t size = receive_some(block.data(), block.size())) {
+    load_.now_ns_ = now_ns();
+    if (in_.empty()) {
+      const auto used = take(block.data(), size);
+      in_.assign(block.data() + used, size - used);
+    } else {
+      in_.append(block.data(), size);
+      in_.erase(0, take(in_.data(), in_.size()));
+    }
+    if (!tls_ || !SSL_has_pending(tls_)) break;
   }
   taken();
+  if (in_handshake) flush();
 }
 
 Load::Load(const Plan& plan)

@@ -19,6 +19,8 @@
 #include "figures.hpp"
 #include "options.hpp"
 
+struct ssl_st;
+
 namespace braid::bench {
 
 /// The first bytes of every payload.
@@ -39,6 +41,9 @@ struct Plan {
   double rate, warmup_s, seconds;
   /// How many subscribers get each message.
   std::size_t fan;
+  bool tls;  ///< as openssl.cnf has it; the broker's certificate is not checked
+  /// MQTT: a client logs in under its identifier, with this and the identifier as its password.
+  std::string password;
 };
 
 class Load;
@@ -71,8 +76,14 @@ class Client {
 
  private:
   friend class Load;
+  /// How many bytes went or came; 0 when none can now.
+  std::size_t send_some(const char* data, std::size_t size);
+  std::size_t receive_some(char* data, std::size_t size);
+  std::size_t encrypted(int result) const;
+
   Load& load_;
   int socket_;
+  ssl_st* tls_ = nullptr;
   std::string in_, out_;
   bool dirty_ = false, waits_to_write_ = false;
   // As a publisher.

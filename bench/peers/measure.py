@@ -94,6 +94,7 @@ def run(broker, binary, workload, arguments, port, protocol, cores):
     directory = pathlib.Path(tempfile.mkdtemp(prefix=f"braid-peers-{broker.name}-"))
     if workload.kind == "idle":
         wait_for_ports(port)
+    broker.tls = "tls" in arguments
     try:
         broker.start(directory, port, protocol, workload.durability, cores[0])
         roots = broker.roots()

@@ -62,7 +62,12 @@ class MqttClient : public Client {
       head += std::string{5, 0x11};
       for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(keeping.expiry_s >> shift);
     }
-    write(packet(0x10, head + text16(client_id)));
+    std::string names = text16(client_id);
+    if (const std::string& password = load.plan().password; !password.empty()) {
+      head[7] |= '\xc0';
+      names += text16(client_id) + text16(password + client_id);
+    }
+    write(packet(0x10, head + names));
   }
 
   /// Publishes under the topics `first`, `first + step`, ... in turn.

@@ -9,6 +9,7 @@
 //                that is given) and are gone without a word
 //   --do send    publishes a message for each of them, QoS 1; with `--topic` one for all
 //   --do return  all connect at once, and are done when each has what waited for it; they stay for `--stay` seconds
+//   --do arrive  all connect at once, without a session, and are done when each has its CONNACK; they stay likewise
 //   --first N    number of the first session
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -57,7 +58,7 @@ class SessionLoad {
       Load load(plan_);
       std::vector<Device*> devices;
       for (std::size_t i = at; i < std::min(count_, at + at_once_); ++i) {
-        devices.push_back(&connect(load, i - at, first_ + i));
+        devices.push_back(&connect(load, i - at, first_ + i, a_day));
         devices.back()->subscribe({topic_of(first_ + i)});
       }
       wait(load, "SUBACK", devices, [](const Device& device) { return device.subacks != 0; });
@@ -83,12 +84,14 @@ class SessionLoad {
     done(begin, messages);
   }
 
-  void come_back() {
+  void come(bool to_sessions) {
     Load load(plan_);
     std::vector<Device*> devices;
     const auto begin = now_ns();
-    for (std::size_t i = 0; i < count_; ++i) devices.push_back(&connect(load, i, first_ + i));
-    wait(load, "what waited", devices, [](const Device& device) { return device.messages != 0; });
+    for (std::size_t i = 0; i < count_; ++i)
+      devices.push_back(&connect(load, i, first_ + i, to_sessions ? a_day : Keeping{}));
+    wait(load, "all to be there", devices,
+         [&](const Device& device) { return (to_sessions ? device.messages : device.connacks) != 0; });
     done(begin, count_);
     const auto until = now_ns() + static_cast<std::uint64_t>(stay_s_ * 1e9);
     load.serve("the end", [&] { return now_ns() >= until; });
@@ -112,10 +115,10 @@ class SessionLoad {
   std::string topic_of(std::size_t number) const {
     return topic_.empty() ? "dev/" + std::to_string(number) + "/cmd" : topic_;
   }
-  Device& connect(Load& load, std::size_t connection, std::size_t number) {
+  Device& connect(Load& load, std::size_t connection, std::size_t number, Keeping keeping) {
     return static_cast<Device&>(
         load.add(std::make_unique<Device>(load, connect_to(plan_.host, plan_.port, connection, false), shape_,
-                                          "device-" + std::to_string(number), a_day)));
+                                          "device-" + std::to_string(number), keeping)));
   }
   template <class Ready>
   static void wait(Load& load, const std::string& what, const std::vector<Device*>& devices, Ready ready) {
@@ -152,10 +155,10 @@ int main(int argc, char** argv) try {
     load.make();
   else if (what == "send")
     load.send();
-  else if (what == "return")
-    load.come_back();
+  else if (what == "return" || what == "arrive")
+    load.come(what == "return");
   else
-    throw std::runtime_error("it is make, send or return, not " + what);
+    throw std::runtime_error("it is make, send, return or arrive, not " + what);
   return 0;
 } catch (const std::exception& error) {
   std::fprintf(stderr, "bench_session_load: %s\n", error.what());

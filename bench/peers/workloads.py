@@ -129,6 +129,15 @@ IDLE = [
          10000, "sync"),
 ]
 
-WORKLOADS = FIGURES + ACROSS + MQTT + KAFKA + AMQP + IDLE
+def over_tls(name, target=None):
+    plain = next(one for one in FIGURES + IDLE if one.name == name)
+    return dataclasses.replace(plain, name=f"tls-{name}", title=f"{plain.title}; TLS 1.3, AES-128-GCM", target=target,
+                               arguments=dict(plain.arguments, tls=1), latency=False)
+
+
+TLS = [over_tls("mqtt-pairs-qos1", Target(3, None, 1 / 3)), over_tls("kafka-acks-all-os", Target(1.5, None, 1 / 1.5)),
+       over_tls("idle-connections")]
+
+WORKLOADS = FIGURES + ACROSS + MQTT + KAFKA + AMQP + IDLE + TLS
 # What a run without a choice measures.
-DEFAULT = [workload.name for workload in FIGURES + ACROSS + AMQP + IDLE]
+DEFAULT = [workload.name for workload in FIGURES + ACROSS + AMQP + IDLE + TLS]
