@@ -45,7 +45,7 @@ Bytes batch_of(std::size_t messages, std::size_t bytes, Timestamp now) {
 struct Node {
   explicit Node(std::string directory) : path(std::move(directory)), runtime({.loops = 1, .seed = 1}) {
     runtime.start();
-    services = std::make_unique<Services>(runtime.loop(0), 1, settings, routes, budget);
+    services = std::make_unique<QueueServices>(runtime.loop(0), 1, settings, routes, budget);
     auto topic = std::make_shared<Topic>();
     topic->id.bytes[0] = 1;
     topic->name = kQueuesTopic;
@@ -80,7 +80,7 @@ struct Node {
   MemoryBudget budget{8ull << 30};
   NodeRuntime runtime;
   std::unique_ptr<Journal> journal;
-  std::unique_ptr<Services> services;
+  std::unique_ptr<QueueServices> services;
 };
 
 struct Directory {
@@ -95,7 +95,8 @@ struct Directory {
 
 class User final : public Pinned<QueueConsumer::base> {
  public:
-  User(caf::actor_config& config, Loop& at, Services& services) : Pinned(config, at), host_(services.queues.at(0)) {}
+  User(caf::actor_config& config, Loop& at, QueueServices& services)
+      : Pinned(config, at), host_(services.queues.at(0)) {}
 
   template <class Reply, class Request>
   void call(Request request, std::function<void(const Reply&)> answered) {
