@@ -205,6 +205,10 @@ class JournalModel {
         partition.dropping = false;
       }
       const LogState state = fixture_.journal->state(PartitionId(id));
+      // A log may begin behind what was erased at its front, when the file that had it is gone.
+      for (const Attempt& attempt : partition.attempts)
+        if (attempt.may_be_erased && attempt.base <= partition.highest_start && attempt.last < state.log_start.value)
+          partition.highest_start = std::max(partition.highest_start, attempt.last + 1);
       // What was in memory only is gone, and the log begins behind it.
       if (partition.durability != Durability::memory) REQUIRE(state.log_start.value <= partition.highest_start);
       REQUIRE(state.log_start.value >= std::min(partition.promised_start, state.end.value));
