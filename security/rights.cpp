@@ -120,13 +120,14 @@ Decision Rights::first_rule(const Resource& resource, Test test) const {
 
 bool Rights::narrows(std::string_view subject, std::string_view topic) const {
   const std::string all_names = std::string(topic) + "/#";
-  const PatternValues anybody{"user", "client"};
+  // Other protocols have no client identifier; this one is no topic's name.
+  const PatternValues own{values({}).user, "any client"};
   bool some = false;
   for (const Held& held : held_)
     if (held.subject == subject)
       held.account->each_pattern(Kind::mqtt, [&](const Rule& rule) {
-        some = some ||
-               (rule.allows && is_about(rule, Verb::write) && rule.names.overlap(all_names, anybody) != Overlap::none);
+        some =
+            some || (rule.allows && is_about(rule, Verb::write) && rule.names.overlap(all_names, own) != Overlap::none);
       });
   return some && !decide(Verb::write, {Kind::mqtt, all_names});
 }
@@ -179,7 +180,8 @@ Decision Rights::decide_all_topics(Verb verb) const {
       denied.rule)
     return denied;
   if (const Decision given = by_role(verb)) return given;
-  return first_rule(any, [&](const Rule& rule) { return rule.names.has_all() && holds(rule); });
+  const Decision decision = first_rule(any, [&](const Rule& rule) { return rule.names.has_all() && holds(rule); });
+  return verb == Verb::write && narrows(decision.subject, "+") ? Decision{false, decision.subject} : decision;
 }
 
 bool Rights::has_any(Verb verb, const Resource& resource) const {

@@ -70,6 +70,16 @@ TEST_CASE("rules of MQTT narrow what a topic's rule allows, and stand in for it 
   CHECK(names.decide_kept(Verb::read, "t/ada", "t"));
 }
 
+TEST_CASE("who may write only some names of a topic has no way on which it could choose any") {
+  const Rights some = rights_under({"allow * write topic:*", "allow * write mqtt:%u/out"}),
+               all = rights_under({"allow * write topic:*", "allow * write mqtt:#"});
+  CHECK_FALSE(some.decide(Verb::write, {Kind::topic, "ada"}));
+  CHECK(some.decide(Verb::write, {Kind::topic, "user"}));
+  CHECK_FALSE(some.decide_all_topics(Verb::write));
+  CHECK(all.decide(Verb::write, {Kind::topic, "ada"}));
+  CHECK(all.decide_all_topics(Verb::write));
+}
+
 TEST_CASE("what cannot be found out is denied") {
   const std::string hard = std::string(40, 'a') + '!';
   CHECK_FALSE(rights_under({"allow * all topic:~^(a+)+$"}).decide(Verb::read, {Kind::topic, hard}));
