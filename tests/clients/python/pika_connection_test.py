@@ -36,6 +36,14 @@ class Connections(AmqpTest):
         response = field(b"LOGIN", b"guest") + field(b"PASSWORD", b"guest")
         Raw(self).open(mechanism="AMQPLAIN", response=response.decode())
 
+    def test_a_malformed_response_logs_nobody_in(self):
+        for mechanism, response in [("PLAIN", "guest"), ("PLAIN", "\0guest"), ("PLAIN", "\0guest\0guest\0more"),
+                                    ("AMQPLAIN", "\5LOGINS\0\0\0\5guest"), ("AMQPLAIN", "\0guest\0guest")]:
+            credentials = pika.PlainCredentials("guest", "guest")
+            credentials.response_for = lambda _: (mechanism, response)
+            with self.subTest(response), self.assertRaises(pika.exceptions.ProbableAuthenticationError):
+                pika.BlockingConnection(parameters(credentials=credentials))
+
     def test_who_does_not_say_who_it_is_may_be_a_guest(self):
         self.beyond_debians_rabbitmq("the mechanism came with 4.0")
         for response in ["", "somebody@example.org"]:
