@@ -14,6 +14,7 @@ namespace {
 
 /// To keep one (RequestGate), and to settle it: one sync answers the parts of many turns.
 constexpr std::size_t kStepsPerMessage = 16;
+constexpr std::size_t kCopiedBytesPerStep = 64;
 
 // In the log a retained message is a byte of publish flags and a record batch that holds it alone: the form in which
 // all messages travel, so nothing else has to know how properties are written.
@@ -129,7 +130,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
     const std::size_t i = keeping.records++;
     if (i < published.publish_flags.size() && published.publish_flags[i] & PublishFlags::retain)
       keep(topic, *walker, record, published.publish_flags[i], keeping.unstored);
-    gate_.spend(kStepsPerMessage);
+    gate_.spend(kStepsPerMessage + record.value.value_or("").size() / kCopiedBytesPerStep);
     if (gate_.steps_left() > 0) continue;
     store(std::exchange(keeping.unstored, {}), keeping.receipt);
     return false;

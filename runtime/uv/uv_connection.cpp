@@ -17,6 +17,8 @@ namespace {
 /// One hand-over to the system at most: small enough that progress of a slow peer is seen.
 constexpr std::size_t kChunksPerWrite = 128;
 constexpr std::size_t kBytesPerWrite = 512 << 10;
+/// A long frame goes into memory that was never touched: one read of three megabytes has taken 15 ms.
+constexpr std::size_t kBytesPerRead = 256 << 10;
 /// A peer that is silent so long is asked whether it still lives.
 constexpr unsigned kKeepAliveSeconds = 60;
 /// Queues of idle connections keep room for this many chunks.
@@ -80,7 +82,8 @@ void UvConnection::read_start() {
         if (self.state_ == State::open) {
           try {
             const auto room = self.received_.writable();
-            *buffer = uv_buf_init(reinterpret_cast<char*>(room.data()), static_cast<unsigned>(room.size()));
+            *buffer = uv_buf_init(reinterpret_cast<char*>(room.data()),
+                                  static_cast<unsigned>(std::min(room.size(), kBytesPerRead)));
           } catch (const std::bad_alloc&) {
             *buffer = uv_buf_init(nullptr, 0);  // the read fails with ENOBUFS
           }
@@ -210,7 +213,12 @@ void UvConnection::note_backlog() {
 }
 
 void UvConnection::send_queued() {
-  while (!writing_ && queue_bytes_ > 0 && state_ != State::closing) {
+  for (std::size_t taken = 0; !writing_ && queue_bytes_ > 0 && state_ != State::closing;) {
+    // A peer that reads as quickly as we write would keep the loop for all that is queued.
+    if (taken >= kBytesPerWrite) {
+      request_turn();
+      break;
+    }
     std::array<uv_buf_t, kChunksPerWrite> buffers;
     std::size_t count = 0, bytes = 0;
     for (std::size_t i = queue_first_; i < queue_.size() && count < buffers.size() && bytes < kBytesPerWrite; ++i) {
@@ -218,10 +226,12 @@ void UvConnection::send_queued() {
       buffers[count++] = uv_buf_init(const_cast<char*>(chunk.view().data()), static_cast<unsigned>(chunk.size()));
       bytes += chunk.size();
     }
+    const std::size_t offered = std::min(bytes, 2 * kBytesPerWrite);
+    buffers[count - 1].len -= bytes - offered;
     const int sent = uv_try_write(stream(&tcp_), buffers.data(), static_cast<unsigned>(count));
     if (sent < 0 && sent != UV_EAGAIN) return end({CloseReason::Kind::failed, -sent});
     const std::size_t done = sent > 0 ? static_cast<std::size_t>(sent) : 0;
-    if (done < bytes) {
+    if (done < offered) {
       // The system takes no more: libuv waits until it does.
       in_flight_.assign(std::make_move_iterator(queue_.begin() + static_cast<std::ptrdiff_t>(queue_first_)),
                         std::make_move_iterator(queue_.begin() + static_cast<std::ptrdiff_t>(queue_first_ + count)));
@@ -254,7 +264,8 @@ void UvConnection::send_queued() {
       }
       break;
     }
-    queue_bytes_ -= bytes;
+    queue_bytes_ -= done;
+    taken += done;
     drop_sent(queue_, queue_first_, done);
   }
   note_backlog();

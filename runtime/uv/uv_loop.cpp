@@ -19,7 +19,7 @@ namespace {
 /// Messages that one actor may handle before the next one's turn, if they take less than a millisecond together, which
 /// is looked at behind every few of them; and how long and how many actors run before the loop looks at its sockets
 /// again.
-constexpr std::size_t kMessagesPerResume = 128, kMessagesPerLook = 16;
+constexpr std::size_t kMessagesPerResume = 128, kMessagesPerLook = 8;
 constexpr std::size_t kResumesPerTurn = 512;
 constexpr std::int64_t kTurnMs = 2;
 /// Work of the turn's end may ask for more of it; what still asks after so many rounds goes on in the next turn.
