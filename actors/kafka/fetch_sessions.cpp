@@ -17,27 +17,27 @@ std::int32_t FetchSession::next_epoch(std::int32_t epoch) {
   return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
 }
 
-void FetchSession::update(const FetchRequest& request) {
-  for (const FetchRequest::Topic& named : request.topics) {
-    if (named.partitions.empty()) continue;
-    const auto [at, added] = topics_.try_emplace(key_of(named));
-    Topic& topic = at->second;
-    if (added) {
-      topic.partitions.reserve(named.partitions.size());
-      name_bytes_ += 2 * at->first.size();
-      if (!by_id) topic.name = Text(named.topic.view());  // copied: the request's block is not kept
-      topic.id = named.topic_id;
-    }
-    for (const FetchRequest::Partition& wanted : named.partitions) {
-      const auto known = topic.partitions.find(wanted.partition);
-      if (known != topic.partitions.end()) {
-        known->second->wanted = wanted;
-        continue;
-      }
-      order_.push_back({&topic, wanted, -1, -1});
-      topic.partitions.emplace(wanted.partition, std::prev(order_.end()));
-    }
+FetchSession::Partition& FetchSession::put(const FetchRequest::Topic& named, const FetchRequest::Partition& wanted) {
+  const auto [at, added] = topics_.try_emplace(key_of(named));
+  Topic& topic = at->second;
+  if (added) {
+    topic.partitions.reserve(named.partitions.size());
+    name_bytes_ += 2 * at->first.size();
+    if (!by_id) topic.name = Text(named.topic.view());  // copied: the request's block is not kept
+    topic.id = named.topic_id;
   }
+  if (const auto known = topic.partitions.find(wanted.partition); known != topic.partitions.end()) {
+    known->second->wanted = wanted;
+    return *known->second;
+  }
+  order_.push_back({&topic, wanted, -1, -1});
+  topic.partitions.emplace(wanted.partition, std::prev(order_.end()));
+  return order_.back();
+}
+
+void FetchSession::update(const FetchRequest& request) {
+  for (const FetchRequest::Topic& named : request.topics)
+    for (const FetchRequest::Partition& wanted : named.partitions) put(named, wanted);
   for (const FetchRequest::ForgottenTopic& forgotten : request.forgotten_topics_data) {
     const auto at = topics_.find(key_of(forgotten));
     if (at == topics_.end()) continue;
@@ -57,13 +57,6 @@ std::size_t FetchSession::memory_bytes() const {
   constexpr std::size_t per_node = 4 * sizeof(void*);
   return sizeof(*this) + name_bytes_ + topics_.size() * (sizeof(decltype(topics_)::value_type) + per_node) +
          order_.size() * (sizeof(Partition) + sizeof(decltype(Topic::partitions)::value_type) + 2 * per_node);
-}
-
-FetchSession::Partition* FetchSession::find(const FetchRequest::Topic& topic, std::int32_t index) {
-  const auto at = topics_.find(key_of(topic));
-  if (at == topics_.end()) return nullptr;
-  const auto known = at->second.partitions.find(index);
-  return known == at->second.partitions.end() ? nullptr : &*known->second;
 }
 
 void FetchSession::move_to_end(Partition& partition) {
@@ -86,10 +79,9 @@ FetchSessionRef FetchSessions::create(const FetchRequest& request, bool by_id, s
   if (named == 0 || !make_room(named, 1, now_ms, 0)) return nullptr;
   const std::int32_t id = new_id();
   auto session = std::make_shared<FetchSession>(id, by_id);
-  session->update(request);
   by_use_.push_back(id);
-  slots_.emplace(id, Slot{session, now_ms, session->size(), std::prev(by_use_.end())});
-  partitions_ += session->size();
+  slots_.emplace(id, Slot{session, now_ms, named, std::prev(by_use_.end())});
+  partitions_ += named;
   return session;
 }
 

@@ -42,7 +42,8 @@ class FetchSession {
 
   /// Adds and changes what `request` names, then forgets what it wants forgotten.
   void update(const FetchRequest& request);
-  Partition* find(const FetchRequest::Topic& topic, std::int32_t index);
+  /// One partition of that.
+  Partition& put(const FetchRequest::Topic& named, const FetchRequest::Partition& wanted);
   /// Behind all others: partitions that brought records let the ones that did not go first (fairness).
   void move_to_end(Partition& partition);
 
@@ -89,7 +90,7 @@ class FetchSessions {
 
   /// Null when there is none; counts as its use.
   FetchSessionRef find(std::int32_t id, std::int64_t now_ms);
-  /// A session over what the request names; null when there is no room.
+  /// An empty session with room for what the request names, which the caller puts in; null when there is none.
   FetchSessionRef create(const FetchRequest& request, bool by_id, std::int64_t now_ms);
   /// False, and the session is gone, when it would take more than there is room for, or has no partition left.
   bool update(FetchSession& session, const FetchRequest& request, std::int64_t now_ms);

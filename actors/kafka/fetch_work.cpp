@@ -2,6 +2,7 @@
 #include "actors/kafka/fetch_work.hpp"
 
 #include <algorithm>
+#include <span>
 #include <unordered_map>
 #include <utility>
 
@@ -39,12 +40,12 @@ void FetchWork::start() {
       std::min(session_.settings().max_fetch_bytes, session_.services().budget.largest_request_bytes());
   budget_ = std::clamp<std::int64_t>(request_.max_bytes, 0, static_cast<std::int64_t>(most));
   wanted_ = std::min<std::int64_t>(request_.min_bytes, std::max<std::int64_t>(budget_, 1));
-  if (sources_.empty() || request_.max_wait_ms <= 0 || wanted_ <= 0 || session_.draining()) due_ = true;
+  if (request_.max_wait_ms <= 0 || wanted_ <= 0 || session_.draining()) due_ = true;
   if (!due_) session_.set_deadline(call_, request_.max_wait_ms, [self] { self->hurry(); });
-  if (quiet_)
-    go_on();
-  else
-    begin_reads();
+  if (quiet_) return go_on();
+  directory_version_ = session_.access().version();
+  ++reads_;  // so that nothing ends the round before it has begun everywhere
+  kept_session_ ? take_from_session() : take_from_request();
 }
 
 // -- what is asked for ------------------------------------------------------------------------------------------------
@@ -57,20 +58,21 @@ ErrorCode FetchWork::open_session(FetchWork* last) {
   if (request_.session_epoch == kFinalEpoch || request_.session_epoch == kInitialEpoch) {
     if (kept) sessions.remove(request_.session_id);
     wants_session_ = request_.session_epoch == kInitialEpoch;
-    take_from_request();
     return ErrorCode::none;
   }
   if (!kept) return ErrorCode::fetch_session_id_not_found;
   if (kept->epoch != request_.session_epoch) return ErrorCode::invalid_fetch_session_epoch;
   if (kept->by_id != by_id()) return ErrorCode::fetch_session_topic_id_error;
-  if (!sessions.update(*kept, request_, now_ms))
+  // Also when it ends here: a fetch of it may wait on another connection.
+  expected_epoch_ = kept->epoch = FetchSession::next_epoch(kept->epoch);
+  if (!sessions.update(*kept, request_, now_ms)) {
+    request_.topics.clear();
     // With its last partition a session ends; one that does not fit any more is gone, and the client begins anew.
     return kept->size() == 0 ? ErrorCode::none : ErrorCode::fetch_session_id_not_found;
+  }
   kept_session_ = kept;
   count_session(*kept);
   quiet_ = last && take_over(*last);
-  expected_epoch_ = kept->epoch = FetchSession::next_epoch(kept->epoch);
-  if (!quiet_) take_from_session();
   return ErrorCode::none;
 }
 
@@ -87,7 +89,7 @@ bool FetchWork::take_over(FetchWork& last) {
       request_.min_bytes <= 0 || session_.draining())
     return false;
   // Another connection may have gone on with the session meanwhile.
-  if (last.kept_session_ != kept_session_ || last.expected_epoch_ != kept_session_->epoch ||
+  if (last.kept_session_ != kept_session_ || last.expected_epoch_ != request_.session_epoch ||
       last.request_.isolation_level != request_.isolation_level || last.call_.version != call_.version)
     return false;
   if (last.directory_version_ != session_.access().version() ||
@@ -116,11 +118,23 @@ void FetchWork::take_from_request() {
   for (const FetchRequest::Topic& topic : request_.topics) count += topic.partitions.size();
   sources_.reserve(count);
   topics_.reserve(request_.topics.size());
-  for (const FetchRequest::Topic& wanted : request_.topics) {
-    topics_.push_back({wanted.topic, wanted.topic_id});
-    const OpenTopic known = open_topic(topics_.back());
-    for (const FetchRequest::Partition& asked : wanted.partitions) add_source(known, asked, nullptr);
-  }
+  in_slices(session_,
+            [this, self = shared_from_this(), known = OpenTopic{},
+             left = std::span<const FetchRequest::Partition>()]() mutable -> Next {
+              if (!left.empty()) {
+                add_source(known, left.front(), nullptr);
+                left = left.subspan(1);
+              } else if (topics_.size() < request_.topics.size()) {
+                const FetchRequest::Topic& wanted = request_.topics[topics_.size()];
+                topics_.push_back({wanted.topic, wanted.topic_id});
+                known = open_topic(topics_.back());
+                left = wanted.partitions;
+              } else {
+                begin_reads();
+                return {.more = false};
+              }
+              return {};
+            });
 }
 
 void FetchWork::take_from_session() {
@@ -128,18 +142,26 @@ void FetchWork::take_from_session() {
     std::size_t number;
     OpenTopic topic;
   };
-  std::unordered_map<const FetchSession::Topic*, Known> known;
   sources_.reserve(kept_session_->size());
-  for (FetchSession::Partition& partition : kept_session_->partitions()) {
-    const FetchSession::Topic& named = *partition.topic;
-    const auto [at, added] = known.try_emplace(&named, Known{topics_.size(), {}});
-    if (added) {
-      topics_.push_back({named.name, named.id});
-      at->second.topic = open_topic(topics_.back());
-    }
-    add_source(at->second.topic, partition.wanted, &partition);
-    sources_.back().topic = at->second.number;
-  }
+  in_slices(session_,
+            [this, self = shared_from_this(), known = std::unordered_map<const FetchSession::Topic*, Known>(),
+             next = kept_session_->partitions().begin()]() mutable -> Next {
+              if (is_overtaken()) sources_.clear();
+              if (is_overtaken() || next == kept_session_->partitions().end()) {
+                begin_reads();
+                return {.more = false};
+              }
+              FetchSession::Partition& partition = *next++;
+              const FetchSession::Topic& named = *partition.topic;
+              const auto [at, added] = known.try_emplace(&named, Known{topics_.size(), {}});
+              if (added) {
+                topics_.push_back({named.name, named.id});
+                at->second.topic = open_topic(topics_.back());
+              }
+              add_source(at->second.topic, partition.wanted, &partition);
+              sources_.back().topic = at->second.number;
+              return {};
+            });
 }
 
 void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition& asked,
@@ -170,8 +192,7 @@ void FetchWork::fail(Source& source, ErrorCode error) {
 // -- reading ----------------------------------------------------------------------------------------------------------
 
 void FetchWork::begin_reads() {
-  directory_version_ = session_.access().version();
-  ++reads_;  // so that no reply ends the round before it has begun everywhere
+  if (sources_.empty()) due_ = true;
   in_slices(session_, [this, self = shared_from_this(), i = std::size_t{0}, first = true]() mutable -> Next {
     if (i < sources_.size()) {
       if (!sources_[i].failed && !adopt_parked(i)) read(i, std::exchange(first, false));
@@ -182,7 +203,8 @@ void FetchWork::begin_reads() {
     session_.parked().forget_others(number_,
                                     [this](PartitionId partition) { session_.access().unpark(&session_, partition); });
     if (--reads_ == 0) go_on();
-    if (!answered_) session_.count_fetch(this);
+    if (answered_) return {.more = false};
+    session_.count_fetch(this);
     session_.set_waiting(call_);
     return {.more = false};
   });
@@ -309,11 +331,12 @@ void FetchWork::park_at_end() {
 }
 
 void FetchWork::wake(std::size_t index) {
-  if (answered_ || index >= sources_.size()) return;
+  if (index >= sources_.size()) return;
+  Source& source = sources_[index];
+  source.parked = false;  // also while the answer is written: the next fetch must not count on it
+  if (answered_) return;
   call_.began_us = turn_began_us;
   quiet_ = false;
-  Source& source = sources_[index];
-  source.parked = false;
   source.asked_again = false;
   if (!source.reading) read(index, bytes_ == 0);
 }
@@ -329,45 +352,57 @@ void FetchWork::hurry() {
 void FetchWork::answer() {
   if (answered_) return;
   answered_ = true;
-  // Meanwhile another connection may have gone on with the session.
-  if (kept_session_ && kept_session_->epoch != expected_epoch_)
-    response_.error_code = ErrorCode::invalid_fetch_session_epoch;
-  else
-    fill_response();
-  respond();
+  if (kept_session_) response_.session_id = kept_session_->id;
+  // Nothing can have changed.
+  if (quiet_ && !is_overtaken()) {
+    session_.keep_quiet_fetch(shared_from_this());
+    return respond();
+  }
+  wants_session_ ? keep_new_session() : fill_response();
 }
 
 void FetchWork::fill_response() {
-  if (kept_session_) response_.session_id = kept_session_->id;
-  // Nothing can have changed.
-  if (quiet_) return session_.keep_quiet_fetch(shared_from_this());
-  if (wants_session_) keep_new_session();
-  constexpr std::size_t kNowhere = static_cast<std::size_t>(-1);
-  std::vector<std::size_t> places(topics_.size(), kNowhere);
-  response_.responses.reserve(kept_session_ ? 0 : topics_.size());
   // A topic that is asked for without partitions has its place in a full answer too.
-  const auto place_of = [&](std::size_t topic) -> FetchResponse::Topic& {
-    if (places[topic] == kNowhere) {
-      places[topic] = response_.responses.size();
-      response_.responses.push_back({topics_[topic].name, topics_[topic].id, {}});
-    }
-    return response_.responses[places[topic]];
-  };
-  if (!kept_session_)
-    for (std::size_t topic = 0; topic < topics_.size(); ++topic)
-      place_of(topic).partitions.reserve(request_.topics[topic].partitions.size());
-  for (Source& source : sources_) {
-    for (const Bytes& batches : source.batches) session_.services().metrics.kafka_fetched += count_records(batches);
-    source.place.records = Records(std::move(source.batches));
-    if (source.kept) {
-      const bool has_records = !source.place.records->empty();
-      if (!must_tell(source)) continue;
-      if (has_records) kept_session_->move_to_end(*source.kept);
-    }
-    place_of(source.topic).partitions.push_back(std::move(source.place));
+  const std::size_t named = kept_session_ ? 0 : topics_.size();
+  response_.responses.reserve(named);
+  in_slices(session_,
+            [this, self = shared_from_this(), named, t = std::size_t{0}, i = std::size_t{0}]() mutable -> Next {
+              if (is_overtaken()) {
+                response_ = {};
+                response_.error_code = ErrorCode::invalid_fetch_session_epoch;
+              } else if (t < named) {
+                place_of(t).partitions.reserve(request_.topics[t].partitions.size());
+                ++t;
+                return {};
+              } else if (i < sources_.size()) {
+                tell_of(sources_[i++]);
+                return {};
+              } else if (kept_session_ && response_.responses.empty() && parked_everywhere()) {
+                session_.keep_quiet_fetch(self);
+              }
+              respond();
+              return {.more = false};
+            });
+}
+
+FetchResponse::Topic& FetchWork::place_of(std::size_t topic) {
+  TopicName& named = topics_[topic];
+  if (!named.place) {
+    named.place = response_.responses.size();
+    response_.responses.push_back({named.name, named.id, {}});
   }
-  if (kept_session_ && response_.responses.empty() && parked_everywhere())
-    session_.keep_quiet_fetch(shared_from_this());
+  return response_.responses[*named.place];
+}
+
+void FetchWork::tell_of(Source& source) {
+  for (const Bytes& batches : source.batches) session_.services().metrics.kafka_fetched += count_records(batches);
+  source.place.records = Records(std::move(source.batches));
+  if (source.kept) {
+    const bool has_records = !source.place.records->empty();
+    if (!must_tell(source)) return;
+    if (has_records) kept_session_->move_to_end(*source.kept);
+  }
+  place_of(source.topic).partitions.push_back(std::move(source.place));
 }
 
 bool FetchWork::must_tell(Source& source) {
@@ -385,23 +420,29 @@ bool FetchWork::must_tell(Source& source) {
 /// The client has been told all of this answer when it sends the session's next fetch.
 void FetchWork::keep_new_session() {
   const FetchSessionRef made = session_.fetch_sessions().create(request_, by_id(), session_.loop().now_ms());
-  if (!made) return;
-  made->owner = whole_name(session_.access().tenant(), session_.access().principal().name);
-  count_session(*made);
-  response_.session_id = made->id;
-  // Both are in the request's order, unless it named a partition twice.
-  const bool in_step = made->size() == sources_.size();
-  auto next = made->partitions().begin();
-  for (Source& source : sources_) {
-    FetchRequest::Topic topic;
-    topic.topic = topics_[source.topic].name;
-    topic.topic_id = topics_[source.topic].id;
-    FetchSession::Partition* kept = in_step ? &*next++ : made->find(topic, source.place.partition_index);
-    if (!kept) continue;
-    kept->told_high_watermark = source.failed ? -1 : source.place.high_watermark;
-    kept->told_log_start = source.place.log_start_offset;
-    if (!source.batches.empty()) made->move_to_end(*kept);
-  }
+  if (!made) return fill_response();
+  in_slices(session_,
+            [this, self = shared_from_this(), made, served = std::vector<FetchSession::Partition*>(),
+             i = std::size_t{0}, p = std::size_t{0}]() mutable -> Next {
+              if (i < sources_.size()) {
+                if (i > 0 && sources_[i].topic != sources_[i - 1].topic) p = 0;
+                const Source& source = sources_[i++];
+                const FetchRequest::Topic& named = request_.topics[source.topic];
+                FetchSession::Partition& kept = made->put(named, named.partitions[p++]);
+                kept.told_high_watermark = source.failed ? -1 : source.place.high_watermark;
+                kept.told_log_start = source.place.log_start_offset;
+                if (!source.batches.empty()) served.push_back(&kept);
+                if (i % kStepsPerSlice == 0) count_session(*made);  // the connection may end before the next slice
+                return {};
+              }
+              for (FetchSession::Partition* each : served) made->move_to_end(*each);
+              // Last: until it has an owner nobody finds it.
+              made->owner = whole_name(session_.access().tenant(), session_.access().principal().name);
+              count_session(*made);
+              response_.session_id = made->id;
+              fill_response();
+              return {.more = false};
+            });
 }
 
 void FetchWork::respond() {

@@ -47,6 +47,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   struct TopicName {
     Text name;
     TopicId id;
+    std::optional<std::size_t> place = {};  ///< in the answer
   };
   /// A partition that is asked for, and its place in the answer.
   struct Source {
@@ -67,7 +68,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   };
 
   bool by_id() const;
-  /// Finds or makes what the request says of sessions (KIP-227), and fills `sources_`.
+  /// Finds or makes what the request says of sessions (KIP-227).
   /// `last`: the connection's last fetch, if it was quiet.
   ErrorCode open_session(FetchWork* last);
   void count_session(FetchSession& session);
@@ -76,6 +77,9 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   bool take_over(FetchWork& last);
   bool parked_everywhere() const;
   OpenTopic open_topic(const TopicName& named);
+  /// Another connection has gone on with the session, and what `Source::kept` points to may be gone.
+  bool is_overtaken() const { return kept_session_ && kept_session_->epoch != expected_epoch_; }
+  /// Both fill `sources_`, and then begin the reads.
   void take_from_request();
   void take_from_session();
   void add_source(const OpenTopic& known, const FetchRequest::Partition& asked, FetchSession::Partition* kept);
@@ -95,6 +99,8 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   /// Whether an incremental answer has to name the partition; notes what the client is told.
   static bool must_tell(Source& source);
   void fill_response();
+  FetchResponse::Topic& place_of(std::size_t topic);
+  void tell_of(Source& source);
   void keep_new_session();
   void respond();
 

@@ -23,8 +23,8 @@ struct Next {
   std::function<void()> elsewhere = {};
 };
 
-/// A step is about one partition, and takes a microsecond or two.
-inline constexpr int kStepsPerSlice = 1000;
+/// A step is about one partition, and takes a microsecond or two; five where its memory is touched for the first time.
+inline constexpr int kStepsPerSlice = 500;
 
 /// Calls `step` until it wants no more. No later request of the connection is begun before that, so that requests take
 /// effect in their order.

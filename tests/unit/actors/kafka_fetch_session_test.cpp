@@ -80,10 +80,6 @@ TEST_CASE("a session adds, changes and forgets partitions, and keeps their order
   CHECK(session.partitions().front().wanted.fetch_offset == 77);
   session.move_to_end(session.partitions().front());
   CHECK(session.partitions().back().wanted.partition == 1);
-  FetchRequest::Topic topic;
-  topic.topic = Text("t");
-  CHECK(session.find(topic, 1) == &session.partitions().back());
-  CHECK(session.find(topic, 0) == nullptr);
   CHECK(FetchSession::next_epoch(1) == 2);
   CHECK(FetchSession::next_epoch(0x7fffffff) == 1);
 }
@@ -112,13 +108,14 @@ TEST_CASE("slots and partitions of fetch sessions are bounded; idle sessions mak
   CHECK_FALSE(sessions.create(wanting("t", {0, 1, 2, 3, 4, 5, 6, 7, 8, 9}), false, 1100));
   const auto grows = sessions.create(wanting("t", {0, 1}), false, 1100);
   REQUIRE(grows);
-  REQUIRE(sessions.update(*grows, wanting("t", {2}), 1100));
+  REQUIRE(sessions.update(*grows, wanting("t", {0, 1, 2}), 1100));
   CHECK(grows->size() == 3);
   CHECK_FALSE(sessions.update(*grows, wanting("u", {0, 1, 2, 3, 4, 5, 6, 7, 8}), 1100));
   CHECK_FALSE(sessions.find(grows->id, 1100));
   // With its last partition a session ends.
   const auto ends = sessions.create(wanting("t", {0}), false, 1200);
   REQUIRE(ends);
+  ends->update(wanting("t", {0}));
   FetchRequest forget;
   forget.forgotten_topics_data.push_back({Text("t"), {}, {0}});
   CHECK_FALSE(sessions.update(*ends, forget, 1200));
@@ -413,6 +410,37 @@ TEST_CASE("of partitions that all have more than fits, each has its turn") {
     request = more;
   }
   for (std::int32_t partition = 0; partition < 4; ++partition) CHECK(brought.count(partition) == 3);
+}
+
+TEST_CASE("a fetch that waits while another connection ends its session touches nothing of that") {
+  KafkaWorld world;
+  world.create_topic("t", 2);
+  SessionConsumer consumer{world.client()};
+  consumer.fetch(wanting("t", {0, 1}));
+  const auto waiting = consumer.client.send(consumer.request(nothing_new(60000)), 12);
+  world.world().run_for(100);
+  ++consumer.epoch;
+  FetchRequest forget = consumer.request(nothing_new());
+  forget.forgotten_topics_data.push_back({Text("t"), {}, {0, 1}});
+  for (int tries = 0; world.client().call<FetchResponse>(forget, 12).error_code != ErrorCode::none;)
+    REQUIRE(++tries < 40);
+  put(world.client(), 0);
+  REQUIRE(consumer.client.wait(waiting, 1000));
+  CHECK(consumer.client.read<FetchResponse>(waiting, 12).error_code == ErrorCode::invalid_fetch_session_epoch);
+}
+
+TEST_CASE("a session of more partitions than a slice has is told each record once") {
+  KafkaWorld world;
+  std::vector<std::int32_t> all(1300);
+  std::iota(all.begin(), all.end(), 0);
+  world.create_topic("t", 1300);
+  SessionConsumer consumer{world.client()};
+  CHECK(named(consumer.fetch(wanting("t", all))) == all);
+  for (const std::int32_t partition : {1299, 0, 700}) {
+    put(consumer.client, partition);
+    CHECK(named(consumer.fetch(nothing_new(1000))) == std::vector{partition});
+    CHECK(named(consumer.fetch(fetch_from("t", {{partition, 1}}, 100))).empty());
+  }
 }
 
 TEST_CASE("a session outlives its connection on the loop that has it, and is begun anew elsewhere") {
