@@ -206,7 +206,8 @@ void DefinitionsKeeper::store(std::vector<DefinitionEdit> edits) {
       this, services_.catalog, AlterDefinitions{std::move(edits)},
       [this](const DefinitionsAltered& altered) {
         if (altered.error != Errc::none) {
-          log::error("amqp", "definitions were not stored and are kept for another try: {}", altered.reason);
+          BRAID_LOG_LIMITED(error, "amqp", {}, "definitions were not stored and are kept for another try: {}",
+                            altered.reason);
           storing_failed_ = true;
         }
         one_finished();
@@ -227,6 +228,7 @@ void DefinitionsKeeper::finish_batch() {
   const Batch batch = std::exchange(now_, {});
   const bool stored = !storing_failed_;
   if (!stored) {
+    for (const auto& edit : batch.edits) unstored_.insert(edit.key.view());
     next_.edits.insert(next_.edits.begin(), batch.edits.begin(), batch.edits.end());
     retry_ = after(kDefinitionsRetryMs, [this] {
       if (!busy_) start_batch();
@@ -234,6 +236,7 @@ void DefinitionsKeeper::finish_batch() {
   }
   busy_ = false;
   for (const auto& answer : batch.answers) answer(stored);
+  if (!stored) unstored_.clear();
   if (!next_.answers.empty() || !next_.changes.empty() || (stored && !next_.edits.empty())) schedule();
 }
 
@@ -268,7 +271,7 @@ std::size_t DefinitionsKeeper::own_objects(const VhostView& view) {
 
 void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise) {
   if (!services_.amqp.find(request.name)) return promise.deliver({no_vhost(request.name)});
-  answer_later(std::move(promise), Defined{});
+  answer_later(std::move(promise), Defined{}, amqp::store(services_.amqp.find(request.name)->definition()).key);
 }
 
 /// For what needs nothing but to be applied.
@@ -289,7 +292,7 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
                                 view->topology().declared_exchanges(), services_.settings.amqp_protocol.max_exchanges))
       return promise.deliver({std::move(full)});
   if (auto refused = apply({exchange})) return promise.deliver({std::move(refused)});
-  if (!is_new) return answer_later(std::move(promise), Defined{});
+  if (!is_new) return answer_later(std::move(promise), Defined{}, amqp::store(exchange).key);
   if (exchange.durable) next_.edits.push_back(amqp::store(exchange));
   const auto held = std::make_shared<Promise<Defined>>(std::move(promise));
   find_policies(exchange.vhost, exchange.name, std::nullopt, [this, exchange, held](const PolicySearch& search) {
@@ -333,8 +336,9 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
   const bool durable = durable_exchange(binding.source) &&
                        (binding.to_exchange ? durable_exchange(binding.destination)
                                             : topology.is_durable(*topology.find_queue(binding.destination)));
-  if (durable) next_.edits.push_back(amqp::store(binding));
-  answer_later(std::move(promise), Defined{});
+  const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
+  if (durable && topology.bindings() > before) next_.edits.push_back(edit);
+  answer_later(std::move(promise), Defined{}, edit.key);
 }
 
 void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> promise) {

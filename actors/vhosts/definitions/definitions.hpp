@@ -21,6 +21,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "actors/vhosts/bridge_interface.hpp"
@@ -77,11 +78,14 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   Refusal apply(DefinitionChange change);
   /// `answer` when all that was applied so far is everywhere.
   void when_everywhere(Answer answer);
+  /// A refusal if the catalog has not taken all of that; with `only`, if not the definition of that key (empty: of
+  /// none). So while the catalog takes nothing, clients still connect, and declare what is there.
   template <class Reply>
-  void answer_later(Promise<Reply> promise, Reply reply) {
-    when_everywhere([held = std::make_shared<Promise<Reply>>(std::move(promise)),
+  void answer_later(Promise<Reply> promise, Reply reply, std::optional<Bytes> only = {}) {
+    when_everywhere([this, only, held = std::make_shared<Promise<Reply>>(std::move(promise)),
                      answer = std::make_shared<Reply>(std::move(reply))](bool stored) {
-      if (!stored) answer->refusal = TopologyError{ReplyCode::internal_error, "the definition could not be stored"};
+      if (!stored && (!only || unstored_.contains(only->view())))
+        answer->refusal = TopologyError{ReplyCode::internal_error, "the definition could not be stored"};
       held->deliver(std::move(*answer));
     });
   }
@@ -197,7 +201,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 
   DefinedMemory memory_;  ///< of all loops' directories
   Batch next_, now_;
-  std::size_t parts_missing_ = 0;  ///< of the batch that is under way
+  std::size_t parts_missing_ = 0;                  ///< of the batch that is under way
+  std::unordered_set<std::string_view> unstored_;  ///< keys of a batch that has failed, while it is answered
   bool busy_ = false, scheduled_ = false, storing_failed_ = false;
   Timer retry_;
 };

@@ -206,7 +206,9 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     reply.messages = answer.ready;
     reply.consumers = answer.consumers;
   }
-  answer_later(std::move(promise), std::move(reply));
+  // A new durable one must not find the bindings of an earlier one of its name behind a restart.
+  answer_later(std::move(promise), std::move(reply),
+               answer.created && wanted.durable ? std::nullopt : std::optional(Bytes()));
 }
 
 /// To ask for a queue is to use it: its host is asked as in a declaration, which renews `x-expires`.
@@ -222,7 +224,8 @@ void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, 
        missing = view.no_queue(request.name)](const QueueDeclared& queue) {
         if (queue.error != QueueErrc::none) return held->deliver({missing, {}, {}, 0, 0});
         answer_later(std::move(*held),
-                     QueueDefined{{}, name, queue.queue, stream ? 0 : queue.ready, stream ? 0 : queue.consumers});
+                     QueueDefined{{}, name, queue.queue, stream ? 0 : queue.ready, stream ? 0 : queue.consumers},
+                     Bytes());
       },
       [held](const caf::error&) {
         held->deliver({host_is_gone(), {}, {}, 0, 0});
