@@ -9,6 +9,7 @@ import concurrent.futures
 import http.client
 import json
 import pathlib
+import subprocess
 import sys
 import tempfile
 import time
@@ -20,6 +21,7 @@ from sessions import LOAD, OTHERS, PORT
 
 PASSWORD = "secret-of-"
 AT_ONCE = 32
+HANDSHAKES = brokers.BUILD / "bench/peers/handshakes"
 
 
 def make_users(broker, names):
@@ -46,7 +48,8 @@ def crowd(title, broker, window_s, count, **how):
                                                             rate=500, warmup=1, seconds=window_s, **how), "1", broker.roots())
         time.sleep(1.2)
         before = measure.usage(broker.roots())[0]
-        events = measure.generate(LOAD, dict(port=PORT, do="arrive", count=count, stay=3, **how), "1", broker.roots())
+        load, more = (HANDSHAKES, {}) if "tls" in how else (LOAD, dict(do="arrive", stay=3, **how))
+        events = measure.generate(load, dict(port=PORT, count=count, **more), "1", broker.roots())
     came, waited = events["result"], others.result()["result"]
     print(f"{came['count']:,} {title}: {came['seconds']:.1f} s, {came['broker_cpu_s'] - before:.1f} s of the broker's CPU; "
           f"the others in {window_s} s: p99 {waited['p99_us'] / 1000:.0f} ms, longest {waited['max_us'] / 1000:.0f} ms", flush=True)
@@ -56,6 +59,7 @@ def main():
     parser = argparse.ArgumentParser(prog="./dev bench logins")
     parser.add_argument("--clients", type=int, default=19_800, help="default 19,800: as many as 20,000 descriptors allow")
     count = parser.parse_args().clients
+    subprocess.run(["go", "build", "-o", HANDSHAKES, brokers.ROOT / "bench/peers/handshakes.go"], check=True)
     broker = brokers.Braid()
     with tempfile.TemporaryDirectory(prefix="braid-logins-") as directory:
         def start(cores):
@@ -72,7 +76,10 @@ def main():
             crowd("again", broker, 4, count, password=PASSWORD)
             broker.more, broker.tls = (), True
             start("0")
-            for _ in range(3):  # as many as `limits.handshake_timeout` leaves time for
+            for _ in range(3):
+                came = measure.generate(HANDSHAKES, dict(port=PORT, count=min(count, 5000)), "1", broker.roots())["result"]
+                print(f"{came['count']:,} handshakes, and nothing else: {came['seconds']:.1f} s", flush=True)
+                time.sleep(2)
                 crowd("handshakes", broker, 5, min(count, 5000), tls=1)
                 time.sleep(2)
         finally:
