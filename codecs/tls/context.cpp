@@ -69,7 +69,7 @@ struct Identity {
 struct Context::Parts {
   /// Lives as long as the last connection that was made with it. So keys and lists, which are replaced and may be long,
   /// are not in it: a connection has them for its handshake only.
-  Owned<SSL_CTX> common = own(SSL_CTX_new(TLS_server_method()));
+  Owned<SSL_CTX> common = own(SSL_CTX_new(TLS_method()));
   std::vector<Identity> identities;
   std::vector<Owned<X509>> authorities;
   Owned<X509_STORE> trusted = own(X509_STORE_new());
@@ -184,11 +184,17 @@ const std::vector<Validity>& Context::validities() const {
   return parts_->validities;
 }
 
-ssl_st* Context::new_connection() const {
+ssl_st* Context::new_connection(bool dials) const {
   auto ssl = own(SSL_new(parts_->common.get()));
   SSL_set_cert_cb(ssl.get(), Parts::choose_identity, parts_.get());
   SSL_set1_verify_cert_store(ssl.get(), parts_->trusted.get());
-  SSL_set_accept_state(ssl.get());
+  if (dials) {
+    SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
+    SSL_set_min_proto_version(ssl.get(), TLS1_3_VERSION);
+    const unsigned char none = 0;  // the session that OpenSSL makes of an offered key has no context
+    SSL_set_session_id_context(ssl.get(), &none, 0);
+  }
+  dials ? SSL_set_connect_state(ssl.get()) : SSL_set_accept_state(ssl.get());
   return ssl.release();
 }
 

@@ -29,7 +29,7 @@ class Context {
   struct Parts;
   Context();
   /// The caller owns it, and keeps the context until its handshake is over.
-  ssl_st* new_connection() const;
+  ssl_st* new_connection(bool dials) const;
   bool has_name(std::string_view server_name) const;
   /// Null when none are set.
   const SharedKeys* shared_keys() const;

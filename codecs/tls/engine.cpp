@@ -67,10 +67,12 @@ void Engine::shake_hands(std::string_view& input) try {
   assert(state_ == State::handshake);
   ERR_clear_error();
   if (!ssl_) {
-    ssl_ = context_->new_connection();
+    ssl_ = context_->new_connection(dials_);
     BIO* const wire = Wire::make(*this);
     SSL_set_bio(ssl_, wire, wire);
     if (context_->shared_keys()) SSL_set_psk_server_callback(ssl_, find_shared_key);
+    if (dials_ && !user_.empty()) SSL_set_psk_client_callback(ssl_, offer_shared_key);
+    if (dials_) note_stop(SSL_do_handshake(ssl_));
   }
   while (state_ == State::handshake && next_record(input)) {
     if (const int returned = SSL_do_handshake(ssl_); returned == 1)
@@ -94,6 +96,15 @@ unsigned Engine::find_shared_key(SSL* ssl, const char* user, unsigned char* key,
   return room >= unguessable && RAND_bytes(key, unguessable) == 1 ? unguessable : 0;
 } catch (const std::bad_alloc&) {
   return 0;
+}
+
+unsigned Engine::offer_shared_key(SSL* ssl, const char*, char* user, unsigned user_room, unsigned char* key,
+                                  unsigned room) {
+  const Engine& engine = Wire::engine_of(SSL_get_rbio(ssl));
+  const SharedKeys* keys = engine.context_->shared_keys();
+  if (!keys || !keys->contains(engine.user_)) return 0;
+  user[engine.user_.copy(user, user_room - 1)] = '\0';
+  return static_cast<unsigned>(keys->at(engine.user_).copy(reinterpret_cast<char*>(key), room));
 }
 
 void Engine::leave_handshake() {
@@ -155,9 +166,10 @@ void Engine::note_stop(int returned) {
       return;
     default:
       const long verdict = SSL_get_verify_result(ssl_);
-      fail(verdict == X509_V_OK
+      fail(verdict == X509_V_OK || verdict == X509_V_ERR_UNSPECIFIED
                ? take_error()
-               : "the client's certificate is refused: " + std::string(X509_verify_cert_error_string(verdict)));
+               : std::string(dials_ ? "its" : "the client's") +
+                     " certificate is refused: " + X509_verify_cert_error_string(verdict));
   }
 }
 

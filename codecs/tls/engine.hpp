@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The server's side of one TLS connection, without a socket: bytes in, bytes out. It may go from thread to thread, as
+// One side of a TLS connection, without a socket: bytes in, bytes out. It may go from thread to thread, as
 // long as one has it at a time.
 #pragma once
 
@@ -26,6 +26,9 @@ class Engine {
 
   /// Costs next to nothing before the first `shake_hands`.
   explicit Engine(std::shared_ptr<const Context> context) : context_(std::move(context)) {}
+  /// The end that dials: its first `shake_hands` needs no input.
+  Engine(std::shared_ptr<const Context> context, Dialling dialling)
+      : context_(std::move(context)), user_(std::move(dialling.shared_key_of)), dials_(true) {}
   ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
@@ -55,6 +58,8 @@ class Engine {
   struct Wire;
   bool next_record(std::string_view& input);
   static unsigned find_shared_key(ssl_st* ssl, const char* user, unsigned char* key, unsigned room);
+  static unsigned offer_shared_key(ssl_st* ssl, const char* hint, char* user, unsigned user_room, unsigned char* key,
+                                   unsigned room);
   void leave_handshake();
   void note_stop(int returned);
   void fail(std::string why);
@@ -65,6 +70,7 @@ class Engine {
   std::vector<Bytes> output_;
   std::string server_name_, user_, failure_;
   State state_ = State::handshake;
+  const bool dials_ = false;
 };
 
 /// Frees what OpenSSL keeps for the calling thread. For threads that end after OpenSSL itself has.
