@@ -15,6 +15,7 @@ braid_inner_room(vhosts HEADERS log DEPENDS routing LIBRARIES PkgConfig::PCRE2)
 braid_inner_room(topic_bridge HEADERS log DEPENDS vhosts)
 
 braid_inner_room(door HEADERS log DEPENDS log security)
+braid_inner_room(member HEADERS log DEPENDS door tls)
 braid_headers(access "actors/access/services.hpp" "runtime/connection_actor.hpp" "runtime/log.hpp")
 braid_inner_room(access HEADERS access DEPENDS door groups sessions vhosts)
 
@@ -22,6 +23,6 @@ braid_inner_room(mqtt HEADERS access DEPENDS access)
 braid_inner_room(kafka HEADERS access DEPENDS access)
 braid_inner_room(amqp HEADERS access DEPENDS access)
 braid_inner_room(admin HEADERS access DEPENDS access)
-braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp admin tls topic_bridge)
+braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp admin member topic_bridge)
 
 add_library(braid_actors ALIAS braid_node)

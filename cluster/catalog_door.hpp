@@ -8,6 +8,9 @@
 
 namespace braid {
 
+/// The backend of a node alone.
+std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store);
+
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
                                 std::vector<DirectoryActor> directories, CatalogServiceOptions options);
 

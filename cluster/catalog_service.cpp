@@ -178,11 +178,13 @@ class CatalogService : public Pinned<CatalogActor::base> {
   }
 
   void publish(CatalogUpdate update, std::function<void()> seen) {
+    // A replica that takes over from the node's own store begins with all that the directories have.
+    const bool is_news = !update.change->empty() && update.state != state_;
     state_ = std::move(update.state);
     settings_ = std::move(update.settings);
     count_memory();
     const auto& change = update.change;
-    publications_.push_back({change->empty() ? 0 : directories_.size(), std::move(seen)});
+    publications_.push_back({is_news ? directories_.size() : 0, std::move(seen)});
     std::size_t& missing = publications_.back().directories_missing;
     if (missing == 0) return end_publications();
     log::debug("catalog", "version {}: {} topics created or changed, {} deleted", change->version,

@@ -39,7 +39,7 @@ struct ClientQuotasAltered {
   std::string reason;
   std::vector<ChangeOutcome> changes;  ///< in the request's order; empty when the whole request failed
 };
-/// Answer to AlterDefinitions. Directories know nothing of them: whoever defines tells who needs to know.
+/// Answer to AlterDefinitions. Of AMQP's the directories hear nothing: their keeper tells who needs to know.
 struct DefinitionsAltered {
   Errc error = Errc::none;
   std::string reason;

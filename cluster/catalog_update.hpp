@@ -14,4 +14,11 @@ struct CatalogUpdate {
   ClusterSettings settings;
 };
 
+/// What a node starts from.
+struct CatalogContents {
+  CatalogChange whole{};
+  CatalogState state{};
+  std::vector<Definition> amqp{};
+};
+
 }  // namespace braid

@@ -19,8 +19,9 @@ struct CatalogChangeSeen {};
 
 using DirectoryActor = Interface<Answers<CatalogChanged, CatalogChangeSeen>>;
 
-/// `directory` belongs to `loop` and outlives the actor.
-DirectoryActor spawn_directory_actor(Loop& loop, Directory& directory);
+/// `directory` belongs to `loop` and outlives the actor. `follow` gets each change in the same step.
+DirectoryActor spawn_directory_actor(Loop& loop, Directory& directory,
+                                     std::function<void(const CatalogChange&)> follow = {});
 
 }  // namespace braid
 

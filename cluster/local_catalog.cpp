@@ -58,10 +58,13 @@ class LocalCatalog final : public CatalogBackend {
 
 }  // namespace
 
+std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store) {
+  return std::make_shared<LocalCatalog>(loop, std::move(store));
+}
+
 CatalogActor spawn_catalog_service(Loop& loop, std::unique_ptr<CatalogStore> store,
                                    std::vector<DirectoryActor> directories, CatalogServiceOptions options) {
-  return spawn_catalog_door(loop, std::make_shared<LocalCatalog>(loop, std::move(store)), std::move(directories),
-                            options);
+  return spawn_catalog_door(loop, open_local_catalog(loop, std::move(store)), std::move(directories), options);
 }
 
 }  // namespace braid

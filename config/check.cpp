@@ -59,6 +59,8 @@ void check_ports(const Settings& settings, std::vector<SettingsConflict>& confli
     std::uint16_t number;
   };
   std::vector<Taken> taken;
+  if (const MemberSettings& cluster = settings.cluster; cluster.seeks_cluster())
+    taken.push_back({"listeners.cluster.port", cluster.bind.empty() ? "0.0.0.0" : cluster.bind, cluster.port});
   for (const auto& [name, listener] : listeners_of(settings)) {
     const auto ports = ports_of(listener, settings.tls);
     if (listener.enabled && ports.empty())
@@ -107,6 +109,31 @@ void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflict
   if (!tls.certificate.empty() && !tls.key.empty() && certificates != keys)
     conflicts.push_back(
         {"tls.key", "expected as many files as tls.certificate has, which is " + std::to_string(certificates)});
+}
+
+void check_cluster(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
+  const MemberSettings& it = settings.cluster;
+  const auto refuse = [&](bool is_wrong, std::string name, std::string text) {
+    if (is_wrong) conflicts.push_back({"cluster." + name, std::move(text)});
+  };
+  const auto seeds = split_config_list(it.seeds);
+  refuse(seeds.empty() && !it.seeds.empty(), "seeds", "expected HOST:PORT,HOST:PORT,...");
+  for (const std::string& seed : seeds) {
+    const auto address = parse_host_port(seed);
+    refuse(!address || is_wildcard(address->host), "seeds", "expected the HOST:PORT of a node, not '" + seed + "'");
+  }
+  refuse(!it.seeds.empty() && !it.service.empty(), "service", "it stands in place of cluster.seeds");
+  refuse(it.service.empty() && it.service_seeds != MemberSettings().service_seeds, "service_seeds",
+         "it needs cluster.service");
+  refuse(it.certificate.empty() != it.key.empty() || it.key.empty() != it.ca.empty(), "tls.certificate",
+         "it goes together with cluster.tls.key and cluster.tls.ca");
+  refuse((it.certificate + it.key).find_first_of(",\n") != std::string::npos, "tls.certificate",
+         "it and cluster.tls.key are the name of one file each");
+  refuse(!it.ca.empty() && it.ca == settings.tls.client_ca, "tls.ca",
+         "with the authority of tls.client_ca every client could be a node");
+  refuse(!it.ca.empty() && !it.secret.empty(), "secret", "with cluster.tls only certificates count");
+  refuse(it.seeks_cluster() && (it.secret + it.join_token + it.ca).empty() && !trusts_any_node(settings), "secret",
+         "nodes that are not all on loopback need one, the same on each (`openssl rand -hex 24` makes one)");
 }
 
 void check_sizes(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -170,11 +197,23 @@ bool needs_login(const Settings& settings) {
   return false;
 }
 
+bool trusts_any_node(const Settings& settings) {
+  const MemberSettings& it = settings.cluster;
+  if (settings.security.authentication == Authentication::off) return true;
+  if (it.seeds.empty() || !(it.bind.empty() || is_loopback(it.bind))) return false;
+  for (const std::string& each : split_config_list(it.seeds + "," + it.advertised))
+    if (const auto address = parse_host_port(each);
+        address && address->host != "localhost" && !is_loopback(address->host))
+      return false;
+  return true;
+}
+
 std::vector<SettingsConflict> check_settings(const Settings& settings) {
   std::vector<SettingsConflict> conflicts;
   check_security(settings.security, conflicts);
   check_ports(settings, conflicts);
   check_tls(settings, conflicts);
+  check_cluster(settings, conflicts);
   check_sizes(settings, conflicts);
   check_response_information(settings, conflicts);
   check_routes(settings, conflicts);

@@ -24,4 +24,7 @@ std::string_view topic_filter_problem(std::string_view filter);
 /// What `security.authentication` comes to with these listeners.
 bool needs_login(const Settings&);
 
+/// Whether other nodes need no secret: all is on loopback, or `security.authentication` is off.
+bool trusts_any_node(const Settings&);
+
 }  // namespace braid

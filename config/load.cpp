@@ -79,7 +79,8 @@ class Loader {
     if (line >= 1 && static_cast<std::size_t>(line) <= lines_.size())
       origin.source_line = lines_[static_cast<std::size_t>(line) - 1];
     // Also where the name is misspelt, or the line is no YAML.
-    if (origin.source_line.find("pass") != std::string::npos) origin.source_line.clear();
+    for (const char* word : {"pass", "secre", "token"})
+      if (origin.source_line.find(word) != std::string::npos) origin.source_line.clear();
     return origin;
   }
   SettingOrigin in_file(const YamlNode& node) const { return in_file(node.line, node.column); }

@@ -25,7 +25,9 @@ A mistake stops the start; all of them are listed at once, with file, line, colu
 
 Durations carry a unit: `250ms`, `30s`, `5m`, `12h`, `7d`. Sizes are bytes, or carry one: `64KiB`, `1GiB` (powers of
 1024), `64KB`, `1GB` (powers of 1000). A value may be a reference, `${env:NAME}` or `${file:PATH}`; what it stands for is
-never printed. All settings are read at the start: changing one takes a restart.
+never printed. Changing a setting takes a restart, but for those marked **shared**: `braid settings set NAME VALUE` changes
+them while the broker runs, and what it has set goes before all three sources. In a cluster they are the same on all nodes
+([cluster.md](cluster.md)).
 )";
 
 std::string limits_of(const Setting& setting) {
@@ -68,7 +70,7 @@ std::string settings_reference() {
       page += "\n## " + std::string(section) + "\n\n| setting | default | takes | |\n|---|---|---|---|\n";
     }
     page += "| `" + std::string(setting.name) + "` | " + default_of(setting) + " | " + limits_of(setting) + " | " +
-            std::string(setting.text) + " |\n";
+            (setting.is_shared ? "**Shared.** " : "") + std::string(setting.text) + " |\n";
   }
   page +=
       "\n## Settings of a topic\n\nGiven when a topic is created (`braid topic create NAME --config "

@@ -104,6 +104,7 @@ struct JwtSettings {
   std::string user_claim = "sub";
   std::string roles_claim;
   std::string tenant_claim;
+  friend bool operator==(const JwtSettings&, const JwtSettings&) = default;
 };
 
 /// Who is asked about passwords of users that have none here.
@@ -116,6 +117,7 @@ struct SourceSettings {
   std::int64_t timeout_ms = 3000;
   std::int64_t cache_ms = 60000;
   std::int64_t grace_ms = 0;
+  friend bool operator==(const SourceSettings&, const SourceSettings&) = default;
 };
 
 struct SecuritySettings {
@@ -128,6 +130,7 @@ struct SecuritySettings {
   bool core_dumps = false;
   JwtSettings jwt;
   SourceSettings sources;
+  friend bool operator==(const SecuritySettings&, const SecuritySettings&) = default;
 };
 
 enum class CertificateUser : std::uint8_t { common_name, dns, email, uri, none };
@@ -146,8 +149,26 @@ struct TlsSettings {
   std::string psk_file;
   std::int64_t reload_interval_ms = 10000;
   std::int64_t expiry_warning_ms = 21ll * 24 * 3600 * 1000;
+  bool is_between_nodes = false;  ///< the names of the files come from `cluster.tls`
 
   bool is_set() const { return !certificate.empty() || !psk_file.empty(); }
+};
+
+/// How a node finds the others, and they it.
+struct MemberSettings {
+  std::string seeds;    ///< "host:port", comma between them
+  std::string service;  ///< in their place: the headless service of a StatefulSet
+  std::uint32_t service_seeds = 3;
+  std::string secret;
+  std::string join_token;
+  std::string advertised;  ///< "host:port"; empty: it is found out
+  std::string bind;        ///< likewise
+  std::uint16_t port = 7400;
+  std::string certificate;  ///< these three are files; empty: the cluster makes its own
+  std::string key;
+  std::string ca;
+
+  bool seeks_cluster() const { return !seeds.empty() || !service.empty() || !join_token.empty(); }
 };
 
 struct StorageSettings {
@@ -167,6 +188,7 @@ struct TopicDefaults {
   std::int64_t retention_ms = 7ll * 24 * 3600 * 1000;  ///< -1: forever
   std::int64_t retention_bytes = -1;                   ///< per partition; -1: no limit
   std::int32_t max_message_bytes = 5 << 20;            ///< MQTT's largest packet fits, by default
+  friend bool operator==(const TopicDefaults&, const TopicDefaults&) = default;
 };
 
 /// An MQTT filter and the topic that stores what matches it: beside the rule that a topic's name is the first level.
@@ -185,6 +207,7 @@ struct Settings {
   ListenerSettings kafka{.port = 9092, .tls_port = 9093};
   ListenerSettings amqp{.port = 5672, .tls_port = 5671};
   ListenerSettings http{.port = 8080, .tls_port = 8443};
+  MemberSettings cluster;
   KafkaSettings kafka_protocol;
   MqttSettings mqtt_protocol;
   AmqpSettings amqp_protocol;

@@ -124,7 +124,7 @@ void add_listener(std::vector<Setting>& table, std::array<std::string_view, 4> n
 
 void add_node(std::vector<Setting>& t) {
   t.push_back(integer("node.id", BRAID_FIELD(node_id), 0, std::numeric_limits<std::int32_t>::max(),
-                      "This node's number, which Kafka clients see as the broker id."));
+                      "This node's number, another on each node of a cluster. Kafka clients see it as the broker id."));
   t.push_back(with_default_text(row<std::string>("node.cluster_id", SettingKind::text, BRAID_FIELD(cluster_id),
                                                  "The name that Kafka clients see as the cluster id."),
                                 "made at the first start and kept"));
@@ -152,6 +152,42 @@ void add_listeners(std::vector<Setting>& t) {
   add_listener(t, {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port", "listeners.http.tls_port"},
                BRAID_FIELD(http),
                "The port of the admin API, which `braid topic` uses; 0 takes any free one and logs it.");
+  t.push_back(
+      with_default_text(row<std::string>("listeners.cluster.bind", SettingKind::ip_address, BRAID_FIELD(cluster.bind),
+                                         "The address of this machine to listen on for other nodes."),
+                        "the one that they know it by, else all"));
+  t.push_back(integer("listeners.cluster.port", BRAID_FIELD(cluster.port), 1, 65535,
+                      "The port for other nodes; open only with seeds, or after `braid cluster join-token`."));
+}
+
+void add_cluster(std::vector<Setting>& t) {
+  const auto text = [&t](std::string_view name, auto field, std::string_view what, std::string_view unset = "none") {
+    t.push_back(with_default_text(row<std::string>(name, SettingKind::text, field, what), unset));
+  };
+  text("cluster.seeds", BRAID_FIELD(cluster.seeds),
+       "`HOST:PORT,HOST:PORT,...`, the same on each node ([cluster.md](cluster.md)). They form a cluster when all have "
+       "answered and all are new; any other node joins it.");
+  text("cluster.service", BRAID_FIELD(cluster.service),
+       "On Kubernetes, in place of seeds: the DNS name of the StatefulSet's headless service.");
+  t.push_back(integer("cluster.service_seeds", BRAID_FIELD(cluster.service_seeds), 1, 16,
+                      "So many of its pods, from number 0 on, are the seeds."));
+  text("cluster.secret", BRAID_FIELD(cluster.secret),
+       "Who knows it can be a node, and so do anything. The same on each; long and random, best given as "
+       "`${file:PATH}`.");
+  t.back().is_secret = true;
+  text("cluster.join_token", BRAID_FIELD(cluster.join_token),
+       "What `braid cluster join-token` has printed: for a new node, in place of seeds and secret.");
+  t.back().is_secret = true;
+  t.push_back(with_default_text(
+      row<std::string>("cluster.advertised", SettingKind::host_port, BRAID_FIELD(cluster.advertised),
+                       "Where the other nodes reach this one. It stays for the life of the data directory."),
+      "the seed that is this node, else its address towards the seeds"));
+  text("cluster.tls.certificate", BRAID_FIELD(cluster.certificate),
+       "A PEM file with this node's certificate towards other nodes, fit for server and client; in place of a secret.",
+       "made and renewed by the cluster");
+  text("cluster.tls.key", BRAID_FIELD(cluster.key), "A PEM file with its key.");
+  text("cluster.tls.ca", BRAID_FIELD(cluster.ca),
+       "A PEM file with the authority of the nodes' certificates. Whoever has one of it can be a node.");
 }
 
 void add_security(std::vector<Setting>& t) {
@@ -495,11 +531,30 @@ void add_rest(std::vector<Setting>& t) {
 
 #undef BRAID_FIELD
 
+/// Whoever reads one of these reads it anew each time, on its loop.
+bool must_not_differ(std::string_view name) {
+  constexpr std::string_view beginnings[] = {"routes",
+                                             "topic_defaults.",
+                                             "security.",
+                                             "kafka.auto_create_topics",
+                                             "kafka.default_partitions",
+                                             "kafka.group_",
+                                             "kafka.offset_metadata_max_bytes",
+                                             "kafka.offsets_retention",
+                                             "mqtt.max_subscriptions",
+                                             "mqtt.max_queued_",
+                                             "mqtt.max_session_expiry_s",
+                                             "mqtt.max_offline_sessions"};
+  return name != "security.admin_password" && name != "security.core_dumps" &&
+         std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
+}
+
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
-  for (auto add : {add_node, add_listeners, add_security, add_tls, add_storage, add_topic_defaults, add_kafka, add_mqtt,
-                   add_amqp, add_limits, add_rest})
+  for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_topic_defaults,
+                   add_kafka, add_mqtt, add_amqp, add_limits, add_rest})
     add(table);
+  for (Setting& setting : table) setting.is_shared = must_not_differ(setting.name);
   return table;
 }
 

@@ -46,6 +46,7 @@ struct Setting {
   std::vector<std::string_view> choices;
   std::string_view default_text;  ///< where the default is found out at start: what the reference says instead
   bool is_secret = false;         ///< its value is never printed
+  bool is_shared = false;         ///< the cluster's, and changed while it runs (shared_settings.hpp)
 };
 
 /// Sorted by section, in the order of the reference page.

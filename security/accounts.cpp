@@ -92,8 +92,11 @@ void Accounts::remove_user(std::string_view name) {
   });
 }
 
-void Accounts::note_was_bound(std::string_view name) {
-  change(user_subject(name), [](Account& account) { account.was_bound = true; });
+void Accounts::forget_user(std::string_view name, bool was_bound) {
+  change(user_subject(name), [&](Account& account) {
+    account.user.reset();
+    account.was_bound = was_bound;
+  });
 }
 
 Outcome<std::string> Accounts::add_rule(const std::string& subject, const Rule& rule) {
@@ -109,6 +112,10 @@ Outcome<std::string> Accounts::add_rule(const std::string& subject, const Rule& 
     return Unexpected{subject + " has " + std::to_string(kMostPatterns) + " patterns of this kind already"};
   change(subject, [&](Account& account) { account.rules.insert(rule); });
   return ok;
+}
+
+void Accounts::remove_rule(const std::string& subject, const Rule& rule) {
+  change(subject, [&](Account& account) { account.rules.erase(rule); });
 }
 
 std::size_t Accounts::remove_rules(const std::string& subject, const std::function<bool(const Rule&)>& unwanted) {
@@ -136,11 +143,6 @@ bool remove_with_rules(Accounts& accounts, std::string_view name) {
   accounts.remove_user(name);
   accounts.remove_rules(user_subject(name), [](const Rule&) { return true; });
   return true;
-}
-
-Outcome<std::string> make_administrator(Accounts& accounts, std::string_view name, Password password) {
-  // Nothing of a former holder stays, least of all a token.
-  return accounts.put_user(name, {.password = std::move(password), .roles = {std::string(kAdministrator)}});
 }
 
 }  // namespace braid::security

@@ -69,8 +69,10 @@ class Accounts {
   Outcome<std::string> put_user(std::string_view name, User user);
   /// Its rules stay.
   void remove_user(std::string_view name);
-  void note_was_bound(std::string_view name);
+  /// There is no such user; what is left of it is as said.
+  void forget_user(std::string_view name, bool was_bound);
   Outcome<std::string> add_rule(const std::string& subject, const Rule& rule);
+  void remove_rule(const std::string& subject, const Rule& rule);
   /// Says how many.
   std::size_t remove_rules(const std::string& subject, const std::function<bool(const Rule&)>& unwanted);
 
@@ -81,6 +83,8 @@ class Accounts {
 
   /// What is told of users that do not exist is made up from it, the same after every restart.
   std::string secret;
+  /// Another with each change that is stored, so that of two nodes that change them at once one has to begin again.
+  std::string revision;
 
  private:
   using Bucket = std::map<std::string, std::shared_ptr<Account>, std::less<>>;
@@ -94,7 +98,5 @@ using AccountsRef = std::shared_ptr<const Accounts>;
 
 /// So that the next of that name has none. False when there is no such user.
 bool remove_with_rules(Accounts& accounts, std::string_view name);
-/// Gives `name` this password and the role of an administrator, whether or not it was there.
-Outcome<std::string> make_administrator(Accounts& accounts, std::string_view name, Password password);
 
 }  // namespace braid::security

@@ -70,20 +70,23 @@ std::vector<StoredChange> changes_between(const Accounts& before, const Accounts
   return changes;
 }
 
-Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::string_view value) {
+Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::string_view value, bool is_gone) {
   const std::string_view kind = take_until(key, ':');
-  if (kind == "secret") {
-    accounts.secret = value;
+  if (kind == "secret" || kind == kRevisionKey) {
+    (kind == "secret" ? accounts.secret : accounts.revision) = value;
     return ok;
   }
-  if (kind == "user" && value == kWasBound) {
-    accounts.note_was_bound(key);
+  if (kind == "user" && (is_gone || value == kWasBound)) {
+    accounts.forget_user(key, !is_gone);
     return ok;
   }
   const Json object = parse_json(value).value_or({});
   if (kind == "rule") {
     const auto read = read_rule(object);
-    return read ? accounts.add_rule(read->subject, read->rule) : Unexpected{read.error()};
+    if (!read) return Unexpected{read.error()};
+    if (!is_gone) return accounts.add_rule(read->subject, read->rule);
+    accounts.remove_rule(read->subject, read->rule);
+    return ok;
   }
   auto user = kind == "user" ? read_stored_user(object) : std::nullopt;
   if (!user) return Unexpected{"it is neither a user nor a rule"};

@@ -5,11 +5,14 @@
 //   "user:NAME"     the user, in JSON
 //   "rule:DIGEST"   the rule, in JSON; its key follows from that, so each is there once
 //   "secret"        Accounts::secret
+//   "revision"      Accounts::revision
 #pragma once
 
 #include "security/accounts.hpp"
 
 namespace braid::security {
+
+inline constexpr std::string_view kRevisionKey = "revision";
 
 struct StoredChange {
   std::string key;
@@ -18,8 +21,8 @@ struct StoredChange {
 };
 std::vector<StoredChange> changes_between(const Accounts& before, const Accounts& after);
 
-/// What cannot be read must not be passed over: it may be a deny.
-Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::string_view value);
+/// What cannot be read must not be passed over: it may be a deny. `is_gone`: the key had this value, and goes.
+Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::string_view value, bool is_gone = false);
 
 /// With its keys, for the catalog and for exports.
 Json stored_user(const User& user);

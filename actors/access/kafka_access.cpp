@@ -59,4 +59,21 @@ std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs(
   return {services_.hosts.begin(), services_.hosts.end()};
 }
 
+bool Access::can_catch_up() const {
+  const auto status = services_.member->status();
+  return status && status->replica.leader;
+}
+
+void Access::catch_up(std::function<void()> done) {
+  constexpr std::int64_t longest_wait_ms = 1000;
+  const auto once = [held = std::make_shared<std::function<void()>>(std::move(done))] {
+    if (*held) std::exchange(*held, nullptr)();
+  };
+  Loop& loop = services_.loop;
+  services_.read_barrier->wait([once, &loop, late = loop.after(longest_wait_ms, once)](const cluster::MemberAnswer&) {
+    loop.cancel(late);
+    once();
+  });
+}
+
 }  // namespace braid::kafka

@@ -128,6 +128,10 @@ class Access final : public ConnectionAccess {
   }
 
   // What is nobody's secret.
+  /// In a cluster that has a leader. `done` when the directory is up to date (read index), or after a second: clients
+  /// find the messages without a majority, too.
+  bool can_catch_up() const;
+  void catch_up(std::function<void()> done);
   template <class Self>
   void unpark(Self* self, PartitionId partition) {
     services_.partitions.tell(self, partition, Unpark{self->id()});

@@ -7,6 +7,7 @@
 #include "actors/groups/interface.hpp"
 #include "actors/sessions/services.hpp"
 #include "actors/vhosts/services.hpp"
+#include "cluster/read_barrier.hpp"
 
 namespace braid {
 
@@ -18,6 +19,9 @@ struct Services final : SessionServices, VhostServices {
 
   std::vector<GroupCoordinator> coordinators;   ///< by loop
   std::shared_ptr<QuotaBuckets> quota_buckets;  ///< of all loops
+  cluster::Duty duty = cluster::Duty::data;     ///< with any other there are only catalog, directory and health
+  std::shared_ptr<cluster::MemberLink> member;
+  std::optional<cluster::ReadBarrier> read_barrier;
 };
 
 }  // namespace braid

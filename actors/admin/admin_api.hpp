@@ -90,6 +90,9 @@ struct Policies {
   std::vector<PolicyInfo> policies;  ///< of all of them, sorted
 };
 
+/// By name; nothing takes back what was set.
+using SettingEdits = std::map<std::string, std::optional<std::string>>;
+
 template <class T>
 using AdminReply = std::function<void(Result<T, AdminError>)>;
 
@@ -122,6 +125,17 @@ class AdminApi {
   /// Defines what such an export has. What is there already stays; the answer names what was left out.
   virtual void import_definitions(std::shared_ptr<const Json> definitions, const std::optional<std::string>& vhost,
                                   AdminReply<std::vector<std::string>> reply) = 0;
+  /// Read index: answers when this node has every change of the catalog that anybody was told of before.
+  virtual void catch_up(AdminReply<std::monostate> reply) = 0;
+  /// These five in the form of docs/cluster.md.
+  virtual Json describe_cluster() = 0;
+  virtual void remove_node(NodeId node, bool by_force, AdminReply<Json> reply) = 0;
+  /// A node that is alone becomes a cluster of one, which others reach at `host`; empty: as its settings say.
+  virtual void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) = 0;
+  virtual Json list_settings() = 0;
+  /// All or none. Log-in is not turned on without an administrator.
+  virtual void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) = 0;
+
   virtual void probe(Probe probe, std::function<void(const HealthReport&)> reply) = 0;
   /// Takes note of all damage that is known; how much that was.
   virtual void accept_damage(AdminReply<std::size_t> reply) = 0;

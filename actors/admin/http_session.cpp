@@ -234,6 +234,18 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     auto query = parse_query(query_);
     if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not in percent form"));
     query_values_ = std::move(*query);
+    if (!route_.asks_cluster) return parse_body();
+    port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
+      if (number != answers_) return;
+      // The news may be that it has to log in.
+      if (caller_.is_unlimited() ? caller_.needs_login()
+                                 : caller_.principal().name == security::kAnonymous && !caller_.takes_anonymous())
+        return respond(error_at(path_, 401, "not_authorized", "this broker needs a log-in"));
+      caught ? parse_body() : respond(error_at(path_, 503, "unavailable", caught.error().text));
+    }));
+  }
+
+  void parse_body() {
     auto text = std::make_shared<std::string>(parser_.take_body());
     const auto wanted = route_.route->body;
     if (wanted == AdminRoute::Body::none || (wanted == AdminRoute::Body::optional && text->empty())) return run(Json());

@@ -56,6 +56,7 @@ void NodeAdmin::as_agent(Work work) {
 /// The same when what is stored of AMQP has been read, which a start does not wait for.
 template <class T, class Work>
 void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
+  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
   as_agent([&](AdminAgent* self) {
     ask(
         self, services_.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
@@ -141,7 +142,7 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
     description->topic = info_of(*topic);
     description->settings = describe_topic_config(topic->config, services_.settings.topic_defaults,
                                                   services_.directory.settings()->topic_defaults);
-    const auto count = std::min(topic->partitions.size(), kMaxDescribed);
+    const auto count = has_data() ? std::min(topic->partitions.size(), kMaxDescribed) : 0;
     description->partitions.resize(count);
     auto left = std::make_shared<std::size_t>(count + 1);
     auto failure = std::make_shared<Errc>(Errc::none);
@@ -240,9 +241,30 @@ void NodeAdmin::import_definitions(std::shared_ptr<const Json> definitions, cons
   });
 }
 
+void NodeAdmin::change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) {
+  const auto command = settings_command(edits, has_administrator);
+  if (!command) return reply(Unexpected{command.error()});
+  as_agent([&](AdminAgent* self) {
+    ask(
+        self, services_.catalog, *command,
+        [this, reply](const ClusterSettingsApplied& applied) {
+          if (applied.error != Errc::none) return reply(Unexpected{error_of(applied.error, applied.reason)});
+          reply(list_settings());
+        },
+        [reply](caf::error) {
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+        });
+  });
+}
+
 void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> reply) {
   // No other loop is asked: it may be the one that does not turn.
-  reply(services_.health->report(probe, services_.loop.now_ms()));
+  HealthReport report = services_.health->report(probe, services_.loop.now_ms());
+  if (const auto status = services_.member->status(); status && probe != Probe::live) {
+    const bool counts = probe == Probe::healthy || services_.duty == cluster::Duty::waiting;
+    report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
+  }
+  reply(report);
 }
 
 void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
@@ -268,6 +290,7 @@ void NodeAdmin::metrics(AdminReply<std::string> reply) {
 }
 
 void NodeAdmin::measure_lag(const std::optional<std::string>& group, AdminReply<GroupLags> reply) {
+  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
   as_agent([&](AdminAgent* self) { braid::measure_lag(self, services_, group, std::move(reply)); });
 }
 

@@ -14,7 +14,8 @@ class AdminAgent;
 class NodeAdmin : public AdminApi {
  public:
   /// The services of all loops and the one whose connections ask; they outlive this.
-  NodeAdmin(const std::vector<Services*>& all, Services& own) : all_(all), services_(own) {}
+  NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings)
+      : all_(all), services_(own), own_settings_(own_settings) {}
 
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override;
   void delete_topic(const std::string& name, AdminReply<std::monostate> reply) override;
@@ -32,6 +33,12 @@ class NodeAdmin : public AdminApi {
   void export_definitions(const std::optional<std::string>& vhost, AdminReply<Json> reply) override;
   void import_definitions(std::shared_ptr<const Json> definitions, const std::optional<std::string>& vhost,
                           AdminReply<std::vector<std::string>> reply) override;
+  void catch_up(AdminReply<std::monostate> reply) override;
+  Json describe_cluster() override;
+  void remove_node(NodeId node, bool by_force, AdminReply<Json> reply) override;
+  void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) override;
+  Json list_settings() override;
+  void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) override;
   void probe(Probe probe, std::function<void(const HealthReport&)> reply) override;
   void accept_damage(AdminReply<std::size_t> reply) override;
   void metrics(AdminReply<std::string> reply) override;
@@ -43,8 +50,13 @@ class NodeAdmin : public AdminApi {
   template <class T, class Work>
   void with_definitions(AdminReply<T> reply, Work work);
 
+  bool has_data() const { return services_.duty == cluster::Duty::data; }
+  AdminError data_is_elsewhere() const;
+  Result<SetClusterSettings, AdminError> settings_command(const SettingEdits& edits, bool has_administrator) const;
+
   const std::vector<Services*> all_;
   Services& services_;
+  const Settings& own_settings_;  ///< as the node was started with
   caf::actor agent_;
 };
 

@@ -33,9 +33,14 @@ std::optional<std::string> unescaped(std::string_view text, bool plus_is_blank =
   return result;
 }
 
-std::array<std::span<const AdminRoute>, 6> tables() {
-  return {health_routes(),  node_routes(),     topic_routes(),
-          account_routes(), rabbitmq_routes(), rabbitmq_account_routes()};
+bool is_about_this_node(std::span<const AdminRoute> table) {
+  return table.data() == health_routes().data() || table.data() == node_routes().data() ||
+         table.data() == member_routes().data();
+}
+
+std::array<std::span<const AdminRoute>, 8> tables() {
+  return {health_routes(), node_routes(),    member_routes(),   cluster_routes(),
+          topic_routes(),  account_routes(), rabbitmq_routes(), rabbitmq_account_routes()};
 }
 
 /// Takes the first part of a path off its front.
@@ -94,7 +99,7 @@ FoundRoute find_route(std::string_view method, std::string_view path) {
         allow.append(allow.empty() ? "" : ", ").append(route.method);
         continue;
       }
-      FoundRoute found{&route, {}, {}};
+      FoundRoute found{&route, {}, {}, !is_about_this_node(table)};
       for (const auto part : *parts) {
         auto name = unescaped(part);
         if (!name) return {nullptr, {}, no_such_path(path)};

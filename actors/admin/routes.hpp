@@ -83,6 +83,8 @@ struct AdminRoute {
 /// The tables.
 std::span<const AdminRoute> health_routes();
 std::span<const AdminRoute> node_routes();
+std::span<const AdminRoute> member_routes();
+std::span<const AdminRoute> cluster_routes();
 std::span<const AdminRoute> topic_routes();
 std::span<const AdminRoute> rabbitmq_routes();
 std::span<const AdminRoute> account_routes();
@@ -92,6 +94,7 @@ struct FoundRoute {
   const AdminRoute* route;  ///< null: there is none, and `refusal` says why
   std::vector<std::string> names;
   AdminResponse refusal;
+  bool asks_cluster = false;  ///< else it is about this node, and answers whatever the others do
 };
 /// `path` as it came, without the query. HEAD finds what GET finds.
 FoundRoute find_route(std::string_view method, std::string_view path);

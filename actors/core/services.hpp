@@ -13,6 +13,7 @@
 #include "actors/core/disk_space.hpp"
 #include "actors/core/metrics.hpp"
 #include "actors/core/session_registry.hpp"
+#include "cluster/facts.hpp"
 #include "config/settings.hpp"
 #include "runtime/expiry_clock.hpp"
 #include "runtime/loop.hpp"
@@ -28,10 +29,11 @@ struct LoopServices {
   Loop& loop;
   std::size_t loops;
   ExpiryClock expiry_clock{loop};  ///< for what is deleted by its age
-  const Settings& settings;
+  const Settings& settings;        ///< as in force: shared ones change between two handlers
   MemoryBudget& budget;
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::string cluster_id;
+  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set on a node of a cluster that has only the catalog
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.
   StartGate clients_may_come;

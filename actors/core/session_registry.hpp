@@ -30,6 +30,9 @@ class SessionRegistry {
   void drain(std::function<void()> done) {
     if (sessions_.empty()) return done();
     emptied_ = std::move(done);
+    end_all();
+  }
+  void end_all() {
     for (const auto& [id, session] : sessions_) caf::anon_send(session, DrainSession{});
   }
 

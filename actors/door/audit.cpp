@@ -7,6 +7,7 @@
 #include "model/record_batch.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "model/batch_walker.hpp"
 
 namespace braid {
 
@@ -26,12 +27,21 @@ class AuditTopic : public Pinned<AuditWriter::base> {
  protected:
   behavior_type make_behavior() override {
     return {[this](const WriteAudit& request) {
+      if (services_.journals.empty()) return write_to_log(request.batches);
       waiting_.insert(waiting_.end(), request.batches.begin(), request.batches.end());
       if (!creating_) services_.directory.find(kAuditTopic) ? append() : create_topic();
     }};
   }
 
  private:
+  /// On a node of a cluster that has no data shard.
+  static void write_to_log(const std::vector<Bytes>& batches) {
+    for (const Bytes& batch : batches) {
+      auto walker = BatchWalker::open(batch, batch.size());
+      for (RecordView record; walker && walker->next(record);) log::info("audit", "{}", record.value.value_or(""));
+    }
+  }
+
   void create_topic() {
     CreateTopics create;
     NewTopic& topic = create.topics.emplace_back();

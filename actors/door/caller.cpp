@@ -31,7 +31,7 @@ security::AddressRange Caller::address() const {
 // -- who it is --------------------------------------------------------------------------------------------------------
 
 bool Caller::needs_login() const {
-  return door_.house().needs_login;
+  return door_.needs_login();
 }
 
 bool Caller::takes_anonymous() const {
@@ -41,14 +41,14 @@ bool Caller::takes_anonymous() const {
 bool Caller::can_judge(const security::Claim& claim) const {
   if (loop_services().settings.security.authentication == Authentication::off)
     return claim.by == security::Claim::By::nothing;
-  return door_.house().verifier.can_judge(claim, *door_.accounts());
+  return door_.house().verifier.load()->can_judge(claim, *door_.accounts());
 }
 
 bool Caller::enter_unnamed() {
   const security::Claim proved{security::Claim::By::transport, std::string(transport_user())};
   if (!proved.user.empty() && (needs_login() || can_judge(proved)) &&
       (proved.user != "guest" || address().is_loopback())) {
-    if (adopt(*door_.house().verifier.recall({proved, door_.accounts()})) != Login::accepted) return false;
+    if (adopt(*door_.house().verifier.load()->recall({proved, door_.accounts()})) != Login::accepted) return false;
     ++loop_services().metrics.logins_accepted;
     return true;
   }
@@ -110,11 +110,12 @@ void Caller::set_client(std::string_view client_id) {
 
 std::string Caller::begin_session() {
   if (rights_version() != limited_->changes_told) return {};
-  return door_.house().verifier.begin_session(principal(), *door_.accounts(), loop_services().loop.wall_clock().value);
+  return door_.house().verifier.load()->begin_session(principal(), *door_.accounts(),
+                                                      loop_services().loop.wall_clock().value);
 }
 
 void Caller::end_session(std::string_view secret) {
-  door_.house().verifier.end_session(secret);
+  door_.house().verifier.load()->end_session(secret);
 }
 
 // -- changes ----------------------------------------------------------------------------------------------------------

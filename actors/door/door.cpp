@@ -29,9 +29,26 @@ std::shared_ptr<LoginAttempt> trace_of(const LoginAttempt& attempt) {
 }  // namespace
 
 Gatehouse::Gatehouse(const Settings& settings)
-    : needs_login(braid::needs_login(settings)),
-      verifier(settings.security),
+    : verifier(std::make_shared<security::Verifier>(settings.security)),
       throttle(settings.security.failed_login_delay_ms) {}
+
+void Gatehouse::follow(const SecuritySettings& settings) {
+  if (verifier.load()->settings() == settings) return;
+  verifier = std::make_shared<security::Verifier>(settings);
+  throttle.set_longest(settings.failed_login_delay_ms);
+  if (keeper) tell_from_outside(keeper, RefreshKeys{});
+}
+
+Door::Terms Door::terms_in_force() const {
+  const Settings& settings = services_.settings;
+  const bool needed = braid::needs_login(settings);
+  return {needed, !needed || settings.security.allow_anonymous,
+          settings.security.authentication == Authentication::off};
+}
+
+void Door::follow_settings() {
+  if (const Terms now = terms_in_force(); std::exchange(terms_, now) != now) services_.sessions.end_all();
+}
 
 // -- log-in -----------------------------------------------------------------------------------------------------------
 
@@ -70,7 +87,7 @@ void Door::recall(const Attempt& attempt) {
   if (is_throttled(attempt, &Door::recall)) return;
   // That no answer comes at once says "wrong" as well. So a stranger's password waits in line, remembered or not.
   if (attempt->claim.by != Claim::By::password || house_.throttle.is_familiar(attempt->keys))
-    attempt->verdict = house_.verifier.recall(question_of(*attempt));
+    attempt->verdict = house_.verifier.load()->recall(question_of(*attempt));
   if (attempt->verdict) return judge(attempt);
   house_.throttle.doubt(attempt->keys);
   to_compute_.push_back(attempt);
@@ -94,8 +111,8 @@ void Door::compute_next() {
     to_compute_.pop_front();
   }
   services_.loop.offload(
-      [jobs, &verifier = house_.verifier] {
-        for (Job& job : *jobs) job.verdict = verifier.compute(job.question);
+      [jobs, verifier = house_.verifier.load()] {
+        for (Job& job : *jobs) job.verdict = verifier->compute(job.question);
       },
       [this, jobs] {
         compute_next();
@@ -110,9 +127,10 @@ void Door::compute_next() {
 }
 
 void Door::consult(const Attempt& attempt) {
-  house_.waiting_threads.run([this, &verifier = house_.verifier, &home = services_.loop, weak = std::weak_ptr(attempt),
-                              trace = trace_of(*attempt), question = question_of(*attempt)] {
-    home.post([this, weak, trace, verdict = weak.expired() ? Verdict() : verifier.consult(question)] {
+  house_.waiting_threads.run([this, verifier = house_.verifier.load(), &home = services_.loop,
+                              weak = std::weak_ptr(attempt), trace = trace_of(*attempt),
+                              question = question_of(*attempt)] {
+    home.post([this, weak, trace, verdict = weak.expired() ? Verdict() : verifier->consult(question)] {
       const Attempt still = weak.lock();
       if (!still && verdict.is != Verdict::Is::accepted) count_given_up(trace);
       if (!still) return;

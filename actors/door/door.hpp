@@ -19,13 +19,14 @@ class Caller;
 /// What the doors of all loops share.
 struct Gatehouse {
   explicit Gatehouse(const Settings& settings);
+  /// On the first loop. Other settings make another verifier, which remembers no password and no session.
+  void follow(const SecuritySettings& settings);
 
-  const bool needs_login;
-  security::Verifier verifier;
+  std::atomic<std::shared_ptr<security::Verifier>> verifier;
   security::Throttle throttle;
   AccountKeeper keeper;
   AuditWriter audit_writer;
-  WaitingThreads waiting_threads{8};  ///< last: they use the verifier
+  WaitingThreads waiting_threads{8};
 };
 
 /// A log-in under way. It is given up when its caller lets go of it, but counts once its password was looked at.
@@ -44,7 +45,11 @@ struct LoginAttempt {
 class Door {
  public:
   Door(LoopServices& services, Gatehouse& house, security::AccountsRef accounts)
-      : services_(services), house_(house), accounts_(std::move(accounts)), audit_(services, house.audit_writer) {}
+      : services_(services),
+        house_(house),
+        accounts_(std::move(accounts)),
+        audit_(services, house.audit_writer),
+        terms_(terms_in_force()) {}
 
   LoopServices& services() const { return services_; }
   Gatehouse& house() const { return house_; }
@@ -53,6 +58,10 @@ class Door {
   /// Grows with each change of them.
   std::uint64_t version() const { return version_; }
   void put_in_force(security::AccountsRef accounts);
+
+  bool needs_login() const { return terms_.needs_login; }
+  /// When it has changed who has to log in, all connections end, and come through the door again.
+  void follow_settings();
 
   void verify(const std::shared_ptr<LoginAttempt>& attempt);
 
@@ -63,6 +72,12 @@ class Door {
  private:
   using Attempt = std::shared_ptr<LoginAttempt>;
   using Step = void (Door::*)(const Attempt&);
+  struct Terms {
+    bool needs_login, allows_anonymous, is_off;
+    friend bool operator==(const Terms&, const Terms&) = default;
+  };
+  Terms terms_in_force() const;
+
   security::Verifier::Question question_of(LoginAttempt& attempt) const;
   /// True when it has to wait, and takes `step` again then.
   bool is_throttled(const Attempt& attempt, Step step);
@@ -81,6 +96,7 @@ class Door {
   security::AccountsRef accounts_;
   std::uint64_t version_ = 1;
   Audit audit_;
+  Terms terms_;
   std::deque<std::weak_ptr<LoginAttempt>> to_compute_;
   bool computing_ = false;
   std::map<std::uint64_t, Caller*> watched_;

@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
-// The one actor that changes users and rules. A change is a function over a copy of the accounts, which runs beside the
-// loops: it may stretch a password, or read a file of twenty thousand users. What came out otherwise is stored in the
-// catalog, given to every loop, audited, and answered then. One that fails has changed nothing.
+// The one actor of a node that changes users and rules. A change is a function over a copy of the accounts, which runs
+// beside the loops: it may stretch a password, or read a file of twenty thousand users. What came out otherwise is
+// stored in the catalog, from where the doors get it (follower.hpp), audited, and answered then. One that fails has
+// changed nothing.
 #pragma once
 
 #include <functional>
@@ -15,7 +16,7 @@ namespace braid {
 
 class Door;
 
-/// Must own what it touches. The error is a sentence.
+/// Must own what it touches, and runs again when another node was quicker. The error is a sentence.
 using AccountsEdit = std::function<Outcome<std::string>(security::Accounts&)>;
 /// invalid_setting: the edit's own error.
 using AccountsChanged = std::function<void(Errc, const std::string& reason)>;
@@ -26,15 +27,13 @@ struct ChangeAccounts {
   Loop* loop = nullptr;  ///< where `done` runs
   AccountsChanged done;
 };
-using AccountKeeper = Interface<Takes<ChangeAccounts>>;
-/// `doors`: of all loops.
-AccountKeeper spawn_account_keeper(LogServices& services, std::vector<Door*> doors);
-
-/// For a catalog that no loop has yet. Takes what is stored of accounts out of `definitions`.
-Result<security::Accounts, std::string> take_accounts(std::vector<Definition>& definitions);
-Outcome<std::string> store_accounts(CatalogStore& catalog, const security::Accounts& before,
-                                    const security::Accounts& after);
+/// Reads the keys for tokens, now and from time to time.
+struct RefreshKeys {};
+using AccountKeeper = Interface<Takes<ChangeAccounts>, Takes<RefreshKeys>>;
+/// `door`: of the same loop.
+AccountKeeper spawn_account_keeper(LogServices& services, Door& door);
 
 }  // namespace braid
 
 BRAID_MESSAGE(braid::ChangeAccounts)
+BRAID_MESSAGE(braid::RefreshKeys)

@@ -129,8 +129,8 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     entry.is.state = kept->has_members ? GroupState::stable : GroupState::empty;
     entry.is.occupied = kept->has_members;
   }
-  entry.actor = spawn_on<GroupActor>(loop(), group, group_limits(services_.settings.kafka_protocol), GroupOwner(this),
-                                     services_.budget, std::move(restored));
+  const auto limits = [&settings = services_.settings.kafka_protocol] { return group_limits(settings); };
+  entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, std::move(restored));
   monitor(entry.actor);
   by_actor_[entry.actor.id()] = group;
   return entry;

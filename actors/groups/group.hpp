@@ -48,6 +48,7 @@ struct GroupAnswers {
 class Group {
  public:
   explicit Group(GroupLimits limits) : limits_(limits) {}
+  void set_limits(GroupLimits limits) { limits_ = limits; }
 
   /// Times are milliseconds of any clock that does not go backwards. `fresh_member` is the id that a member without
   /// one gets (see member_id.hpp).

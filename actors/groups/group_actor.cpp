@@ -67,6 +67,7 @@ void GroupActor::on_exit() {
 
 caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
   ++handled_;
+  group_.set_limits(limits_());
   const GroupTicket ticket = ++last_ticket_;
   std::string fresh;
   if (request.member.empty())

@@ -71,11 +71,12 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   static constexpr std::size_t kBytes = 2048;
 
   /// `restored`: the generation that was kept last.
-  GroupActor(caf::actor_config& config, Loop& loop, std::string id, GroupLimits limits, GroupOwner owner,
-             MemoryBudget& budget, std::optional<GroupSnapshot> restored)
+  GroupActor(caf::actor_config& config, Loop& loop, std::string id, std::function<GroupLimits()> limits,
+             GroupOwner owner, MemoryBudget& budget, std::optional<GroupSnapshot> restored)
       : Pinned(config, loop),
         id_(std::move(id)),
-        group_(limits),
+        limits_(std::move(limits)),
+        group_(limits_()),
         owner_(std::move(owner)),
         kept_memory_(budget),
         restored_(std::move(restored)) {}
@@ -123,6 +124,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   void give_up_memory();
 
   std::string id_;
+  const std::function<GroupLimits()> limits_;  ///< as they are now
   Group group_;
   GroupOwner owner_;
   KeptMemory kept_memory_;

@@ -40,13 +40,21 @@ constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
   return serve<Request, Work>(first, last, first);
 }
 
+/// For a request that must find what was created through another node.
+template <class Request, void (*Work)(Session&, const Call&, Request)>
+void caught_up(Session& session, const Call& call, Request request) {
+  if (!session.access().can_catch_up()) return Work(session, call, std::move(request));
+  session.access().catch_up(session.guard(
+      [&session, call, request = std::move(request)]() mutable { Work(session, call, std::move(request)); }));
+}
+
 // Produce is advertised from version 0, as Kafka 4 does: librdkafka before 2.11 takes a broker without it for one that
 // knows no compression and sends everything uncompressed, silently (KAFKA-18659). InitProducerId 6 is not stable yet.
 constexpr std::array kServed = {
     serve<ProduceRequest, produce>(3, 13, 0),
     serve<FetchRequest, fetch>(4, 18),
     serve<ListOffsetsRequest, list_offsets>(1, 11),
-    serve<MetadataRequest, metadata>(0, 13),
+    serve<MetadataRequest, caught_up<MetadataRequest, metadata>>(0, 13),
     serve<OffsetCommitRequest, offset_commit>(1, 10),
     serve<OffsetFetchRequest, in_parts<&OffsetFetchRequest::groups, &OffsetFetchResponse::groups, offset_fetch>>(1, 10),
     serve<FindCoordinatorRequest, in_parts<&FindCoordinatorRequest::coordinator_keys,
@@ -94,7 +102,7 @@ constexpr std::array kServed = {
     serve<DescribeClusterRequest, describe_cluster>(0, 2),
     serve<DescribeProducersRequest, describe_producers>(0, 0),
     serve<ListConfigResourcesRequest, list_config_resources>(0, 1),
-    serve<DescribeTopicPartitionsRequest, describe_topic_partitions>(0, 0),
+    serve<DescribeTopicPartitionsRequest, caught_up<DescribeTopicPartitionsRequest, describe_topic_partitions>>(0, 0),
 };
 
 static_assert(std::is_sorted(kServed.begin(), kServed.end(),
@@ -104,6 +112,32 @@ static_assert(std::is_sorted(kServed.begin(), kServed.end(),
 
 std::span<const ServedApi> served_apis() {
   return kServed;
+}
+
+bool needs_only_catalog(ApiKey key) {
+  using enum ApiKey;
+  constexpr std::array all{metadata,
+                           find_coordinator,
+                           sasl_handshake,
+                           api_versions,
+                           create_topics,
+                           delete_topics,
+                           init_producer_id,
+                           describe_acls,
+                           create_acls,
+                           delete_acls,
+                           describe_configs,
+                           alter_configs,
+                           sasl_authenticate,
+                           create_partitions,
+                           incremental_alter_configs,
+                           describe_client_quotas,
+                           alter_client_quotas,
+                           describe_user_scram_credentials,
+                           alter_user_scram_credentials,
+                           describe_cluster,
+                           describe_topic_partitions};
+  return std::find(all.begin(), all.end(), key) != all.end();
 }
 
 const ServedApi* find_served(ApiKey key) {

@@ -35,6 +35,8 @@ std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
     case ApiKey::join_group:
     case ApiKey::sync_group:
       return request_bytes;
+    case ApiKey::fetch:  // and its place in a session
+      return request_bytes * 2 * per_byte_of_arrays;
     default:
       return request_bytes * per_byte_of_arrays;
   }
@@ -180,6 +182,17 @@ bool Session::has_room_for(std::string_view frame) {
   return false;
 }
 
+/// Metadata does not list this node, so clients only begin here. The rest ends as it does at a controller of Kafka.
+bool Session::points_to_data(ApiKey key) {
+  const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
+  const auto there = parse_host_port(stream().tls() ? data.tls : data.plain);
+  if (there) endpoint_ = {there->host, there->port};
+  if (there && needs_only_catalog(key)) return true;
+  end_after_protocol_error(fmt::format("{} is for node {}, which has the messages{}", to_string(key), data.node.value,
+                                       there ? "" : " and no such port as this"));
+  return false;
+}
+
 void Session::start(Bytes frame) {
   const std::size_t bytes = frame.size();
   auto request = read_request(std::move(frame));
@@ -191,7 +204,7 @@ void Session::start(Bytes frame) {
   if (!served)
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
-  if (!admits(call.key)) return;
+  if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key))) return;
   last_active_ms_ = loop().now_ms();
   ++services_.metrics.kafka_requests;
   services_.metrics.kafka_bytes_received += bytes + frame_prefix_bytes;

@@ -67,7 +67,10 @@ class Session : public ConnectionActor<SessionActor::base> {
   const Access& access() const { return access_; }
   FetchSessions& fetch_sessions() const { return fetch_sessions_; }
   const KafkaSettings& settings() const { return services_.settings.kafka_protocol; }
-  std::int32_t node_id() const { return services_.settings.node_id; }
+  /// Of the one broker that clients are told of.
+  std::int32_t node_id() const {
+    return services_.data_elsewhere ? services_.data_elsewhere->node.value : services_.settings.node_id;
+  }
   /// The address that the client dialled, unless the settings name another.
   const Endpoint& endpoint() const { return endpoint_; }
   const std::string& peer_ip() const { return peer_ip_; }
@@ -190,6 +193,8 @@ class Session : public ConnectionActor<SessionActor::base> {
 
   bool take_frames(ReceiveBuffer& buffer);
   /// False, and nothing is read for a moment, when others take the memory that the request needs.
+  /// On a node without data; false when the connection has ended.
+  bool points_to_data(ApiKey key);
   bool has_room_for(std::string_view frame);
   void start(Bytes frame);
   void answer(const Call& call, std::vector<Bytes> chunks);

@@ -61,9 +61,9 @@ struct LogServices : LoopServices {
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
   PublishNames publish_names;
   ProducerIds producer_ids;
-  /// For the ordered end, set by the partition host: close the catalog; wait until every append that this loop's
+  /// For the ordered end, set by the partition host: wait until every append that this loop's
   /// partitions have taken is finished.
-  std::function<void(std::function<void()>)> close_catalog, drain_partitions;
+  std::function<void(std::function<void()>)> drain_partitions;
 
   CatalogActor catalog;
   std::vector<PartitionHost> hosts;  ///< these two by loop

@@ -1,16 +1,23 @@
 // Braid, Apache-2.0.
+//
+// The process's own thread. It runs one node after the other: in a cluster first one that only says whom it waits for,
+// then one for the duty that the member has found. What blocks, and what must not happen at once (stopping, growing, a
+// new duty), is a chore of this thread.
 #include "actors/node/broker.hpp"
 
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
-#include <sys/prctl.h>
+#include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <future>
 
 #include "actors/log/disk_watch.hpp"
+#include "actors/member/place.hpp"
+#include "actors/node/data_directory.hpp"
 #include "actors/node/node.hpp"
+#include "config/address.hpp"
 #include "config/check.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
@@ -19,17 +26,11 @@
 #include "runtime/signals.hpp"
 
 namespace braid {
-
 namespace {
 
-int failed(std::string_view what, const std::string& why) {
-  log::error("broker", "cannot {}: {}", what, why);
-  return 1;
-}
+using cluster::Duty;
 
-CatalogOptions catalog_options(const Settings& settings) {
-  return {.path = settings.storage.path + "/catalog.db", .defaults = settings.topic_defaults};
-}
+constexpr std::size_t kShortSecretBytes = 16;
 
 void configure_log(const Settings& settings) {
   auto level = log::Level::info;
@@ -39,25 +40,243 @@ void configure_log(const Settings& settings) {
   log::configure(level, format);
 }
 
-}  // namespace
-
-Outcome<std::string> reset_administrator(const Settings& settings, const std::string& name,
-                                         const std::string& password) {
-  const CatalogOptions options = catalog_options(settings);
-  if (std::error_code error; !std::filesystem::exists(options.path, error))
-    return Unexpected{"no broker's data can be found in " + settings.storage.path + "; name it as for `braid serve`"};
-  const auto catalog = CatalogStore::open(options);
-  if (!catalog) return Unexpected{catalog.error().what};
-  auto definitions = (*catalog)->load_definitions();
-  if (!definitions) return Unexpected{definitions.error().what};
-  const auto before = take_accounts(*definitions);
-  if (!before) return Unexpected{before.error()};
-  security::Accounts after = *before;
-  if (auto made = make_administrator(after, name, security::Password::of(password, settings.security.scram_iterations));
-      !made)
-    return made;
-  return store_accounts(**catalog, *before, after);
+/// Not through the log, which may be off, and is kept and sent to places.
+void show_first_password(const std::string& password) {
+  if (password.empty()) return;
+  fmt::print("Clients have to log in. Shown this once: the user admin has the password {}\n", password);
+  std::fflush(stdout);
 }
+
+/// Blocks until what `begin` is given has been called, or dropped.
+void wait_for(const std::function<void(std::function<void()>)>& begin) {
+  auto called = std::make_shared<std::promise<void>>();
+  const auto waiting = called->get_future();
+  begin([called = std::move(called)] { called->set_value(); });
+  waiting.wait();
+}
+
+class Chores {
+ public:
+  /// From any thread.
+  void add(std::function<void()> chore) {
+    const std::lock_guard lock(mutex_);
+    waiting_.push_back(std::move(chore));
+    added_.notify_one();
+  }
+  void do_next() {
+    std::unique_lock lock(mutex_);
+    added_.wait(lock, [this] { return !waiting_.empty(); });
+    const auto chore = std::move(waiting_.front());
+    waiting_.pop_front();
+    lock.unlock();
+    chore();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable added_;
+  std::deque<std::function<void()>> waiting_;
+};
+
+/// Actors must not outlive what they work with, on whatever way out.
+struct NodeThreads {
+  NodeRuntime runtime;
+  std::shared_ptr<cluster::MemberLink> link{};
+  std::optional<Node> node{};
+  std::unique_ptr<Signals> signals{};
+  NodeAddresses addresses{};
+
+  ~NodeThreads() {
+    if (link) link->lead_to(nullptr);
+    if (signals) runtime.run_on(0, [this] { signals.reset(); });
+    runtime.stop();
+  }
+};
+struct MemberThread {
+  NodeRuntime runtime{{.loops = 1}};
+  std::unique_ptr<member::NodeNetwork> network;
+  cluster::ReplicaOptions place;
+
+  ~MemberThread() { runtime.stop(); }
+};
+
+class Broker {
+ public:
+  explicit Broker(const Settings& settings) : settings_(settings) {}
+
+  int run() {
+    bool in_time = true;
+    do {
+      NodeThreads threads{NodeRuntime({.loops = settings_.loops})};
+      running_ = &threads;
+      if (!start_node()) break;
+      while (!next_ && !is_stopping_) chores_.do_next();
+      if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
+      std::promise<bool> stopped;
+      threads.runtime.run_on(0, [&] { threads.node->stop([&](bool well) { stopped.set_value(well); }); });
+      in_time = stopped.get_future().get();
+    } while (!is_stopping_);
+    if (member_)
+      wait_for([this](auto left) { link_->visit([left](cluster::MemberRequests& member) { member.leave(left); }); });
+    if (!has_failed_) log::info("broker", "{}", in_time ? "stopped" : "stopped; not everything was finished in time");
+    return in_time && !has_failed_ ? 0 : 1;
+  }
+
+ private:
+  bool fail(std::string_view what, const std::string& why) {
+    log::error("broker", "cannot {}: {}", what, why);
+    has_failed_ = is_stopping_ = true;
+    return false;
+  }
+
+  void keep_secrets() const {
+    if (!settings_.security.core_dumps) ::prctl(PR_SET_DUMPABLE, 0);
+  }
+
+  bool open_directory(Disk& disk) {
+    if (auto made = disk.make_directories(settings_.storage.path); !made)
+      return fail("make the data directory", made.error().what);
+    auto locked = DataDirectory::lock(disk, settings_);
+    if (!locked) return fail("open the data directory", locked.error());
+    directory_.emplace(std::move(*locked));
+    make_room_to_start(disk, settings_.storage.path, settings_.limits.disk_free_bytes);
+    if (!settings_.cluster.seeks_cluster() && !directory_->address()) return true;
+    if (auto placed = place_member(directory_->address().value_or("")); !placed)
+      return fail("be in a cluster", placed.error());
+    start_member(Duty::waiting);
+    next_ = member::Handover{Duty::waiting, link_};
+    return true;
+  }
+
+  bool start_node() {
+    NodeRuntime& runtime = running_->runtime;
+    std::vector<Loop*> loops;
+    for (std::size_t i = 0; i < runtime.loops(); ++i) loops.push_back(&runtime.loop(i));
+    if (!directory_ && !open_directory(loops.front()->disk())) return false;
+    if (next_) {
+      link_ = next_->link;
+      running_->node.emplace(settings_, loops, *std::exchange(next_, std::nullopt));
+    } else {
+      auto catalog = directory_->open_catalog();
+      if (!catalog) return fail("open the catalog", catalog.error());
+      running_->node.emplace(settings_, loops, std::move(*catalog), link_);
+    }
+    running_->link = link_;
+    Node& node = *running_->node;
+    node.on_broken([](const std::string&) { std::_Exit(1); });
+    if (auto opened = node.open(); !opened) return fail("start", opened.error());
+    if (needs_login(node.services(0).settings) || settings_.tls.is_set() || !settings_.security.admin_password.empty())
+      keep_secrets();
+    show_first_password(node.take_first_password());
+
+    runtime.start();
+    runtime.run_on(0, [&] {
+      running_->signals = watch_signals(*loops.front(), [this](int signal) {
+        log::info("broker", "signal {}: stopping; a second one ends at once", signal);
+        chores_.add([this] { is_stopping_ = true; });
+      });
+    });
+    auto addresses =
+        node.listen([&runtime](std::size_t loop, const std::function<void()>& work) { runtime.run_on(loop, work); });
+    if (!addresses) return fail("listen", addresses.error());
+    running_->addresses = std::move(*addresses);
+    for (const auto& [protocol, address] : running_->addresses.listeners)
+      log::info("broker", "{} on {}", protocol, address.text());
+    const Duty duty = node.services(0).duty;
+    if (duty == Duty::data && member_) announce();
+    if (duty == Duty::catalog && !link_->status()->lacks_data)
+      log::info("broker",
+                "the messages are on node {}: Kafka's clients are sent there, MQTT's and AMQP's have to dial it",
+                link_->status()->data_node.value_or(NodeId{}).value);
+    if (duty != Duty::waiting) log::info("broker", "data in {}; ready", settings_.storage.path);
+    return true;
+  }
+
+  /// All that can fail, before anything is changed.
+  Outcome<std::string> place_member(const std::string& known_address) {
+    keep_secrets();
+    auto place = member::find_place(settings_, known_address);
+    if (!place) return Unexpected{place.error()};
+    auto thread = std::make_unique<MemberThread>();
+    auto network = member::NodeNetwork::open(thread->runtime.loop(0), settings_);
+    if (!network) return Unexpected{network.error()};
+    thread->network = std::move(*network);
+    thread->place = *place;
+    thread->runtime.start();
+    Outcome<std::string> is_free = ok;
+    thread->runtime.run_on(0, [&] {
+      if (const auto tried = thread->network->listen(place->bind, place->port, [](auto) {}); !tried)
+        is_free = Unexpected{tried.error()};
+    });
+    if (is_free) member_ = std::move(thread);
+    return is_free;
+  }
+
+  void start_member(Duty duty) {
+    const cluster::ReplicaOptions& place = member_->place;
+    log::info("broker", "cluster on {}, as node {} at {}", Address{place.bind, place.port}.text(), place.node.value,
+              place.address);
+    if (const std::string& secret = settings_.cluster.secret; !secret.empty() && secret.size() < kShortSecretBytes)
+      log::warning("cluster", "cluster.secret is short enough to be guessed");
+    Loop& loop = member_->runtime.loop(0);
+    const bool has_journals = loop.disk().list(settings_.storage.path + "/journal/0").has_value();
+    member::MemberOptions options{place, duty, link_, has_journals, directory_->noted_reset(loop.disk()), {}, {}, {}};
+    options.hand_over = [this](member::Handover next) {
+      chores_.add([this, next = std::move(next)]() mutable { next_ = std::move(next); });
+    };
+    options.made_administrator = [this, &loop](const member::Administrator& made) {
+      show_first_password(made.random_password);
+      chores_.add([this, &loop] { directory_->forget_reset(loop.disk()); });
+    };
+    options.ended = [this](const std::string& why) { chores_.add([this, why] { fail("be in the cluster", why); }); };
+    member::spawn_member(loop, settings_, *member_->network, std::move(options));
+  }
+
+  /// A node alone becomes a cluster of one, while it serves.
+  cluster::MemberAnswer grow(const std::string& host) {
+    const std::string wanted = host.empty() ? "" : Address{host, settings_.cluster.port}.text();
+    const std::string& settled = member_ ? member_->place.address : settings_.cluster.advertised;
+    if (!host.empty() && (!parse_host_port(wanted) || ThisMachine().resolve(host).empty()))
+      return {Errc::invalid_setting, "'" + host + "' is no name or address of a host"};
+    if (!host.empty() && !settled.empty() && wanted != settled)
+      return {Errc::invalid_setting,
+              "this node has its address already: " + settled + "; `braid cluster recover` takes it back"};
+    if (member_) return {};
+    if (auto placed = place_member(wanted); !placed) return {Errc::invalid_setting, placed.error()};
+    wait_for([this](auto closed) { running_->runtime.run_on(0, [&] { running_->node->give_up_store(closed); }); });
+    start_member(Duty::data);
+    announce();
+    return {};
+  }
+
+  void announce() {
+    const auto endpoint = [this](std::string_view listener, const std::string& advertised) -> std::string {
+      for (auto [name, address] : running_->addresses.listeners) {
+        if (name != listener) continue;
+        if (is_wildcard(address.ip) || (name == "kafka_tls" && !is_loopback(address.ip)))
+          address.ip = parse_host_port(member_->place.address)->host;
+        return advertised.empty() ? address.text() : advertised;
+      }
+      return {};
+    };
+    const KafkaSettings& kafka = settings_.kafka_protocol;
+    const cluster::KafkaEndpoints own{member_->place.node, running_->node->services(0).start_epoch,
+                                      endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
+    link_->visit([own](cluster::MemberRequests& member) { member.announce(own); });
+  }
+
+  const Settings& settings_;
+  Chores chores_;
+  std::optional<DataDirectory> directory_;
+  std::unique_ptr<MemberThread> member_;
+  std::shared_ptr<cluster::MemberLink> link_ = std::make_shared<cluster::MemberLink>(
+      [this](std::string host, cluster::MemberLink::Done done) { chores_.add([=, this] { done(grow(host)); }); });
+  NodeThreads* running_ = nullptr;
+  std::optional<member::Handover> next_;
+  bool is_stopping_ = false, has_failed_ = false;
+};
+
+}  // namespace
 
 int run_broker(const Settings& settings) {
   configure_log(settings);
@@ -65,58 +284,14 @@ int run_broker(const Settings& settings) {
   keep_little_freed_memory();
   // Whatever is created is the owner's alone.
   ::umask(077);
-  const bool has_secrets = needs_login(settings) || settings.tls.is_set() || !settings.security.admin_password.empty();
-  if (has_secrets && !settings.security.core_dumps) ::prctl(PR_SET_DUMPABLE, 0);
+  return Broker(settings).run();
+}
 
-  NodeRuntime runtime({.loops = settings.loops});
-  std::vector<Loop*> loops;
-  for (std::size_t i = 0; i < runtime.loops(); ++i) loops.push_back(&runtime.loop(i));
-
-  if (auto made = loops.front()->disk().make_directories(settings.storage.path); !made)
-    return failed("make the data directory", made.error().what);
-  make_room_to_start(loops.front()->disk(), settings.storage.path, settings.limits.disk_free_bytes);
-  auto catalog = CatalogStore::open(catalog_options(settings));
-  if (!catalog) return failed("open the catalog", catalog.error().what);
-
-  Node node(settings, loops, std::move(*catalog));
-  // Actors must not outlive the node, on whatever way out.
-  struct StopFirst {
-    NodeRuntime& runtime;
-    ~StopFirst() { runtime.stop(); }
-  } const stop_first{runtime};
-  node.on_broken([](const std::string&) { std::_Exit(1); });
-  if (auto opened = node.open(); !opened) return failed("start", opened.error());
-  // Not through the log, which may be off, and is kept and sent to places.
-  if (const std::string password = node.take_first_password(); !password.empty()) {
-    fmt::print("Clients have to log in. Shown this once: the user admin has the password {}\n", password);
-    std::fflush(stdout);
-  }
-  runtime.start();
-
-  std::promise<bool> stopped;
-  std::unique_ptr<Signals> signals;
-  runtime.run_on(0, [&] {
-    signals = watch_signals(*loops.front(), [&](int signal) {
-      log::info("broker", "signal {}: stopping; a second one ends at once", signal);
-      node.stop([&](bool in_time) { stopped.set_value(in_time); });
-    });
-  });
-
-  auto addresses =
-      node.listen([&runtime](std::size_t loop, const std::function<void()>& work) { runtime.run_on(loop, work); });
-  if (!addresses) {
-    runtime.run_on(0, [&] { signals.reset(); });
-    return failed("listen", addresses.error());
-  }
-  for (const auto& [protocol, address] : addresses->listeners)
-    log::info("broker", "{} on {}", protocol, address.text());
-  log::info("broker", "data in {}; ready", settings.storage.path);
-
-  const bool in_time = stopped.get_future().get();
-  runtime.run_on(0, [&] { signals.reset(); });
-  runtime.stop();
-  log::info("broker", "{}", in_time ? "stopped" : "stopped; not everything was finished in time");
-  return in_time ? 0 : 1;
+Outcome<std::string> check_named_files(const Settings& settings) {
+  for (const TlsSettings& files : {settings.tls, member::node_certificate_files(settings)})
+    if (files.is_set())
+      if (const auto fit = tls::load_files(files); !fit) return Unexpected{fit.error()};
+  return ok;
 }
 
 }  // namespace braid

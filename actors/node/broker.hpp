@@ -13,7 +13,13 @@ namespace braid {
 int run_broker(const Settings& settings);
 
 /// On the data of a broker that does not run. The error is a sentence.
-Outcome<std::string> reset_administrator(const Settings& settings, const std::string& name,
-                                         const std::string& password);
+/// True in a cluster, where it holds from this node's next start on.
+Result<bool, std::string> reset_administrator(const Settings& settings, const std::string& name,
+                                              const std::string& password);
+/// Likewise on a stopped node: `braid cluster recover`.
+Outcome<std::string> leave_lost_cluster(const Settings& settings);
+
+/// Whether certificates and keys are fit for a start.
+Outcome<std::string> check_named_files(const Settings& settings);
 
 }  // namespace braid

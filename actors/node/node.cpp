@@ -5,12 +5,13 @@
 
 #include <algorithm>
 #include <cassert>
-#include <limits>
 
+#include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/amqp/session.hpp"
 #include "actors/core/listener.hpp"
+#include "actors/door/follower.hpp"
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/disk_watch.hpp"
@@ -37,8 +38,6 @@ namespace braid {
 
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
-/// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
-constexpr std::uint32_t kShards = 256;
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
 
@@ -68,19 +67,18 @@ void let_in(Services& services, const std::function<void(Services&, std::unique_
       [&services, start, waiting] { start(services, std::move(waiting->stream), std::move(waiting->admission)); });
 }
 
-TopicId random_topic_id(Loop& loop) {
-  TopicId id;
-  store_big(id.bytes.data(), loop.random());
-  store_big(id.bytes.data() + 8, loop.random());
-  return id;
-}
 }  // namespace
 
-Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> catalog)
+Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> store,
+           std::shared_ptr<cluster::MemberLink> link)
+    : Node(settings, std::move(loops), member::Handover{cluster::Duty::data, std::move(link)}) {
+  store_ = std::move(store);
+}
+
+Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover start)
     : settings_(settings),
       loops_(std::move(loops)),
-      catalog_(std::move(catalog)),
-      routes_(settings.routes),
+      start_(std::move(start)),
       budget_(settings.limits.memory_budget_bytes != 0 ? settings.limits.memory_budget_bytes : half_of_memory()),
       gate_(budget_, settings.limits.max_connections, settings.limits.max_connections_per_address),
       admin_gate_(budget_, kAdminConnections, kAdminConnections / 2),
@@ -96,7 +94,11 @@ Outcome<std::string> Node::open() {
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
   for (auto* loop : loops_) {
-    services_.push_back(std::make_unique<Services>(*loop, loops_.size(), settings_, routes_, budget_));
+    const LoopView& view = views_.emplace_back(LoopView{settings_});
+    services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
+    services_.back()->duty = start_.duty;
+    services_.back()->member = start_.link;
+    services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->disk_space = disk_space;
     services_.back()->health = health;
@@ -109,13 +111,19 @@ Outcome<std::string> Node::open() {
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
   if (auto opened = open_tls(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
+  if (auto opened = has_data() ? open_data() : ok; !opened) return opened;
+  if (auto opened = open_doors(); !opened) return opened;
+  spawn_actors();
+  open_admin_ports();
+  start_.contents = {};
+  return ok;
+}
+
+Outcome<std::string> Node::open_data() {
   if (auto opened = open_journals(); !opened) return opened;
   if (auto forgotten = forget_deleted_partitions(); !forgotten) return forgotten;
   if (auto placed = place_shards(); !placed) return placed;
-  if (auto opened = open_doors(); !opened) return opened;
   empty_spill();
-  spawn_actors();
-  open_admin_ports();
   return ok;
 }
 
@@ -126,8 +134,9 @@ Outcome<std::string> Node::open_tls() {
   certificates_ = std::make_unique<tls::CertificateWatch>(*loops_.front(), settings_.tls, services_.front()->metrics,
                                                           std::move(*files));
   for (auto& services : services_)
-    acceptors_.push_back(std::make_unique<tls::Acceptor>(services->loop, *certificates_, budget_, services->metrics,
-                                                         settings_.limits.handshake_timeout_ms));
+    acceptors_.push_back(std::make_unique<tls::Acceptor>(
+        services->loop, [this] { return certificates_->context(); }, budget_, services->metrics,
+        settings_.limits.handshake_timeout_ms));
   return ok;
 }
 
@@ -136,86 +145,6 @@ SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {
     tcp->limit_backlog(budget_, settings_.limits.send_timeout_ms);
     acceptors_[loop]->shake_hands(std::move(tcp), std::move(admission), start);
   };
-}
-
-Outcome<std::string> Node::open_catalog() {
-  Loop& loop = *loops_.front();
-  std::vector<Bytes> commands;
-  first_start_ = catalog_->state().shards == 0;
-  if (first_start_) {
-    std::string cluster_id = settings_.cluster_id;
-    if (cluster_id.empty()) cluster_id = format_topic_id(random_topic_id(loop));
-    commands.push_back(encode(InitializeCatalog{cluster_id, kShards}));
-  }
-  CreateTopics internal;
-  const TopicConfig forever{{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"durability", "sync"}};
-  shards_ = first_start_ ? kShards : catalog_->state().shards;
-  const auto add = [&](std::string_view name, std::int32_t partitions, const TopicConfig& config) {
-    NewTopic topic;
-    topic.name = name;
-    topic.id = random_topic_id(loop);
-    topic.partitions = partitions;
-    topic.config = config;
-    topic.internal = true;
-    internal.topics.push_back(std::move(topic));
-  };
-  add(kOffsetsTopic, settings_.kafka_protocol.offsets_partitions, forever);
-  add(kRetainedTopic, 1, forever);
-  add(kSpillTopic, 1, spill_config());
-  for (const std::string_view each_shard : {kQueuesTopic, kSessionsTopic}) {
-    add(each_shard, static_cast<std::int32_t>(shards_), forever);
-    for (std::uint32_t shard = 0; shard < shards_; ++shard) internal.topics.back().placement.emplace_back(shard);
-  }
-  commands.push_back(encode(internal));
-  // Topics that are there already are refused one by one, which is what we want at every later start.
-  auto applied = catalog_->apply(commands);
-  if (!applied) return Unexpected{applied.error().what};
-  next_partition_ = PartitionId{catalog_->state().next_partition_id};
-  // Every start applies a command, so this grows with every start. Past the largest epoch it stands still, and clients
-  // don't notice restarts any more.
-  const LeaderEpoch start_epoch{static_cast<std::int32_t>(
-      std::min<std::uint64_t>(catalog_->state().applied_index, std::numeric_limits<std::int32_t>::max()))};
-  auto topics = catalog_->load_topics();
-  if (!topics) return Unexpected{topics.error().what};
-  auto definitions = catalog_->load_definitions();
-  if (!definitions) return Unexpected{definitions.error().what};
-  definitions_ = std::move(*definitions);
-  CatalogChange everything{.upserts = std::move(*topics),
-                           .removed = {},
-                           .settings = std::make_shared<const ClusterSettings>(catalog_->settings()),
-                           .quotas = catalog_->quotas(),
-                           .version = 0};
-  for (auto& services : services_) {
-    services->directory.apply(everything);
-    services->cluster_id = catalog_->state().cluster_id;
-    services->start_epoch = start_epoch;
-  }
-  return ok;
-}
-
-Outcome<std::string> Node::open_doors() {
-  const SecuritySettings& given = settings_.security;
-  auto accounts = take_accounts(definitions_);
-  if (!accounts) return Unexpected{accounts.error()};
-  if (!accounts->has_administrator() && (gatehouse_.needs_login || !given.admin_password.empty())) {
-    const security::Accounts before = *accounts;
-    const std::string password = given.admin_password.empty() ? security::random_word() : given.admin_password;
-    auto made = make_administrator(*accounts, "admin", security::Password::of(password, given.scram_iterations));
-    if (made) made = store_accounts(*catalog_, before, *accounts);
-    if (!made) return made;
-    if (given.admin_password.empty()) first_password_ = password;
-  } else if (const auto* admin = accounts->find_user("admin");
-             !given.admin_password.empty() && !(admin && admin->password.matches(given.admin_password))) {
-    log::warning("access",
-                 "security.admin_password is not in use: there was an administrator before; `braid user set` changes a "
-                 "password");
-  }
-  if (!gatehouse_.needs_login && accounts->ever_had_users())
-    log::warning("access",
-                 "there are users, but who does not log in may everything; security.authentication=required ends that");
-  const auto shared = std::make_shared<const security::Accounts>(std::move(*accounts));
-  for (auto& services : services_) doors_.push_back(std::make_unique<Door>(*services, gatehouse_, shared));
-  return ok;
 }
 
 Caller Node::caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission) {
@@ -253,10 +182,33 @@ void Node::guard_against_failure(std::string name, const Handle& actor) {
 }
 
 void Node::spawn_actors() {
-  std::vector<DirectoryActor> directories;
-  for (auto& services : services_) directories.push_back(spawn_directory_actor(services->loop, services->directory));
-  const auto catalog =
-      spawn_catalog_service(*loops_.front(), std::move(catalog_), std::move(directories), {.budget = &budget_});
+  std::vector<Door*> doors;
+  for (auto& door : doors_) doors.push_back(door.get());
+  const auto accounts = spawn_account_follower(std::move(doors));
+  const auto catalog = spawn_catalog(accounts);
+  if (has_data()) spawn_residents();
+  HealthWatchActor health;
+  std::vector<LogServices*> all;
+  for (auto& services : services_) {
+    const auto watch = spawn_health_watch(*services);
+    if (!health) health = watch;
+    services->catalog = catalog;
+    services->health_watch = health;
+    if (!has_data()) services->clients_may_come.open(services->loop);
+    all.push_back(services.get());
+  }
+  if (settings_.limits.disk_free_bytes != 0 && start_.duty != cluster::Duty::waiting) spawn_disk_watch(all);
+  gatehouse_.audit_writer = spawn_audit_writer(*all.front());
+  gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());
+  if (doors_.front()->needs_login())
+    tell_from_outside(gatehouse_.audit_writer, WriteAudit{});  // readers find the topic
+  guard_against_failure("the writer of the audit", gatehouse_.audit_writer);
+  guard_against_failure("the keeper of users and rules", gatehouse_.keeper);
+  guard_against_failure("the follower of users and rules", accounts);
+  guard_against_failure("the catalog service", catalog);
+}
+
+void Node::spawn_residents() {
   std::vector<PartitionHost> hosts;
   std::vector<RouterActor> routers;
   std::vector<GroupCoordinator> coordinators;
@@ -268,11 +220,6 @@ void Node::spawn_actors() {
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
     queues.push_back(spawn_queue_host(*services_[i]));
-  }
-  HealthWatchActor health;
-  for (auto& services : services_) {
-    const auto watch = spawn_health_watch(*services);
-    if (!health) health = watch;
   }
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
@@ -286,23 +233,12 @@ void Node::spawn_actors() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
   if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
-  if (settings_.limits.disk_free_bytes != 0) spawn_disk_watch({all.begin(), all.end()});
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
-                                                   std::move(definitions_));
+                                                   std::move(start_.contents.amqp));
   guard_against_failure("the keeper of AMQP's definitions", definitions);
-  std::vector<Door*> doors;
-  for (auto& door : doors_) doors.push_back(door.get());
-  gatehouse_.audit_writer = spawn_audit_writer(*all.front());
-  gatehouse_.keeper = spawn_account_keeper(*all.front(), std::move(doors));
-  if (gatehouse_.needs_login) tell_from_outside(gatehouse_.audit_writer, WriteAudit{});  // readers find the topic
-  guard_against_failure("the writer of the audit", gatehouse_.audit_writer);
-  guard_against_failure("the keeper of users and rules", gatehouse_.keeper);
-  guard_against_failure("the catalog service", catalog);
   guard_against_failure("the keeper of retained messages", retained);
   guard_against_failure("the pool of partitions for queues", pool);
   for (auto& services : services_) {
-    services->catalog = catalog;
-    services->health_watch = health;
     services->partition_pool = pool;
     services->hosts = hosts;
     services->set_routing(routers, retained);
@@ -316,32 +252,33 @@ Result<NodeAddresses, std::string> Node::listen(
     const std::function<void(std::size_t, const std::function<void()>&)>& run_on) {
   struct Protocol {
     std::string name;
+    cluster::Duty least_duty;
     const ListenerSettings& settings;
     ConnectionGate& gate;
     std::function<void(Services&, std::unique_ptr<Stream>, Admission)> start;
   };
   const Protocol protocols[] = {
-      {"mqtt", settings_.mqtt, gate_,
+      {"mqtt", cluster::Duty::data, settings_.mqtt, gate_,
        [this](Services& services, auto stream, auto admission) {
          start_mqtt(services, std::move(stream), std::move(admission));
        }},
-      {"mqtt_websocket", settings_.mqtt_websocket, gate_,
+      {"mqtt_websocket", cluster::Duty::data, settings_.mqtt_websocket, gate_,
        [this](Services& services, auto stream, auto admission) {
          auto policy = websocket_policy(services.settings, *stream);
          policy.root_path = true;
          start_mqtt(services, mqtt::open_websocket(services.loop, std::move(stream), policy), std::move(admission));
        }},
-      {"kafka", settings_.kafka, gate_,
+      {"kafka", cluster::Duty::catalog, settings_.kafka, gate_,
        [this](Services& services, auto stream, auto admission) {
          kafka::Access access(caller_of(services, "kafka", *stream, std::move(admission)), services);
          kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[services.loop.index().value]);
        }},
-      {"amqp", settings_.amqp, gate_,
+      {"amqp", cluster::Duty::data, settings_.amqp, gate_,
        [this](Services& services, auto stream, auto admission) {
          amqp::Access access(caller_of(services, "amqp", *stream, std::move(admission)), services);
          amqp::spawn_session(std::move(access), std::move(stream));
        }},
-      {"http", settings_.http, admin_gate_,
+      {"http", cluster::Duty::waiting, settings_.http, admin_gate_,
        [this](Services& services, auto stream, auto admission) {
          Caller caller = caller_of(services, "http", *stream, std::move(admission));
          spawn_http_session(admin_ports_[services.loop.index().value], std::move(caller), std::move(stream));
@@ -378,7 +315,8 @@ Result<NodeAddresses, std::string> Node::listen(
   };
   for (const auto& protocol : protocols)
     for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
-      if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
+      if (const auto opened = start_.duty < protocol.least_duty ? ok : open_port(protocol, port); !opened)
+        return Unexpected{opened.error()};
   services_.front()->health->listens();
   return addresses;
 }
@@ -387,10 +325,10 @@ void Node::open_admin_ports() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
   for (Services* services : all) {
-    admins_.push_back(std::make_unique<NodeAdmin>(all, *services));
+    admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
     AdminPort port{*admins_.back()};
     port.local_only = is_loopback(settings_.http.bind);
-    if (settings_.mqtt.enabled)
+    if (settings_.mqtt.enabled && has_data())
       port.take_mqtt = [this, services](std::unique_ptr<Stream> stream) {
         take_websocket(*services, std::move(stream));
       };
@@ -442,8 +380,16 @@ void Node::stop(std::function<void(bool)> done) {
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.sessions.drain(std::move(finished));
                    }));
-  terminator_->add("close the catalog", kCloseCatalogMs,
-                   [this](Terminator::Done finished) { services_.front()->close_catalog(std::move(finished)); });
+  terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
+    const auto agent = spawn_on<AdminAgent>(home);
+    auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
+    self->enter([&] {
+      ask(
+          self, services_.front()->catalog, CloseCatalog{}, [finished](const CatalogClosed&) { finished(); },
+          [finished](const caf::error&) { finished(); });
+    });
+  });
+  if (!has_data()) return terminator_->run(std::move(done));
   terminator_->add("settle queues", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      drain_queues(services, std::move(finished));

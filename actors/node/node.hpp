@@ -4,6 +4,7 @@
 // It knows loops by their interface only, so the simulated world runs the same node as production.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,6 +15,8 @@
 #include "actors/core/connection_gate.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/door/door.hpp"
+#include "actors/member/member.hpp"
+#include "cluster/growing_catalog.hpp"
 #include "config/settings.hpp"
 #include "model/internal_topics.hpp"
 #include "model/result.hpp"
@@ -28,10 +31,6 @@ namespace braid {
 namespace kafka {
 class FetchSessions;
 }
-namespace tls {
-class Acceptor;
-class CertificateWatch;
-}  // namespace tls
 
 /// Where each protocol is listening.
 struct NodeAddresses {
@@ -40,8 +39,11 @@ struct NodeAddresses {
 
 class Node {
  public:
-  /// `loops` outlive the node. `catalog` is open; the node initializes it at the first start.
-  Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> catalog);
+  /// A node alone; `loops` outlive it. `store` is open, and initialized at the first start. Over `link` it may grow.
+  Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> store,
+       std::shared_ptr<cluster::MemberLink> link = std::make_shared<cluster::MemberLink>());
+  /// One of a cluster.
+  Node(const Settings& settings, std::vector<Loop*> loops, member::Handover start);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -56,6 +58,9 @@ class Node {
   /// journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
   void stop(std::function<void(bool in_time)> done);
 
+  /// On loop 0, once, for a node alone: from now on the catalog is behind its link. `closed` when the file is free.
+  void give_up_store(std::function<void()> closed) { growing_.lock()->give_way(std::move(closed)); }
+
   /// Called, on any thread, when an actor that the node cannot do without has failed: what it knew is gone, and only a
   /// restart brings it back from the log. The process should end; what was acknowledged is safe.
   void on_broken(std::function<void(const std::string&)> broken) { broken_ = std::move(broken); }
@@ -67,12 +72,24 @@ class Node {
   std::size_t loops() const { return loops_.size(); }
 
  private:
+  /// What follows from the catalog on one loop, beside its directory.
+  struct LoopView {
+    Settings settings;
+    RouteTable routes{settings.routes};
+    cluster::Facts facts{};
+  };
+
+  bool has_data() const { return start_.duty == cluster::Duty::data; }
   Outcome<std::string> open_tls();
   /// Puts a handshake on that loop in front of `start`.
   SessionFactory behind_tls(std::size_t loop, SessionFactory start);
+  Outcome<std::string> read_store();
   Outcome<std::string> open_catalog();
+  void follow(std::size_t loop, const CatalogChange& change);
+  CatalogActor spawn_catalog(DirectoryActor accounts);
   /// Users and rules; an administrator if one is needed and there is none.
   Outcome<std::string> open_doors();
+  Outcome<std::string> open_data();
   Outcome<std::string> open_journals();
   /// One for each loop, and those of loops that were there at an earlier start.
   Result<std::size_t, std::string> count_journals() const;
@@ -84,6 +101,7 @@ class Node {
   /// What queues of an earlier process put on the log belongs to nobody.
   void empty_spill();
   void spawn_actors();
+  void spawn_residents();
   void open_admin_ports();
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
   void start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admission admission);
@@ -92,10 +110,12 @@ class Node {
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 
-  const Settings& settings_;
+  const Settings& settings_;  ///< its own; those in force are in `views_`
   std::vector<Loop*> loops_;
-  std::unique_ptr<CatalogStore> catalog_;  ///< until the catalog service has it
-  RouteTable routes_;
+  std::unique_ptr<CatalogStore> store_;  ///< until the catalog service has it
+  member::Handover start_;               ///< its contents only until the actors have them
+  std::weak_ptr<GrowingCatalog> growing_;
+  std::deque<LoopView> views_;  ///< by loop
   MemoryBudget budget_;
   ConnectionGate gate_, admin_gate_;                 ///< who steers the broker gets in when it is full of clients
   std::vector<std::unique_ptr<Journal>> journals_;   ///< number i is on loop i modulo the number of loops
@@ -106,13 +126,10 @@ class Node {
   std::vector<std::unique_ptr<AdminApi>> admins_;                      ///< by loop
   std::vector<AdminPort> admin_ports_;                                 ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
-  std::vector<Definition> definitions_;                                ///< until the actor that keeps them has them
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
   std::string first_password_;
   bool first_start_ = false;
-  std::size_t shards_ = 0;
-  PartitionId next_partition_{0};  ///< the first id that the catalog has never given out
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
 };

@@ -96,7 +96,7 @@ Outcome<std::string> Node::forget_deleted_partitions() {
     for (const auto partition : journal->partitions()) {
       // Queues have names and ids of their own; their host drops what belongs to none.
       if (is_queue_partition(partition) && !first_start_) continue;
-      if (first_start_ || partition >= next_partition_)
+      if (first_start_ || partition >= PartitionId{start_.contents.state.next_partition_id})
         return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
                           std::to_string(partition.value) +
                           ", which the catalog has never known: restore the whole data directory, catalog.db included"};
@@ -112,12 +112,13 @@ Outcome<std::string> Node::place_shards() {
     ShardId shard;
     std::size_t journal;
   };
+  const std::size_t shards = start_.contents.state.shards;
   std::vector<EmptyLog> empty;
-  std::vector<std::optional<std::size_t>> found(shards_);
+  std::vector<std::optional<std::size_t>> found(shards);
   for (std::size_t i = 0; i < journals_.size(); ++i) {
     for (const PartitionId partition : journals_[i]->partitions()) {
       const auto shard = services_.front()->find_shard(partition);
-      if (!shard || shard->value >= shards_)
+      if (!shard || shard->value >= shards)
         return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
                           std::to_string(partition.value) +
                           ", which belongs to no shard: restore the whole data directory, catalog.db included"};
@@ -134,7 +135,7 @@ Outcome<std::string> Node::place_shards() {
     }
   }
   // A shard whose records have all gone stays, too: its log goes on where it ended.
-  for (std::uint32_t shard = 0; shard < shards_; ++shard)
+  for (std::uint32_t shard = 0; shard < shards; ++shard)
     for (std::size_t i = 0; i < journals_.size() && !found[shard]; ++i)
       if (journals_[i]->shard_position(ShardId(shard)).last.value != 0) found[shard] = i;
   const std::vector<std::size_t> places = braid::place_shards(found, loops_.size());

@@ -35,10 +35,19 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
     deadline_ = acceptor_.loop_.after(acceptor_.timeout_ms_, [self = shared_from_this()] {
       self->deadline_ = TimerId{};
       // All timers of a turn are one handler, and a storm's deadlines come together.
-      self->acceptor_.loop_.post(
-          [self] { self->refuse("it took longer than limits.handshake_timeout", &LoopMetrics::tls_handshakes_late); });
+      self->acceptor_.loop_.post([self] {
+        self->refuse(self->dialling_ ? "no answer in time" : "it took longer than limits.handshake_timeout",
+                     &LoopMetrics::tls_handshakes_late);
+      });
     });
     tcp_->start(*this);
+  }
+
+  void say_hello(Dialling dialling, std::function<void(const std::string& why, bool by_tls)> refused) {
+    dialling_ = std::move(dialling);
+    refused_ = std::move(refused);
+    await_hello();
+    queue_step({});
   }
 
   void on_read(ReceiveBuffer& received) override {
@@ -63,7 +72,8 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
     const bool begun = step_ != nullptr;
     if (!begun) {
       step_ = std::make_shared<HandshakeStep>();
-      step_->engine = std::make_unique<Engine>(acceptor_.certificates_.context());
+      step_->engine = dialling_ ? std::make_unique<Engine>(acceptor_.context_(), *dialling_)
+                                : std::make_unique<Engine>(acceptor_.context_());
       step_->done = [weak = weak_from_this()] {
         if (const auto self = weak.lock()) self->finish_step();
       };
@@ -80,7 +90,8 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
     bytes_to_skip_ = step_->taken_bytes;
     taken_bytes_ += step_->taken_bytes;
     tcp_->write(engine.take_output());
-    if (engine.state() == Engine::State::failed) return refuse(engine.failure());
+    has_failed_ = engine.state() == Engine::State::failed;
+    if (has_failed_) return refuse(engine.failure());
     if (taken_bytes_ > kMaxHandshakeBytes) return refuse("the client's part of it is too long");
     kept_.set(acceptor_.loop_, kHandshakeMemoryBytes + taken_bytes_, [this] {
       shared_from_this()->refuse(CloseReason{CloseReason::Kind::over_budget, 0}.text());
@@ -101,7 +112,12 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
   void refuse(const std::string& why, std::uint64_t LoopMetrics::*outcome = &LoopMetrics::tls_handshakes_failed) {
     if (!tcp_) return;
     ++(acceptor_.metrics_.*outcome);
-    BRAID_LOG_LIMITED(warning, "tls", {{"peer", tcp_->peer().text()}}, "no handshake: {}", why);
+    if (refused_) {
+      refused_(why, has_failed_);
+    } else if (const std::int64_t now_ms = acceptor_.loop_.now_ms(); now_ms >= acceptor_.next_log_ms_) {
+      acceptor_.next_log_ms_ = now_ms + acceptor_.log_every_ms_;
+      BRAID_LOG_LIMITED(warning, "tls", {{"peer", tcp_->peer().text()}}, "no handshake: {}", why);
+    }
     if (tcp_->unsent_bytes() != 0) tcp_->close_and_forget(kAlertMs);
     end();
   }
@@ -115,11 +131,22 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
   std::unique_ptr<Stream> tcp_;  ///< null when it is over
   Admission admission_;
   const Established established_;
+  std::optional<Dialling> dialling_;
+  std::function<void(const std::string& why, bool by_tls)> refused_;
   std::shared_ptr<HandshakeStep> step_;  ///< from the first whole record on; the queue's while reading is paused
   KeptMemory kept_;
   TimerId deadline_;
+  bool has_failed_ = false;
   std::size_t bytes_to_skip_ = 0, taken_bytes_ = 0;
 };
+
+void Acceptor::greet(std::unique_ptr<Stream> tcp, Dialling dialling, std::string hint, Network::Connected connected) {
+  const auto established = [connected](std::unique_ptr<Stream> stream, Admission) { connected(std::move(stream)); };
+  std::make_shared<Handshake>(*this, std::move(tcp), Admission(), established)
+      ->say_hello(std::move(dialling), [connected, hint](const std::string& why, bool by_tls) {
+        connected(Unexpected{by_tls ? hint + " (" + why + ")" : why});
+      });
+}
 
 void Acceptor::shake_hands(std::unique_ptr<Stream> tcp, Admission admission, Established established) {
   std::make_shared<Handshake>(*this, std::move(tcp), std::move(admission), std::move(established))->await_hello();

@@ -35,11 +35,14 @@ Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
     if (!file && first_error.empty()) first_error = file.error();
     return file ? std::move(*file) : PemFile{};
   };
+  const std::string section = settings.is_between_nodes ? "cluster.tls." : "tls.";
   Credentials credentials;
   const auto certificates = split_config_list(settings.certificate), keys = split_config_list(settings.key);
   for (std::size_t i = 0; i < certificates.size(); ++i)
-    credentials.identities.push_back({read("tls.certificate", certificates[i]), read("tls.key", keys.at(i))});
-  if (!settings.client_ca.empty()) credentials.client_ca = read("tls.client_ca", settings.client_ca);
+    credentials.identities.push_back(
+        {read(section + "certificate", certificates[i]), read(section + "key", keys.at(i))});
+  if (!settings.client_ca.empty())
+    credentials.client_ca = read(section + (settings.is_between_nodes ? "ca" : "client_ca"), settings.client_ca);
   if (!settings.crl.empty()) credentials.crl = read("tls.crl", settings.crl);
   credentials.client_certificate_required = settings.client_certificates != ClientCertificates::wanted;
   static_assert(static_cast<int>(UserField::none) == static_cast<int>(CertificateUser::none));

@@ -34,6 +34,7 @@ class Parser {
     add_policy();
     add_user();
     add_acl();
+    add_cluster();
     add_settings();
     command(app_, "version", "Print the version", Command::version, "");
   }
@@ -277,12 +278,64 @@ class Parser {
     }
   }
 
+  void add_cluster() {
+    ClusterArguments& given = arguments_.cluster;
+    auto* cluster = group("cluster", "See how a cluster is, and let nodes join it");
+    auto* status = command(*cluster, "status", "Show leader, nodes and problems, as the node that is asked sees them",
+                           Command::cluster_status, "  braid cluster status -o json");
+    auto* token = command(
+        *cluster, "join-token", "Print a token for new nodes; a node alone becomes a cluster",
+        Command::cluster_join_token,
+        "  braid serve --set node.id=2 --set cluster.join_token=$(braid cluster join-token --broker first:8080)");
+    token->add_option("--valid-for", given.valid_for, "How long nodes can join with it (default 1h)")
+        ->type_name("DURATION");
+    token->add_option("--host", given.host, "Of a node alone: where the others will reach it, for good")
+        ->type_name("HOST");
+    auto* recover = command(*cluster, "recover", "On a stopped node whose majority is gone for good: go on alone",
+                            Command::cluster_recover, "  braid cluster recover --config braid.yaml");
+    add_settings_sources(recover);
+    recover->add_flag("--force", given.by_force, "Do it; without, it says what may be lost");
+
+    auto* node = group("node", "List and remove the nodes of a cluster");
+    auto* list = command(*node, "list", "List the nodes", Command::node_list, "  braid node list");
+    auto* one =
+        command(*node, "status", "Show a node, and what it waits for", Command::node_status, "  braid node status 2");
+    one->add_option("ID", given.node, "Its node.id (default: the one that is asked)")->type_name("");
+    auto* remove = command(*node, "remove", "Take a node out for good, dead or alive", Command::node_remove,
+                           "  braid node remove 3");
+    remove->add_option("ID", given.node, "Its node.id")->required()->type_name("");
+    remove->add_flag("--force", given.by_force, "Also the one that has the messages, which are lost with it");
+    for (auto* sub : {status, token, list, one, remove}) {
+      add_broker(sub);
+      add_output(sub);
+    }
+  }
+
   void add_settings() {
-    auto* settings = group("settings", "Show what can be set, and what is set");
+    auto* settings = group("settings", "Show what can be set and what is; change what all nodes share");
     auto* show = command(*settings, "show", "Print every setting, its value, and where that comes from",
                          Command::settings_show, "  braid settings show --config braid.yaml");
     add_settings_sources(show);
     add_output(show);
+    auto* list = command(*settings, "list", "List the shared settings of a running broker", Command::settings_list,
+                         "  braid settings list");
+    auto* set = command(*settings, "set", "Change shared settings on all nodes, while they run", Command::settings_set,
+                        "  braid settings set topic_defaults.retention 3d\n"
+                        "  braid settings set kafka.default_partitions=6 'routes=[{filter: plant/#, topic: sensors}]'");
+    // The first two by themselves: of a list the library would take a value in brackets apart.
+    set->add_option("NAME", arguments_.setting, "A setting; or NAME=VALUE, as many as have to change together")
+        ->required()
+        ->type_name("");
+    set->add_option_function<std::string>("VALUE", [this](const std::string& word) { arguments_.setting_value = word; })
+        ->type_name("");
+    set->add_option("MORE", arguments_.settings)->type_name("");
+    auto* reset = command(*settings, "reset", "Take back what was set: to the default, or on a node alone to its own",
+                          Command::settings_reset, "  braid settings reset topic_defaults.retention");
+    reset->add_option("NAMES", arguments_.settings)->required()->type_name("");
+    for (auto* sub : {list, set, reset}) {
+      add_broker(sub);
+      add_output(sub);
+    }
     command(*settings, "reference", "Print the reference page of all settings", Command::settings_reference,
             "  braid settings reference > docs/settings.md");
     auto* metrics = group("metrics", "Say what a broker tells of itself at /metrics");

@@ -39,6 +39,15 @@ enum class Command {
   acl_list,
   acl_test,
   acl_export,
+  cluster_status,
+  cluster_join_token,
+  cluster_recover,
+  node_list,
+  node_status,
+  node_remove,
+  settings_list,
+  settings_set,
+  settings_reset,
   settings_show,
   settings_reference,
   metrics_reference,
@@ -65,6 +74,12 @@ struct RuleArguments {
   std::string effect, subject, verbs, resource, from, vhost, exchange, client_id;
 };
 
+struct ClusterArguments {
+  std::optional<std::int32_t> node;  ///< nothing: the one that is asked
+  std::string host, valid_for = "1h";
+  bool by_force = false;
+};
+
 struct Arguments {
   Command command = Command::version;
   OutputForm output = OutputForm::table;
@@ -74,6 +89,8 @@ struct Arguments {
   std::string settings_file;  ///< empty: none
   std::vector<std::string> settings;
   bool check_only = false;
+  std::string setting;
+  std::optional<std::string> setting_value;
 
   std::string topic;
   std::optional<std::int32_t> partitions;
@@ -87,6 +104,7 @@ struct Arguments {
 
   UserArguments user;
   RuleArguments rule;
+  ClusterArguments cluster;
   std::string file;  ///< to import
 };
 

@@ -37,8 +37,8 @@ ClientError refused(int status, const std::string& body) {
   if (message.empty()) message = "the broker answered with status " + std::to_string(status);
   if (status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
   // A path that does not exist is not a topic that does not exist: then this is no broker, or another version.
-  const bool not_found =
-      code == "unknown_topic" || code == "unknown_partition" || code == "unknown_user" || code == "unknown_rule";
+  const bool not_found = code == "unknown_topic" || code == "unknown_partition" || code == "unknown_user" ||
+                         code == "unknown_rule" || code == "unknown_node";
   return {not_found       ? exit_code::not_found
           : status == 503 ? exit_code::unhealthy
                           : exit_code::error,

@@ -13,6 +13,14 @@ namespace braid {
 int serve(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int settings_show(const Arguments& arguments, std::ostream& out, std::ostream& err);
 
+int cluster_status(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int cluster_join_token(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int cluster_recover(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int node_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int node_status(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int node_remove(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int settings_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
+int settings_set(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int health(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int health_accept(const Arguments& arguments, std::ostream& out, std::ostream& err);
 int topic_create(const Arguments& arguments, std::ostream& out, std::ostream& err);

@@ -62,6 +62,23 @@ int run(int count, const char* const* words, std::ostream& out, std::ostream& er
       return acl_test(arguments, out, err);
     case Command::acl_export:
       return acl_export(arguments, out, err);
+    case Command::cluster_status:
+      return cluster_status(arguments, out, err);
+    case Command::cluster_join_token:
+      return cluster_join_token(arguments, out, err);
+    case Command::cluster_recover:
+      return cluster_recover(arguments, out, err);
+    case Command::node_list:
+      return node_list(arguments, out, err);
+    case Command::node_status:
+      return node_status(arguments, out, err);
+    case Command::node_remove:
+      return node_remove(arguments, out, err);
+    case Command::settings_list:
+      return settings_list(arguments, out, err);
+    case Command::settings_set:
+    case Command::settings_reset:
+      return settings_set(arguments, out, err);
     case Command::settings_show:
       return settings_show(arguments, out, err);
     case Command::settings_reference:

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// `braid serve` and `braid settings show`: both begin with the settings from file, environment and flags.
+// `braid serve` and `braid settings ...`.
 #include <unistd.h>
 
 #include <cerrno>
@@ -9,7 +9,7 @@
 #include <iterator>
 
 #include "actors/node/broker.hpp"
-#include "actors/tls/files.hpp"
+#include "apps/braid/ask.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/exit_codes.hpp"
 #include "apps/braid/output.hpp"
@@ -71,16 +71,43 @@ int serve(const Arguments& arguments, std::ostream& out, std::ostream& err) {
   const auto loaded = load_or_complain(arguments, err);
   if (!loaded) return exit_code::error;
   if (arguments.check_only) {
-    if (const TlsSettings& files = loaded->settings.tls; files.is_set()) {
-      if (const auto fit = tls::load_files(files); !fit) {
-        err << "braid: " << fit.error() << '\n';
-        return exit_code::error;
-      }
-    }
+    if (const auto fit = check_named_files(loaded->settings); !fit)
+      return complain(err, {exit_code::error, fit.error()});
     out << "the settings are valid\n";
     return exit_code::ok;
   }
   return run_broker(loaded->settings);
+}
+
+int settings_list(const Arguments& arguments, std::ostream& out, std::ostream& err) {
+  return ask_and_print(arguments, "GET", "/api/v1/settings", {}, out, err, [&](const Json& answer) {
+    std::vector<Row> rows{{"SETTING", "VALUE", "FROM"}};
+    for (const Json& each : answer.items("settings"))
+      rows.push_back({each.text("setting"), each.text("value"), each.text("from")});
+    print_table(out, rows);
+  });
+}
+
+int settings_set(const Arguments& arguments, std::ostream& out, std::ostream& err) {
+  std::vector<std::string> words = arguments.settings;
+  const bool sets = arguments.command == Command::settings_set;
+  if (sets) words.push_back(arguments.setting);
+  if (arguments.setting_value && arguments.setting.find('=') == std::string::npos)
+    words.back() += '=' + *arguments.setting_value;
+  else if (arguments.setting_value)
+    words.push_back(*arguments.setting_value);
+  std::map<std::string, Json> edits;
+  for (const std::string& word : words) {
+    const std::size_t equals = word.find('=');
+    if (sets == (equals == std::string::npos))
+      return complain(err, {exit_code::usage, sets ? "expected NAME VALUE, or NAME=VALUE" : "expected only names"});
+    edits[word.substr(0, equals)] = sets ? Json(word.substr(equals + 1)) : Json();
+  }
+  const std::string body = to_json(Json::Object{{"settings", Json::Object(edits.begin(), edits.end())}});
+  return ask_and_print(arguments, "PATCH", "/api/v1/settings", body, out, err, [&](const Json& answer) {
+    for (const Json& each : answer.items("settings"))
+      if (edits.contains(each.text("setting"))) print_table(out, {{each.text("setting") + " = " + each.text("value")}});
+  });
 }
 
 int settings_show(const Arguments& arguments, std::ostream& out, std::ostream& err) {

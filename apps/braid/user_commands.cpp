@@ -87,10 +87,11 @@ int user_reset(const Arguments& arguments, std::ostream& out, std::ostream& err)
   const UserArguments& user = arguments.user;
   const auto password = user.password_file.empty() ? security::random_word() : read_password(user.password_file);
   if (!password) return complain(err, password.error());
-  if (const auto done = reset_administrator(loaded->settings, user.name, *password); !done)
-    return complain(err, {exit_code::error, done.error()});
-  out << "the user " << user.name << " is an administrator, with "
-      << (user.password_file.empty() ? "the password " + *password : "that password") << '\n';
+  const auto waits = reset_administrator(loaded->settings, user.name, *password);
+  if (!waits) return complain(err, {exit_code::error, waits.error()});
+  out << (*waits ? "when this node is back in its cluster " : "") << "the user " << user.name
+      << " is an administrator, with " << (user.password_file.empty() ? "the password " + *password : "that password")
+      << '\n';
   return exit_code::ok;
 }
 

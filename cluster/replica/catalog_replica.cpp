@@ -45,7 +45,7 @@ void CatalogReplica::open(Publish publish) {
   if (is_halted_) return;
   context_.publish = [this, publish = std::move(publish)](CatalogUpdate update, std::function<void()> seen) {
     auto noted = [this, state = update.state, seen = std::move(seen)] {
-      published_ = state;
+      context_.published = state;
       report();
       seen();
       wake();
@@ -82,6 +82,14 @@ void CatalogReplica::read(Requests::Done done) {
   wake();
 }
 
+void CatalogReplica::load_published(std::function<void(CatalogContents)> done) {
+  if (status().phase != Phase::member) return;
+  context_.catalog_worker.run([files = context_.files] { return files->catalog().load_published(); },
+                              [done = std::move(done)](std::optional<CatalogContents> contents) {
+                                if (contents) done(std::move(*contents));
+                              });
+}
+
 void CatalogReplica::apply(std::vector<Bytes> commands, Answer answer) {
   struct Gathered {
     std::vector<ApplyResult> results;
@@ -91,9 +99,13 @@ void CatalogReplica::apply(std::vector<Bytes> commands, Answer answer) {
   auto batch = std::make_shared<Gathered>(
       Gathered{std::vector<ApplyResult>(commands.size()), commands.size(), std::move(answer)});
   for (std::size_t i = 0; i < commands.size(); ++i)
-    propose(std::move(commands[i]), [batch, i](ApplyResult result) {
+    propose(std::move(commands[i]), [this, batch, i](ApplyResult result) {
       batch->results[i] = std::move(result);
-      if (--batch->missing == 0) batch->answer(std::move(batch->results));
+      if (--batch->missing != 0) return;
+      const auto answer_all = [batch] { batch->answer(std::move(batch->results)); };
+      if (is_stopped_) return answer_all();
+      spreading_.add(context_.published.applied_index, loop_.now_ms(), answer_all);
+      wake();
     });
 }
 
@@ -124,19 +136,28 @@ void CatalogReplica::end_turn() {
     } catch (const std::bad_alloc&) {
       presence_->end({"out of memory"});  // with half of Raft's output done
     }
-    context_.requests.answer_reads(RaftIndex{published_.applied_index});
+    context_.requests.answer_reads(RaftIndex{context_.published.applied_index});
     if (std::exchange(reported_leader_, presence_->leader()) != presence_->leader()) report();
   }
+  if (!spreading_.is_empty())
+    spreading_.answer_due(presence_ && !presence_->ending() ? presence_->peers() : PeerIndexes(), loop_.now_ms());
   if (!context_.log_worker.is_idle() || !context_.catalog_worker.is_idle()) return;
   if (presence_ && presence_->ending()) conclude(*presence_->ending());
   if (closed_)
-    loop_.offload(
-        [files = context_.files] {
-          if (files) files->catalog().close();
-        },
-        std::exchange(closed_, nullptr));
+    close_files();
   else if (!presence_ && !is_stopped_ && loop_.now_ms() >= start_at_ms_)
     start_from_files();
+}
+
+/// As a job, so that a second `close` waits for the first.
+void CatalogReplica::close_files() {
+  context_.catalog_worker.resume();
+  context_.catalog_worker.run(
+      [files = context_.files]() -> Outcome<IoError> {
+        if (files) files->catalog().close();
+        return ok;
+      },
+      [closed = std::exchange(closed_, nullptr)](std::monostate) { closed(); });
 }
 
 void CatalogReplica::job_ended(const IoError* error) {
@@ -219,7 +240,7 @@ ReplicaStatus CatalogReplica::status() const {
   auto status =
       presence_ ? presence_->status() : ReplicaStatus{is_stopped_ ? Phase::stopped : Phase::starting, sentence_};
   if (status.phase == Phase::joining && !loss_.empty()) status.sentence = loss_ + "; " + status.sentence;
-  status.catalog = published_;
+  status.catalog = context_.published;
   return status;
 }
 

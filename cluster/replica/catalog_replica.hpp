@@ -20,6 +20,8 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void propose(Proposal::Action action, Requests::Done done);
   /// Read index: `done` when this node's directories have all that was committed before the call.
   void read(Requests::Done done);
+  /// The catalog as of the last update that was published before `done`. If that cannot be had now, `done` is dropped.
+  void load_published(std::function<void(CatalogContents)> done);
   /// Lets go of all that belongs to the loop, at once.
   void halt();
 
@@ -30,6 +32,7 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void end_turn();
   void job_ended(const IoError* error);
   void start_from_files();
+  void close_files();
   void recovered(Recovered found);
   void conclude(Ending ending);
   ReplicaStatus status() const;
@@ -39,7 +42,7 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   ReplicaContext context_;
   StartOrder order_;
   std::unique_ptr<Presence> presence_;
-  CatalogState published_;
+  Spreading spreading_;
   std::string sentence_;  ///< why there is no presence
   std::string loss_;      ///< why it has become a new replica, until it is a member again
   std::optional<ReplicaId> reported_leader_;

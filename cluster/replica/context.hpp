@@ -17,7 +17,8 @@ struct ReplicaContext {
   Worker log_worker, catalog_worker;
   CatalogBackend::Publish publish{};
   Requests requests{};
-  Identity own{};  ///< as the disk has it
+  CatalogState published{};  ///< as the directories have it
+  Identity own{};            ///< as the disk has it
   std::vector<Sighting> sightings{};
 };
 

@@ -8,11 +8,15 @@
 
 #include "cluster/nodes/roster.hpp"
 #include "cluster/raft/membership.hpp"
+#include "cluster/replica/spreading.hpp"
 #include "config/topic_settings.hpp"
 #include "persistence/catalog/state.hpp"
 #include "runtime/stream.hpp"
 
 namespace braid::cluster {
+
+/// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
+inline constexpr std::uint32_t default_shards = 256;
 
 enum class Phase {
   starting,  ///< reads its files; also after its disk has failed
@@ -32,18 +36,21 @@ struct ReplicaStatus {
   raft::Membership members{};  ///< committed
   Roster roster{};
   CatalogState catalog{};  ///< as the directories have it
+  PeerIndexes peers{};
+  std::optional<NodeId> founder{};  ///< who wrote the charter
 };
 
 struct ReplicaOptions {
   NodeId node;
   std::string address;  ///< "host:port" under which the others reach it, spelt as in their seeds
   std::string bind = "0.0.0.0";
+  std::uint16_t port = 0;  ///< to listen on; 0: that of its address
   /// With its own address among them a new node forms a cluster with these, unless one of them is in one. Without, it
   /// only joins. With none at all it founds a cluster alone, on the catalog that it has.
   std::vector<std::string> seeds{};
-  std::string directory{};     ///< the caller sees to it that no other process uses it
-  std::string cluster_id{};    ///< empty: any, and a random one for a cluster that it forms
-  std::uint32_t shards = 256;  ///< of a cluster that it forms
+  std::string directory{};                ///< the caller sees to it that no other process uses it
+  std::string cluster_id{};               ///< empty: any, and a random one for a cluster that it forms
+  std::uint32_t shards = default_shards;  ///< of a cluster that it forms
   TopicDefaults defaults{};
 
   /// In place of the loop's: one whose streams stand in front of the loop's (TLS). Whoever gets through is believed.

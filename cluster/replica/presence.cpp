@@ -22,8 +22,8 @@ Presence::Presence(Loop& loop, ReplicaContext& context, const Recovered& found, 
       wake_(std::move(wake)),
       mesh_(context.options.network ? *context.options.network : loop.network(), own_, *this),
       host_(context, mesh_, found) {
-  if (auto listening = mesh_.listen(context.options.bind, parse_host_port(own_.address)->port); !listening)
-    end({listening.error(), true});
+  const std::uint16_t port = context.options.port != 0 ? context.options.port : parse_host_port(own_.address)->port;
+  if (auto listening = mesh_.listen(context.options.bind, port); !listening) end({listening.error(), true});
 }
 
 void Presence::end(Ending ending) {
@@ -38,15 +38,12 @@ void Presence::tick() {
   if (const auto refusal = refusal_by_roster(host_.roster(), committed_members(), own_.replica)) hear_refusal(*refusal);
   if (ending_) return;
   std::set<std::string> wanted(context_.options.seeds.begin(), context_.options.seeds.end());
-  Pulse pulse;
-  for (const auto& row : host_.roster().rows) {
+  for (const auto& row : host_.roster().rows)
     if (row.standing == Standing::enrolled || committed_members().is_member(row.card.replica))
       wanted.insert(row.card.address);
-    if (row.card.replica == leader()) pulse.leader = row.card.address;
-  }
   if (leader()) leader_by_hearsay_.clear();
   for (const auto& [teller, address] : leader_by_hearsay_) wanted.insert(address);
-  mesh_.tick(wanted, pulse);
+  mesh_.tick(wanted);
   if (!own_.charter) return try_to_form();
   if (!lacks_witness()) return host_.tick(loop_.random());
   wait_for(
@@ -68,6 +65,8 @@ void Presence::wait_for(const std::string& sentence) {
 void Presence::end_turn() {
   if (!ending_ && !host_.end_turn())
     end({"the catalog's log has an entry of a newer version of Braid: upgrade this node", true});
+  if (!ending_ && std::exchange(told_in_force_, context_.published.applied_index) != context_.published.applied_index)
+    for (const Hello* peer : mesh_.reached_peers()) mesh_.send(peer->card.replica, own_pulse());
 }
 
 void Presence::try_to_form() {
@@ -82,6 +81,20 @@ Hello Presence::own_hello() const {
   Hello hello{{}, own_.card(), own_.charter, context_.options.cluster_id, context_.options.seeds, context_.sightings};
   for (const auto& row : host_.roster().rows) hello.sightings.push_back({row.card.replica, row.card.mark});
   return hello;
+}
+
+Pulse Presence::own_pulse() const {
+  const RosterRow* leading = leader() ? host_.roster().find(*leader()) : nullptr;
+  return {leading ? leading->card.address : "", context_.published.applied_index};
+}
+
+PeerIndexes Presence::peers() const {
+  PeerIndexes all;
+  for (const Hello* peer : mesh_.reached_peers()) {
+    const NodeId node = peer->card.replica.node;
+    all[node] = in_force_.contains(node) ? in_force_.at(node) : 0;
+  }
+  return all;
 }
 
 std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
@@ -115,6 +128,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   note_sighting({peer.replica, {peer.mark.start, peer.mark.nonce, frame.writes}});
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
+    if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
     return;
   }
   host_.hear(peer.replica, std::move(frame.body));
@@ -139,6 +153,8 @@ void Presence::note_sighting(Sighting seen) {
 ReplicaStatus Presence::status() const {
   ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
                        host_.replica().term(), leader(), committed_members(), host_.roster()};
+  status.peers = peers();
+  if (own_.charter) status.founder = own_.charter->founders.front().replica.node;
   if (!own_.charter || lacks_witness()) {
     status.phase = own_.charter ? Phase::joining : Phase::forming;
     status.sentence = awaited_;

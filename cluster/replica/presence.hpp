@@ -33,9 +33,11 @@ class Presence final : Mesh::Handler {
   const std::optional<Ending>& ending() const { return ending_; }
   std::optional<ReplicaId> leader() const { return host_.replica().leader(); }
   ReplicaStatus status() const;
+  PeerIndexes peers() const;
 
  private:
   Hello own_hello() const override;
+  Pulse own_pulse() const override;
   std::optional<Refusal> judge_peer(const Hello& peer) override;
   void hear_peer(const NodeCard& peer, Frame frame) override;
   void hear_refusal(const Refusal& refusal) override;
@@ -54,6 +56,8 @@ class Presence final : Mesh::Handler {
   Mesh mesh_;
   RaftHost host_;
   std::map<NodeId, std::string> leader_by_hearsay_;
+  PeerIndexes in_force_;
+  std::uint64_t told_in_force_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;
   std::optional<Ending> ending_;

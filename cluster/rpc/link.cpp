@@ -3,6 +3,8 @@
 // A frame's length is judged before anything is kept for it.
 #include "cluster/rpc/link.hpp"
 
+#include <cerrno>
+
 #include "model/receive_buffer.hpp"
 
 namespace braid::cluster {
@@ -49,6 +51,12 @@ void Link::count_tick() {
 
 void Link::close() {
   if (std::exchange(is_open_, false)) stream_->close_and_forget(last_words_ms);
+}
+
+/// In TLS 1.3 who dials learns only behind its handshake that it is refused.
+void Link::on_closed(CloseReason reason) {
+  if (std::exchange(is_open_, false) && was_dialled_ && !has_versions_ && reason.system_error == EPROTO)
+    owner_.on_violation(*this, "it refuses this node's certificate");
 }
 
 void Link::violated(const std::string& sentence) {

@@ -51,7 +51,7 @@ class Link final : StreamHandler {
  private:
   void on_read(ReceiveBuffer& received) override;
   void on_drained() override { owner_.on_room(); }
-  void on_closed(CloseReason) override { is_open_ = false; }
+  void on_closed(CloseReason reason) override;
   void violated(const std::string& sentence);
 
   Owner& owner_;

@@ -14,6 +14,7 @@ constexpr std::int64_t dial_timeout_ms = 1000;
 constexpr std::size_t max_links = 8 * max_nodes;
 
 Channel channel_for(const FrameBody& body) {
+  if (std::holds_alternative<Pulse>(body)) return Channel::control;
   const auto* message = std::get_if<RaftFrame>(&body);
   return message && !std::holds_alternative<raft::Append>(message->payload) ? Channel::control : Channel::bulk;
 }
@@ -31,7 +32,7 @@ Outcome<std::string> Mesh::listen(const std::string& bind, std::uint16_t port) {
   return ok;
 }
 
-void Mesh::tick(const std::set<std::string>& wanted, const Pulse& pulse) {
+void Mesh::tick(const std::set<std::string>& wanted) {
   for (const auto& link : links_) link->count_tick();
   std::erase_if(links_, [](const auto& link) { return !link->is_open(); });
   if (ticks_++ % pulse_ticks != 0) return;
@@ -41,7 +42,7 @@ void Mesh::tick(const std::set<std::string>& wanted, const Pulse& pulse) {
     if (const auto refusal = handler_.judge_peer(*link->peer()))
       refuse(*link, *refusal);
     else
-      send_on(*link, pulse);
+      send_on(*link, handler_.own_pulse());
   }
   std::erase_if(problems_, [&](const auto& problem) { return !wanted.contains(problem.first); });
   for (const auto* peer : reached_peers()) problems_.erase(peer->card.address);
@@ -94,7 +95,7 @@ void Mesh::hear_hello(Link& link, Hello hello) {
   if (refusal) return refuse(link, *refusal);
   link.admit(std::move(hello));
   if (!link.was_dialled()) say_hello(link);
-  send_on(link, Pulse{});
+  send_on(link, handler_.own_pulse());
   close_duplicate_of(link);
 }
 

@@ -16,6 +16,7 @@ class Mesh final : Link::Owner {
   class Handler {
    public:
     virtual Hello own_hello() const = 0;
+    virtual Pulse own_pulse() const = 0;
     /// Nothing of a peer is heard before it has passed here.
     virtual std::optional<Refusal> judge_peer(const Hello& peer) = 0;
     virtual void hear_peer(const NodeCard& peer, Frame frame) = 0;
@@ -33,7 +34,7 @@ class Mesh final : Link::Owner {
 
   Outcome<std::string> listen(const std::string& bind, std::uint16_t port);
   /// Dials those of `wanted` that are missing, sends pulses, and has every peer judged again.
-  void tick(const std::set<std::string>& wanted, const Pulse& pulse);
+  void tick(const std::set<std::string>& wanted);
 
   /// A peer is reached when both channels are up: heartbeats must not vouch for a way that appends cannot take.
   bool reaches(ReplicaId peer) const { return find_link(peer, Channel::control) && find_link(peer, Channel::bulk); }

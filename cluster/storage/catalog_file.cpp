@@ -66,17 +66,22 @@ IoResult<CatalogFile::Applied> CatalogFile::apply(const std::vector<Bytes>& comm
 
 IoResult<CatalogFile::Applied> CatalogFile::catch_up() {
   if (state().applied_index <= published_index_) return Applied{};
-  auto topics = store_->load_topics();
-  if (!topics) return storage_error(topics.error().what);
-  CatalogChange change{std::move(*topics),
-                       {},
-                       std::make_shared<const ClusterSettings>(store_->settings()),
-                       store_->quotas(),
-                       state().applied_index};
+  auto whole = store_->load_whole();
+  if (!whole) return storage_error(whole.error().what);
+  CatalogChange& change = *whole;
   auto gone = published_topics_;
   for (const auto& topic : change.upserts) gone.erase(topic->id);
   for (const auto& id : gone) change.removed.push_back({id, {}});
   return Applied{{}, note_published(std::move(change))};
+}
+
+IoResult<std::optional<CatalogContents>> CatalogFile::load_published() {
+  if (!store_ || state().applied_index != published_index_) return std::optional<CatalogContents>();
+  auto whole = store_->load_whole();
+  if (!whole) return storage_error(whole.error().what);
+  auto amqp = store_->load_definitions();
+  if (!amqp) return storage_error(amqp.error().what);
+  return std::optional(CatalogContents{std::move(*whole), state(), std::move(*amqp)});
 }
 
 CatalogUpdate CatalogFile::note_published(CatalogChange change) {

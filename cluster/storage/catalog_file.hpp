@@ -41,6 +41,8 @@ class CatalogFile {
   IoResult<Applied> apply(const std::vector<Bytes>& commands, RaftIndex last);
   /// What the directories lack after `open_within` or `restore`.
   IoResult<Applied> catch_up();
+  /// Nothing while the file is behind the directories.
+  IoResult<std::optional<CatalogContents>> load_published();
   IoResult<Bytes> take_image();
 
  private:

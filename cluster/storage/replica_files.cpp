@@ -58,14 +58,16 @@ IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
   auto record = VoteFile::parse(*content);
   if (!record)
     return place.path() +
-           " is missing or damaged, so this node does not know what it has promised: empty its data "
-           "directory, and the cluster takes it as a new one";
+           " is missing or damaged, so this node does not know what it has promised: remove the files catalog.* there, "
+           "and the cluster takes it as a new one";
   record_ = std::move(*record);
   const Identity& own = record_.identity;
   if (own.replica.node != order.node || own.address != order.address) {
     if (own.charter)
-      return fmt::format("{} is the data directory of node {} at {}, or a copy of it: node {} at {} needs an empty one",
-                         place.directory, own.replica.node.value, own.address, order.node.value, order.address);
+      return fmt::format(
+          "{} is the data directory of node {} at {}, or a copy of it: node {} at {} needs another one (or `braid "
+          "cluster recover`, if it is to go on alone)",
+          place.directory, own.replica.node.value, own.address, order.node.value, order.address);
     record_ = {{{order.node, order.nonce}, order.address}};  // it has never been in a cluster
   }
   return own.charter ? cluster_id_problem(place.directory, own.charter->cluster_id, order.cluster_id) : "";
@@ -85,8 +87,8 @@ IoResult<std::string> ReplicaFiles::take_charter(const StartOrder& order) {
   if (!has_catalog) return Unexpected{has_catalog.error()};
   if (!*has_catalog) return std::string();
   return catalog_.place().path() +
-         " is the catalog of a node that ran alone: start it without seeds and let the "
-         "others join it, or empty its data directory";
+         " is the catalog of a node that ran alone: start it without seeds and let the others join it (`braid cluster "
+         "join-token`), or empty its data directory";
 }
 
 /// The same on every founder, so that none needs a snapshot before the first election.
@@ -107,6 +109,44 @@ IoResult<LogContent> ReplicaFiles::found_log() {
   for (const auto id : base.roster.enrolled())
     (members.voters.size() < voters_among(charter.founders.size()) ? members.voters : members.learners).push_back(id);
   return LogContent{std::move(base), {}, 1};
+}
+
+IoResult<std::optional<std::string>> ReplicaFiles::find_address() const {
+  const auto content = votes_.place().read();
+  if (!content) return Unexpected{content.error()};
+  const auto has_log = log_.place().exists();
+  if (!has_log) return Unexpected{has_log.error()};
+  std::optional<std::string> address;
+  if (const auto record = VoteFile::parse(*content); record && record->identity.charter)
+    address = record->identity.address;
+  else if (*has_log || (!record && !content->empty()))
+    address = "";
+  return address;
+}
+
+Outcome<IoError> ReplicaFiles::secede(const Bytes& last_command) {
+  const auto content = log_.place().read();
+  if (!content) return Unexpected{content.error()};
+  LogContent log = LogFile::parse(*content);
+  const bool has_log = !log.base.image.empty();
+  if (!has_log && !catalog_.place().exists().value_or(false))
+    return storage_error("this node has never had the catalog");
+  if (auto opened = has_log ? catalog_.open_within(log.base, RaftIndex{UINT64_MAX}) : catalog_.open(); !opened)
+    return opened;
+  const std::uint64_t applied = catalog_.state().applied_index;
+  std::vector<Bytes> commands;
+  for (const auto& entry : log.entries) {
+    const auto proposal = decode_proposal(entry.body);
+    const Bytes command = proposal ? log.base.roster.apply(*proposal).command : Bytes();
+    if (entry.position.index.value > applied) commands.push_back(command);
+  }
+  // With it the catalog is ahead of the log, so a replica that starts after a crash here makes it anew from that.
+  commands.push_back(last_command);
+  if (const auto done = catalog_.apply(commands, RaftIndex{applied + commands.size()}); !done)
+    return Unexpected{done.error()};
+  catalog_.close();
+  const auto removed = log_.place().remove();
+  return removed ? votes_.place().remove() : removed;
 }
 
 void ReplicaFiles::become_new_replica(const StartOrder& order) {

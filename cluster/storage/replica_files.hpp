@@ -48,6 +48,12 @@ class ReplicaFiles {
   IoResult<Mark> write_log(const Base* base, std::vector<raft::Entry> entries, std::vector<Sighting> sightings);
   IoResult<Bytes> read_base() { return log_.read_base(); }
 
+  /// Nothing if the directory is in no cluster; empty if it is, and its votes cannot be read.
+  IoResult<std::optional<std::string>> find_address() const;
+  /// For when the majority is gone for good: makes it that of a node alone, with every entry that it has, committed or
+  /// not. `last_command` comes behind them. After a crash it can be done again.
+  Outcome<IoError> secede(const Bytes& last_command);
+
   CatalogFile& catalog() { return catalog_; }
 
  private:

@@ -34,6 +34,7 @@ struct Refusal {
 /// A sign of life. It names the leader's address, which is how a node that knows only seeds finds it.
 struct Pulse {
   std::string leader{};
+  std::uint64_t in_force = 0;  ///< the last entry that the sender's loops have; 0: none, or it does not say
 };
 /// A message of Raft between the replicas that greeted each other. Never a `raft::Snapshot`: that goes in pieces.
 struct RaftFrame {

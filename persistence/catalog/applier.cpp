@@ -202,7 +202,7 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
     return refused(std::move(outcome), Errc::invalid_setting, std::move(problem));
   if (auto problem = topic_config_conflict(topic->config, settings_.topic_defaults); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_setting, std::move(problem));
-  auto settings = parse_topic_config(topic->config, defaults_, settings_.topic_defaults);
+  auto settings = settings_.of_topic(topic->config, defaults_);
   if (!settings) return refused(std::move(outcome), Errc::invalid_setting, settings.error());
   topic->settings = std::move(*settings);
   add_partitions(*topic, static_cast<std::size_t>(wanted.partitions()), placement);
@@ -272,7 +272,7 @@ TopicOutcome Applier::alter(const catalog_wire::TopicConfigChange& change) {
     return refused(std::move(outcome), Errc::invalid_setting, std::move(problem));
   if (auto problem = topic_config_conflict(after->config, settings_.topic_defaults); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_setting, std::move(problem));
-  auto settings = parse_topic_config(after->config, defaults_, settings_.topic_defaults);
+  auto settings = settings_.of_topic(after->config, defaults_);
   if (!settings) return refused(std::move(outcome), Errc::invalid_setting, settings.error());
   after->settings = std::move(*settings);
   topics_.update(target->number, *before, *after);

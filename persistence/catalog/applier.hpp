@@ -61,7 +61,8 @@ class Applier {
   TopicOutcome alter(const catalog_wire::TopicConfigChange& change);
   ChangeOutcome alter(const catalog_wire::QuotaChange& change, ClientQuotas& quotas);
   std::optional<std::string> store_setting(std::string_view key, std::optional<std::string_view> value);
-  void topic_defaults_changed(const TopicConfig& before, ApplyResult& result);
+  void topic_defaults_changed(const ClusterSettings& before, ApplyResult& result);
+  bool is_as_expected(const catalog_wire::AlterDefinitions& command);
   void add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement);
   std::string room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const;
 

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The commands that change no topic: settings of the cluster, quotas of clients, definitions of protocols.
+#include <algorithm>
+
 #include "persistence/catalog/applier.hpp"
 #include "persistence/catalog/commands_generated.h"
 #include "persistence/catalog/definitions.hpp"
@@ -25,7 +27,7 @@ ChangeOutcome refused(std::string reason) {
 }  // namespace
 
 Applier::Verdict Applier::apply(const catalog_wire::SetClusterSettings& command, ApplyResult& result) {
-  const TopicConfig topic_defaults = settings_.topic_defaults;
+  const ClusterSettings before = settings_;
   for (const auto* edit : *command.edits()) {
     const auto value = edit->value() ? std::optional(GetStringView(edit->value())) : std::nullopt;
     if (auto problem = store_setting(GetStringView(edit->key()), value)) {
@@ -35,7 +37,9 @@ Applier::Verdict Applier::apply(const catalog_wire::SetClusterSettings& command,
     }
   }
   if (command.validate_only()) return Verdict::undo;
-  if (settings_.topic_defaults != topic_defaults) topic_defaults_changed(topic_defaults, result);
+  if (settings_.topic_defaults != before.topic_defaults ||
+      in_force(settings_.shared, defaults_) != in_force(before.shared, defaults_))
+    topic_defaults_changed(before, result);
   return Verdict::keep;
 }
 
@@ -55,9 +59,9 @@ std::optional<std::string> Applier::store_setting(std::string_view key, std::opt
 }
 
 /// A topic is immutable, its settings included: those that are others now become new ones, and every loop hears of it.
-void Applier::topic_defaults_changed(const TopicConfig& before, ApplyResult& result) {
+void Applier::topic_defaults_changed(const ClusterSettings& before, ApplyResult& result) {
   for (auto& topic : topics_.load_all()) {
-    const auto old = parse_topic_config(topic->config, defaults_, before);
+    const auto old = before.of_topic(topic->config, defaults_);
     if (old && *old == topic->settings) continue;
     TopicOutcome outcome{.name = topic->name, .id = topic->id, .reason = {}, .topic = nullptr};
     outcome.event = TopicEvent::altered;
@@ -111,7 +115,26 @@ ChangeOutcome Applier::alter(const catalog_wire::QuotaChange& change, ClientQuot
   return {};
 }
 
+bool Applier::is_as_expected(const catalog_wire::AlterDefinitions& command) {
+  if (!command.expected()) return true;
+  for (const auto* expected : *command.expected()) {
+    std::optional<Bytes> found;
+    if (read_definition_.bind(1, std::int64_t{expected->kind()}).bind_blob(2, span(*expected->key())).step()) {
+      found = Bytes::copy(read_definition_.blob(0));
+      read_definition_.reset();
+    }
+    if (found.has_value() != (expected->value() != nullptr)) return false;
+    if (found && !std::ranges::equal(found->span(), span(*expected->value()))) return false;
+  }
+  return true;
+}
+
 Applier::Verdict Applier::apply(const catalog_wire::AlterDefinitions& command, ApplyResult& result) {
+  if (!is_as_expected(command)) {
+    result.error = Errc::overloaded;
+    result.reason = "somebody else has changed that at the same time; try again";
+    return Verdict::undo;
+  }
   for (const auto* edit : *command.edits()) {
     const auto key = span(*edit->key());
     if (edit->kind() >= kDefinitionKinds || key.empty() || key.size() > max_definition_bytes ||
@@ -121,14 +144,21 @@ Applier::Verdict Applier::apply(const catalog_wire::AlterDefinitions& command, A
       return Verdict::undo;
     }
     const std::int64_t kind = edit->kind();
+    const DefinitionKind of{edit->kind()};
+    auto* const followed = of == DefinitionKind::account   ? &result.accounts
+                           : of == DefinitionKind::cluster ? &result.facts
+                                                           : nullptr;
     if (read_definition_.bind(1, kind).bind_blob(2, key).step()) {
       state_.digest -= digest_of_definition(edit->kind(), key, read_definition_.blob(0));
+      if (followed && !edit->value())
+        followed->push_back({Bytes::copy(key), Bytes::copy(read_definition_.blob(0)), true});
       read_definition_.reset();
     }
     if (edit->value()) {
       const auto value = span(*edit->value());
       write_definition_.bind(1, kind).bind_blob(2, key).bind_blob(3, value).run();
       state_.digest += digest_of_definition(edit->kind(), key, value);
+      if (followed) followed->push_back({Bytes::copy(key), Bytes::copy(value)});
     } else {
       delete_definition_.bind(1, kind).bind_blob(2, key).run();
     }

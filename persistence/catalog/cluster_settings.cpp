@@ -20,6 +20,17 @@ constexpr std::array cluster_settings{
                        "quotas of Kafka clients"},
 };
 
+Outcome<std::string> set_shared(SharedSettings& shared, const std::string& name, std::optional<std::string_view> text) {
+  if (!text) {
+    shared.erase(name);
+    return ok;
+  }
+  auto value = parse_shared_setting(name, *text);
+  if (!value) return Unexpected{value.error()};
+  shared.insert_or_assign(name, *std::move(value));
+  return ok;
+}
+
 /// Only a value that a topic could have too.
 Outcome<std::string> set_topic_default(ClusterSettings& settings, std::string_view name,
                                        std::optional<std::string_view> text) {
@@ -43,6 +54,8 @@ Outcome<std::string> set_cluster_setting(ClusterSettings& settings, std::string_
                                          std::optional<std::string_view> text) {
   if (key.starts_with(kTopicDefaultPrefix))
     return set_topic_default(settings, key.substr(kTopicDefaultPrefix.size()), text);
+  if (const Setting* setting = find_setting(key); setting && setting->is_shared)
+    return set_shared(settings.shared, std::string(key), text);
   const auto* info = std::find_if(cluster_settings.begin(), cluster_settings.end(),
                                   [&](const auto& entry) { return entry.key == key; });
   if (info == cluster_settings.end())

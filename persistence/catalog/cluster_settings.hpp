@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/shared_settings.hpp"
 #include "config/topic_settings.hpp"
 #include "model/result.hpp"
 
@@ -24,6 +25,12 @@ struct ClusterSettings {
   std::int64_t max_client_quotas = 10'000;
   /// What holds for topics that do not say themselves, under the names of a topic's settings; before the node's.
   TopicConfig topic_defaults;
+  SharedSettings shared{};  ///< under the names of a node's settings
+
+  /// What holds for a topic with this config. Whether there is an error does not depend on `own`.
+  auto of_topic(const TopicConfig& config, const TopicDefaults& own) const {
+    return parse_topic_config(config, in_force(shared, own), topic_defaults);
+  }
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 

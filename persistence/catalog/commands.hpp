@@ -3,7 +3,7 @@
 // What can be done to the catalog. A command carries everything that applying it needs, identities and explicit
 // placements included, so that every replica that applies the same commands in the same order holds the same catalog.
 // The structs below are what proposers fill in; `encode` turns them into the FlatBuffers (commands.fbs) that
-// `CatalogStore::apply` takes and, later, the Raft log holds.
+// `CatalogStore::apply` takes and the Raft log holds.
 #pragma once
 
 #include <cstdint>
@@ -92,6 +92,8 @@ struct AlterClientQuotas {
 /// All edits take effect, or none of them; in their order.
 struct AlterDefinitions {
   std::vector<DefinitionEdit> edits;
+  /// What they were computed from (compare and set). If one is not so any more they are refused with `overloaded`.
+  std::vector<DefinitionEdit> expected{};
 };
 
 /// A block of producer ids that no other caller will ever get.

@@ -20,13 +20,19 @@ enum class DefinitionKind : std::uint8_t {
   amqp_policy = 3,
   amqp_operator_policy = 4,
   account = 5,  ///< a user or a rule (security/stored_accounts.hpp)
+  cluster = 6,  ///< what a cluster notes of itself (cluster/facts.hpp)
 };
-inline constexpr std::uint8_t kDefinitionKinds = 6;
+inline constexpr std::uint8_t kDefinitionKinds = 7;
 
 struct DefinitionEdit {
   DefinitionKind kind = DefinitionKind::amqp_vhost;
   Bytes key;
   std::optional<Bytes> value;  ///< nothing: it goes, if it is there
+};
+
+struct DefinitionChange {
+  Bytes key, value;
+  bool is_gone = false;  ///< then `value` is what it was
 };
 
 struct Definition {

@@ -129,14 +129,19 @@ Bytes encode(const AlterClientQuotas& command) {
 
 Bytes encode(const AlterDefinitions& command) {
   FlatBufferBuilder builder;
-  Offsets<catalog_wire::DefinitionEdit> edits;
-  for (const auto& edit : command.edits) {
-    const auto key = builder.CreateVector(edit.key.data(), edit.key.size());
-    const auto value = edit.value ? builder.CreateVector(edit.value->data(), edit.value->size()) : 0;
-    edits.push_back(catalog_wire::CreateDefinitionEdit(builder, static_cast<std::uint8_t>(edit.kind), key, value));
-  }
-  const auto list = builder.CreateVector(edits);
-  return finish(builder, catalog_wire::Payload::AlterDefinitions, catalog_wire::CreateAlterDefinitions(builder, list));
+  const auto list_of = [&](const std::vector<DefinitionEdit>& all) {
+    Offsets<catalog_wire::DefinitionEdit> edits;
+    for (const auto& edit : all) {
+      const auto key = builder.CreateVector(edit.key.data(), edit.key.size());
+      const auto value = edit.value ? builder.CreateVector(edit.value->data(), edit.value->size()) : 0;
+      edits.push_back(catalog_wire::CreateDefinitionEdit(builder, static_cast<std::uint8_t>(edit.kind), key, value));
+    }
+    return builder.CreateVector(edits);
+  };
+  const auto edits = list_of(command.edits);
+  const auto expected = command.expected.empty() ? 0 : list_of(command.expected);
+  return finish(builder, catalog_wire::Payload::AlterDefinitions,
+                catalog_wire::CreateAlterDefinitions(builder, edits, expected));
 }
 
 Bytes encode(const AllocateProducerIds& command) {

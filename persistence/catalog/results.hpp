@@ -12,6 +12,7 @@
 #include "model/ids.hpp"
 #include "persistence/catalog/client_quotas.hpp"
 #include "persistence/catalog/cluster_settings.hpp"
+#include "persistence/catalog/definitions.hpp"
 #include "persistence/catalog/topic.hpp"
 
 namespace braid {
@@ -40,6 +41,7 @@ struct ApplyResult {
   std::vector<ChangeOutcome> changes;  ///< of client quotas, in the command's order
   ProducerId first_producer_id{-1};
   std::int32_t producer_ids = 0;
+  std::vector<DefinitionChange> accounts{}, facts{};  ///< until they are moved into the `CatalogChange`
 };
 
 struct RemovedTopic {
@@ -54,7 +56,12 @@ struct CatalogChange {
   std::shared_ptr<const ClusterSettings> settings;  ///< null: as they were
   ClientQuotasRef quotas;                           ///< null: as they were
   std::uint64_t version = 0;                        ///< commands applied so far
-  bool empty() const { return upserts.empty() && removed.empty() && !settings && !quotas; }
+  /// Definitions that every node follows, in their order. AMQP's have one keeper, who needs no telling.
+  std::vector<DefinitionChange> accounts{}, facts{};
+  bool is_whole = false;  ///< it has all that there is: definitions that it does not name are gone
+  bool empty() const {
+    return upserts.empty() && removed.empty() && !settings && !quotas && accounts.empty() && facts.empty();
+  }
 };
 
 struct AppliedCommands {

@@ -47,6 +47,9 @@ constexpr std::array<const char*, kCatalogSchemaVersion> migrations{R"sql(
 )sql",
                                                                     R"sql(
   -- Shards are no longer where their numbers say: an older program would look for their records in the wrong journals.
+)sql",
+                                                                    R"sql(
+  -- Settings and definitions of a cluster: an older program would call them damage, or go on without the other nodes.
 )sql"};
 
 // The first access fixes the locking mode, so it comes first; with it the write-ahead log needs no shared memory file.

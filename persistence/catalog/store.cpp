@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <limits>
 #include <unordered_map>
+#include <utility>
 
 #include "persistence/catalog/commands_generated.h"
 #include "persistence/catalog/digest.hpp"
@@ -19,7 +20,9 @@ namespace {
 /// topics gone that were there before.
 class NetChange {
  public:
-  void add(const ApplyResult& result) {
+  void add(ApplyResult& result) {
+    for (auto& each : std::exchange(result.accounts, {})) accounts_.push_back(std::move(each));
+    for (auto& each : std::exchange(result.facts, {})) facts_.push_back(std::move(each));
     for (const auto& outcome : result.topics) {
       if (outcome.event == TopicEvent::none) continue;
       auto& topic = topics_.try_emplace(outcome.id, Entry{order_.size(), {}, false, {}}).first->second;
@@ -32,6 +35,8 @@ class NetChange {
   CatalogChange finish(std::uint64_t version) {
     CatalogChange change;
     change.version = version;
+    change.accounts = std::move(accounts_);
+    change.facts = std::move(facts_);
     for (const auto& id : order_) {
       auto& topic = topics_.at(id);
       if (topic.now) {
@@ -52,6 +57,7 @@ class NetChange {
   };
   std::unordered_map<TopicId, Entry> topics_;
   std::vector<TopicId> order_;
+  std::vector<DefinitionChange> accounts_, facts_;
 };
 
 // A command of this size creates some hundred thousand topics.
@@ -181,6 +187,8 @@ bool CatalogStore::apply_one(const Bytes& command, ApplyResult& result) {
     settings_ = settings_before;
     quotas_ = quotas_before;
     for (auto& outcome : result.topics) outcome.event = TopicEvent::none;
+    result.accounts.clear();
+    result.facts.clear();
   }
   release_savepoint_.run();
   return !database_.failed();
@@ -237,9 +245,25 @@ Result<std::vector<TopicRef>, CatalogError> CatalogStore::load_topics() {
   return Unexpected{std::move(error)};
 }
 
-Result<std::vector<Definition>, CatalogError> CatalogStore::load_definitions() {
+Result<CatalogChange, CatalogError> CatalogStore::load_whole() {
+  auto topics = load_topics();
+  if (!topics) return Unexpected{topics.error()};
+  auto definitions = load_definitions(DefinitionKind::account, DefinitionKind::cluster);
+  if (!definitions) return Unexpected{definitions.error()};
+  CatalogChange whole{
+      std::move(*topics), {}, std::make_shared<const ClusterSettings>(settings_), quotas_, state_.applied_index};
+  whole.is_whole = true;
+  for (auto& [kind, key, value] : *definitions)
+    (kind == DefinitionKind::account ? whole.accounts : whole.facts).push_back({std::move(key), std::move(value)});
+  return whole;
+}
+
+Result<std::vector<Definition>, CatalogError> CatalogStore::load_definitions(DefinitionKind first,
+                                                                             DefinitionKind last) {
   std::vector<Definition> all;
-  sqlite::Statement rows(database_, "SELECT kind, key, value FROM definitions ORDER BY kind, number");
+  sqlite::Statement rows(database_,
+                         "SELECT kind, key, value FROM definitions WHERE kind BETWEEN ?1 AND ?2 ORDER BY kind, number");
+  rows.bind(1, static_cast<std::int64_t>(first)).bind(2, static_cast<std::int64_t>(last));
   while (rows.step())
     all.push_back({static_cast<DefinitionKind>(rows.integer(0)), Bytes::copy(rows.blob(1)), Bytes::copy(rows.blob(2))});
   if (!database_.failed()) return all;

@@ -45,9 +45,12 @@ class CatalogStore {
   /// Every topic, in the order of creation, each checked against its checksum, and all of them against the digest.
   Result<std::vector<TopicRef>, CatalogError> load_topics();
 
-  /// Every definition, by kind and then in the order in which they were first made. After `load_topics`, which checks
+  /// Definitions of these kinds, by kind and then in the order in which they were first made. `load_topics` checks
   /// them.
-  Result<std::vector<Definition>, CatalogError> load_definitions();
+  Result<std::vector<Definition>, CatalogError> load_definitions(
+      DefinitionKind first = DefinitionKind::amqp_vhost, DefinitionKind last = DefinitionKind::amqp_operator_policy);
+  /// All but AMQP's definitions, for who knows nothing yet.
+  Result<CatalogChange, CatalogError> load_whole();
 
   const CatalogState& state() const { return state_; }
   const ClusterSettings& settings() const { return settings_; }

@@ -81,7 +81,7 @@ std::optional<TopicTable::Found> TopicTable::find(const TopicId& id) {
 void TopicTable::finish(Topic& topic, std::int64_t stored_checksum) {
   topic.partitions.shrink_to_fit();
   if (checksum(topic, scratch_) != stored_checksum) return damaged("topic \"" + topic.name + "\" fails its checksum");
-  auto settings = parse_topic_config(topic.config, defaults_, settings_.topic_defaults);
+  auto settings = settings_.of_topic(topic.config, defaults_);
   if (!settings) return damaged("topic \"" + topic.name + "\": " + settings.error());
   topic.settings = std::move(*settings);
 }

@@ -43,7 +43,7 @@ std::int64_t Throttle::failed(const Keys& keys, std::int64_t now_ms) {
   const std::lock_guard lock(mutex_);
   const auto close = [&](Place& door, std::int64_t share) {
     if (now_ms - door.closed_until_ms > kForgottenAfterMs) door.delay_ms = 0;
-    door.delay_ms = std::min(std::max(2 * door.delay_ms, kFirstDelayMs), longest_ms_);
+    door.delay_ms = std::min(std::max(2 * door.delay_ms, kFirstDelayMs), longest_ms_.load());
     door.closed_until_ms = std::max(door.closed_until_ms, now_ms + door.delay_ms / share);
     return door.delay_ms / share;
   };

@@ -7,6 +7,7 @@
 // The tables have a fixed size: two that share a place only wait for each other. From any thread.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 #include <vector>
 
@@ -19,6 +20,8 @@ class Throttle {
  public:
   /// `longest_ms`: for a user. An address, behind which a whole fleet may be, gets a twentieth. 0: nobody waits.
   explicit Throttle(std::int64_t longest_ms) : longest_ms_(longest_ms) {}
+
+  void set_longest(std::int64_t longest_ms) { longest_ms_ = longest_ms; }
 
   struct Keys {
     std::uint64_t user = 0, address = 0, both = 0;
@@ -42,7 +45,7 @@ class Throttle {
   };
   Place& place(std::uint64_t key);
 
-  const std::int64_t longest_ms_;
+  std::atomic<std::int64_t> longest_ms_;
   const std::string secret_ = random_bytes(32);  ///< so that nobody chooses whom to share a place with
   std::mutex mutex_;
   std::vector<Place> places_;  ///< empty until somebody logs in

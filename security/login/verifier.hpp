@@ -28,6 +28,8 @@ class Verifier {
  public:
   explicit Verifier(const SecuritySettings& settings) : settings_(settings) {}
 
+  const SecuritySettings& settings() const { return settings_; }
+
   struct Question {
     Claim claim;
     AccountsRef accounts;
@@ -54,7 +56,7 @@ class Verifier {
   Verdict check_jwt(const Question& question) const;
   Verdict ask_sources(const Question& question);
 
-  const SecuritySettings& settings_;
+  const SecuritySettings settings_;
   Remembered passwords_{100'000}, sessions_{10'000};
   mutable std::mutex keys_mutex_;
   std::shared_ptr<const KeySet> keys_;

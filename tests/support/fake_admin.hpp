@@ -99,6 +99,13 @@ class FakeAdmin final : public AdminApi {
     if (probe == Probe::healthy && failing) report.checks.back().problems.emplace_back("the disk is full");
     reply(report);
   }
+  // Nodes and settings are tested with real ones.
+  void catch_up(AdminReply<std::monostate> reply) override { reply(ok); }
+  Json describe_cluster() override { return {}; }
+  void remove_node(NodeId, bool, AdminReply<Json> reply) override { reply(Json()); }
+  void make_join_token(const std::string&, std::int64_t, AdminReply<Json> reply) override { reply(Json()); }
+  Json list_settings() override { return {}; }
+  void change_settings(const SettingEdits&, bool, AdminReply<Json> reply) override { reply(Json()); }
   void accept_damage(AdminReply<std::size_t> reply) override { reply(std::size_t{3}); }
 
   void metrics(AdminReply<std::string> reply) override { reply(std::string("some_total 1\n")); }

@@ -23,7 +23,12 @@ void change_accounts(Session& session, const Call& call, std::vector<Place> Resp
     });
   };
   const bool allowed = session.access().change_accounts(
-      [results, edit = std::move(edit)](security::Accounts& accounts) -> Outcome<std::string> {
+      [results, edit = std::move(edit),
+       first = std::optional<std::vector<Place>>()](security::Accounts& accounts) mutable -> Outcome<std::string> {
+        if (first)
+          *results = *first;
+        else
+          first = *results;
         edit(accounts, *results);
         return ok;
       },

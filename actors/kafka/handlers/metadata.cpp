@@ -27,6 +27,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   const MetadataRequest request;
   const security::Rights rights = session.access().rights();
   const LeaderEpoch start_epoch = session.access().start_epoch();
+  const std::int32_t node_id = session.node_id();
   TopicList all = {};  ///< that the answer is about, or else these:
   std::vector<OpenTopic> topics = {};
   std::map<std::string, ErrorCode> missing = {};  ///< to be created, and what came of it
@@ -89,7 +90,6 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   }
 
   MetadataResponse::Topic describe(const Topic& topic) const {
-    const std::int32_t node_id = services.settings.node_id;
     MetadataResponse::Topic place;
     place.name = Text(name_within(rights.principal().tenant, topic.name).value());
     place.topic_id = topic.id;

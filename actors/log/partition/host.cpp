@@ -33,10 +33,6 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
     });
   });
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
-  services_.close_catalog = guard([this](std::function<void()> closed) {
-    request(services_.catalog, caf::infinite, CloseCatalog{})
-        .then([closed](const CatalogClosed&) { closed(); }, [closed](caf::error&) { closed(); });
-  });
   sync_regularly();
   count_memory_regularly();
   checkpoint_regularly();

@@ -73,6 +73,7 @@ std::optional<DefinitionChange> load(const Definition& stored) {
   ByteReader key(stored.key), value(stored.value);
   switch (stored.kind) {
     case DefinitionKind::account:
+    case DefinitionKind::cluster:
       return std::nullopt;
     case DefinitionKind::amqp_vhost: {
       DefineVhost vhost{stored.key.str()};

@@ -123,6 +123,7 @@ TEST_CASE("admin: paths and methods that do not exist are told apart") {
   Admin admin;
   CHECK(Admin::refusal(admin.request("GET", "/")) ==
         "404 not_found: there is no such path; there are /livez, /readyz, /healthz, /metrics, /metrics/detail, "
+        "/api/v1/cluster, /api/v1/nodes, /api/v1/settings, "
         "/api/v1/topics, /api/v1/users, /api/v1/rules, /api/v1/mosquitto, /api/vhosts, /api/definitions, "
         "/api/policies, /api/operator-policies, /api/whoami, /api/users, /api/permissions, /api/topic-permissions");
   CHECK(admin.request("GET", "/api/v1/topicsx").status == 404);

@@ -33,18 +33,19 @@ std::size_t rows_of(std::string_view section) {
 
 TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("listeners.mqtt") == field_count<ListenerSettings>());
-  CHECK(rows_of("listeners") == 5 * field_count<ListenerSettings>());
+  CHECK(rows_of("listeners") == 5 * field_count<ListenerSettings>() + rows_of("listeners.cluster"));
+  CHECK(rows_of("cluster") + rows_of("listeners.cluster") == field_count<MemberSettings>());
   CHECK(rows_of("kafka") == field_count<KafkaSettings>());
   CHECK(rows_of("mqtt") == field_count<MqttSettings>());
   CHECK(rows_of("amqp") == field_count<AmqpSettings>());
   CHECK(rows_of("limits") == field_count<LimitSettings>());
   CHECK(rows_of("security") ==
         field_count<SecuritySettings>() - 2 + field_count<JwtSettings>() + field_count<SourceSettings>());
-  CHECK(rows_of("tls") == field_count<TlsSettings>());
+  CHECK(rows_of("tls") == field_count<TlsSettings>() - 1);  // one says which section the others are of
   CHECK(rows_of("storage") == field_count<StorageSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
-  // Eight sections of their own and five listeners, then node (3), routes, log (2).
-  CHECK(field_count<Settings>() == 5 + 8 + 3 + 1 + 2);
+  // Nine sections of their own and five listeners, then node (3), routes, log (2).
+  CHECK(field_count<Settings>() == 5 + 9 + 3 + 1 + 2);
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {

@@ -65,8 +65,8 @@ TEST_CASE("a file that is not a catalog is named and left as it is") {
   }
   SECTION("a newer version's catalog") {
     fill(path);
-    sql(path, "PRAGMA user_version = 5");
-    CHECK_THAT(problem_of(path), Catch::Contains("newer version") && Catch::Contains("schema 5"));
+    sql(path, "PRAGMA user_version = 99");
+    CHECK_THAT(problem_of(path), Catch::Contains("newer version") && Catch::Contains("schema 99"));
   }
   SECTION("a directory that does not exist") {
     CHECK_THAT(problem_of(directory.file("no/such/catalog.db")), Catch::Contains("No such file"));

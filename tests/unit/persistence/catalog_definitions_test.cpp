@@ -45,6 +45,26 @@ TEST_CASE("definitions keep their order, over changes and restarts") {
   CHECK(content(*store) == "0:v= 2:b=3 2:c= 2:a=4 ");
 }
 
+TEST_CASE("definitions change only from what was expected, and followers hear only what has changed") {
+  auto store = initialized(":memory:");
+  const auto account = [](const char* value) { return put("k", value, DefinitionKind::account); };
+  const DefinitionEdit absent{DefinitionKind::account, Bytes::copy("k"), {}};
+  std::vector<Bytes> commands;
+  for (const AlterDefinitions& each : std::vector<AlterDefinitions>{{{account("1")}, {absent}},
+                                                                    {{account("lost")}, {absent}},
+                                                                    {{account("lost")}, {account("2")}},
+                                                                    {{account("undone"), put("", "")}},
+                                                                    {{account("2"), put("amqp", "")}, {account("1")}},
+                                                                    {{absent}},
+                                                                    {{account("lost")}, {account("")}}})
+    commands.push_back(encode(each));
+  const auto applied = store->apply(commands);
+  std::string heard;
+  for (const auto& each : applied->change.accounts) heard += (each.is_gone ? "-" : "+") + each.value.str();
+  CHECK(heard == "+1+2-2");
+  CHECK(applied->results[1].error == Errc::overloaded);
+}
+
 TEST_CASE("a definition of no known kind or without a key takes the whole command with it") {
   auto store = initialized(":memory:");
   REQUIRE(run(*store, AlterDefinitions{{put("a", "1")}}).error == Errc::none);

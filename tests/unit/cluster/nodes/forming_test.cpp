@@ -70,6 +70,20 @@ TEST_CASE_METHOD(ThreeNodes, "a node that ran alone grows into a cluster with al
   CHECK(await(create_topic(n3)) == Errc::none);
 }
 
+TEST_CASE_METHOD(ThreeNodes, "a change is answered when all in reach have it, and a hung disk delays only one",
+                 "[nodes]") {
+  const auto all = form();
+  run_for(1000);
+  for (int i = 0; i < 30; ++i) {
+    REQUIRE(await(create_topic(*all[i % 3])) == Errc::none);
+    for (const Machine* each : all) REQUIRE(each->directory->find(history.created.back()));
+  }
+  hang_disk(all[2]->node, true);
+  const std::int64_t began_us = world.now_us();
+  for (int i = 0; i < 10; ++i) REQUIRE(await(create_topic(*all[1])) == Errc::none);
+  CHECK(world.now_us() - began_us < 2'000'000);
+}
+
 TEST_CASE_METHOD(ThreeNodes, "all nodes follow the catalog and three or five vote", "[nodes]") {
   form();
   for (const std::size_t voters : {3, 5, 5, 5}) {

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "cluster/directory.hpp"
-#include "cluster/replicated_catalog.hpp"
+#include "unit/cluster/nodes/replicated_catalog.hpp"
 
 namespace braid::cluster::test {
 

@@ -4,8 +4,8 @@
 #include <caf/scoped_actor.hpp>
 #include <catch2/catch.hpp>
 
-#include "cluster/replicated_catalog.hpp"
 #include "runtime/node_runtime.hpp"
+#include "unit/cluster/nodes/replicated_catalog.hpp"
 #include "unit/persistence/catalog_support.hpp"
 
 namespace braid::cluster {
@@ -18,7 +18,8 @@ struct RealNode {
   ReplicatedCatalog actors;
 
   RealNode(std::size_t number, const std::vector<std::string>& seeds) {
-    ReplicaOptions options{NodeId{static_cast<std::int32_t>(number)}, seeds[number], "127.0.0.1", seeds, data.path()};
+    ReplicaOptions options{
+        NodeId{static_cast<std::int32_t>(number)}, seeds[number], "127.0.0.1", 0, seeds, data.path()};
     options.request_timeout_ms = 60'000;
     actors = spawn_replicated_catalog(runtime.loop(0), options, {spawn_directory_actor(runtime.loop(1), directory)});
     runtime.start();

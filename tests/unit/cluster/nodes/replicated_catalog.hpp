@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The catalog of a node that is one of many. Whoever changes it asks the same `CatalogActor` as on a node alone, on any
-// node; what only a cluster has is the replica's actor to answer.
+// A replica and the catalog's service in front of it, on one loop and without the rest of a node.
 #pragma once
 
 #include "cluster/catalog_service.hpp"

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Both actors live on one loop and share the replica, which ends with its own.
-#include "cluster/replicated_catalog.hpp"
+#include "unit/cluster/nodes/replicated_catalog.hpp"
 
 #include "cluster/catalog_door.hpp"
 #include "cluster/replica/catalog_replica.hpp"

@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// A node alone answers as a cluster of one.
+#include "actors/admin/node_admin.hpp"
+#include "config/check.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+using cluster::MemberAnswer;
+using cluster::MemberRequests;
+using cluster::MemberStatus;
+
+Json node_json(NodeId id, const std::string& address, const char* role, const char* state, bool has_data,
+               std::optional<std::uint64_t> index, const std::string& note) {
+  return Json::Object{{"id", id.value},
+                      {"address", address},
+                      {"role", role},
+                      {"state", state},
+                      {"has_messages", has_data},
+                      {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
+                      {"note", note}};
+}
+
+Json::Array nodes_of(const MemberStatus& status, NodeId own) {
+  const cluster::ReplicaStatus& it = status.replica;
+  const auto role_of = [&](cluster::ReplicaId id) {
+    if (it.roster.find(id) && !it.roster.is_enrolled(id)) return "leaving";
+    return id == it.leader             ? "leader"
+           : it.members.is_voter(id)   ? "voter"
+           : it.members.is_learner(id) ? "learner"
+                                       : "new";
+  };
+  std::map<NodeId, Json> nodes;
+  for (const auto& [card, standing, proposed] : it.roster.rows) {
+    const NodeId id = card.replica.node;
+    if (standing != cluster::Standing::enrolled && (nodes.contains(id) || !it.members.is_member(card.replica)))
+      continue;
+    const bool is_up = it.peers.contains(id);
+    nodes[id] =
+        node_json(id, card.address, role_of(card.replica), is_up ? "up" : "unreachable",
+                  id == status.data_node && !status.lacks_data, is_up ? std::optional(it.peers.at(id)) : std::nullopt,
+                  !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "");
+  }
+  const std::string& note = status.awaited.empty() ? it.sentence : status.awaited;
+  nodes[own] = node_json(own, status.address, role_of(it.replica), note.empty() ? "up" : "waiting",
+                         own == status.data_node && !status.lacks_data, it.catalog.applied_index, note);
+  Json::Array all;
+  for (auto& [id, node] : nodes) all.push_back(std::move(node));
+  return all;
+}
+
+Unexpected<AdminError> invalid(std::string text) {
+  return {{Errc::invalid_setting, std::move(text)}};
+}
+
+}  // namespace
+
+void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
+  const auto status = services_.member->status();
+  if (!status) return reply(ok);
+  if (services_.duty == cluster::Duty::waiting)
+    return reply(Unexpected{AdminError{Errc::not_leader, "this node does not serve yet: " + status->awaited}});
+  services_.read_barrier->wait([reply](const MemberAnswer& answer) {
+    answer.error == Errc::none ? reply(ok) : reply(Unexpected{AdminError{answer.error, answer.text}});
+  });
+}
+
+AdminError NodeAdmin::data_is_elsewhere() const {
+  const auto status = services_.member->status();
+  return {Errc::not_leader, !status->awaited.empty() ? status->awaited
+                                                     : fmt::format("node {} has the messages, and answers this",
+                                                                   status->data_node.value_or(NodeId{}).value)};
+}
+
+Json NodeAdmin::describe_cluster() {
+  const NodeId own{services_.settings.node_id};
+  const auto status = services_.member->status();
+  const auto problems = status ? status->problems() : std::vector<std::string>();
+  const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
+  return Json::Object{
+      {"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
+      {"state", !status                    ? "alone"
+                : !status->awaited.empty() ? "waiting"
+                : !leader                  ? "no majority"
+                : problems.empty()         ? "healthy"
+                                           : "degraded"},
+      {"asked", own.value},
+      {"leader", leader ? Json(leader->node.value) : Json()},
+      {"term", status ? Json(static_cast<std::int64_t>(status->replica.term.value)) : Json()},
+      {"nodes", status ? nodes_of(*status, own) : Json::Array{node_json(own, "", "leader", "up", true, {}, "")}},
+      {"problems", Json::Array(problems.begin(), problems.end())}};
+}
+
+void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {
+  if (!services_.member->status()) return reply(invalid("this node is in no cluster"));
+  const auto answered = services_.member->back_to(services_.loop, [reply, node](const MemberAnswer& answer) {
+    if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
+    reply(Json(Json::Object{{"removed", node.value}}));
+  });
+  services_.member->visit([=](MemberRequests& member) { member.remove_node(node, by_force, answered); });
+}
+
+void NodeAdmin::make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) {
+  const auto link = services_.member;
+  const auto answered = link->back_to(services_.loop, [this, reply](const MemberAnswer& answer) {
+    if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
+    reply(Json(Json::Object{{"token", answer.text}, {"address", services_.member->status()->address}}));
+  });
+  link->grow(host, [=](const MemberAnswer& grown) {
+    if (grown.error != Errc::none) return answered(grown);
+    link->visit([=](MemberRequests& member) { member.make_join_token(lifetime_ms, answered); });
+  });
+}
+
+Json NodeAdmin::list_settings() {
+  Json::Array all;
+  for (const Setting& setting : settings_table())
+    if (setting.is_shared)
+      all.push_back(
+          Json::Object{{"setting", setting.name},
+                       {"value", shown_value(setting, setting.get(services_.settings))},
+                       {"from", services_.directory.settings()->shared.contains(setting.name) ? "cluster" : "node"}});
+  return Json::Object{{"settings", std::move(all)}};
+}
+
+Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const SettingEdits& edits,
+                                                                   bool has_administrator) const {
+  SetClusterSettings command;
+  SharedSettings shared = services_.directory.settings()->shared;
+  for (auto [name, text] : edits) {
+    const Setting* setting = find_setting(name);
+    const std::string usual = setting ? shared_setting_text(*setting, setting->get({})) : "";
+    const auto value = parse_shared_setting(name, text.value_or(usual));
+    if (!value) return invalid(value.error());
+    // In a cluster no node goes back to a value of its own.
+    if (!text && services_.member->status()) text = usual;
+    shared.erase(name);
+    if (text) shared.emplace(name, *value);
+    command.edits.push_back({name, text});
+  }
+  const Settings next = in_force(shared, own_settings_);
+  const auto known = check_settings(services_.settings);
+  for (const SettingsConflict& conflict : check_settings(next))
+    if (std::none_of(known.begin(), known.end(), [&](const auto& old) { return old.setting == conflict.setting; }))
+      return invalid(conflict.setting + ": " + conflict.text);
+  if (needs_login(next) && !needs_login(services_.settings) && !has_administrator)
+    return invalid("nobody could log in: first `braid user create admin --role administrator --password-file FILE`");
+  return command;
+}
+
+}  // namespace braid

@@ -1,0 +1,37 @@
+// Braid, Apache-2.0.
+//
+// What a start puts into the catalog, alone or in a cluster.
+#pragma once
+
+#include "persistence/catalog/cluster_settings.hpp"
+#include "persistence/catalog/commands.hpp"
+#include "runtime/loop.hpp"
+#include "security/accounts.hpp"
+
+namespace braid::member {
+
+TopicId random_topic_id(Loop& loop);
+
+/// The broker's own topics. Those that are there are refused one by one, and the catalog's index moves all the same,
+/// which makes each start a new epoch.
+Bytes create_own_topics(const Settings& settings, std::uint32_t shards, Loop& loop);
+
+/// Gives the cluster this node's value of each shared setting that it has none for. Empty if there is none.
+Bytes share_settings(const Settings& own, const SharedSettings& shared);
+
+/// A user who is to be an administrator, whatever was there under that name.
+struct Administrator {
+  std::string name;
+  security::User user;
+  std::string random_password{};  ///< to be shown once; empty if somebody chose it
+
+  static Administrator with(std::string name, const std::string& password, const Settings& settings);
+  /// The one that a start with these settings makes, if it has to.
+  static std::optional<Administrator> first(const Settings& settings, const security::Accounts& accounts);
+
+  bool is_in(const security::Accounts& accounts) const;
+  /// The error is a sentence about the name.
+  Result<Bytes, std::string> command(const security::Accounts& accounts) const;
+};
+
+}  // namespace braid::member

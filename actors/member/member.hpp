@@ -1,0 +1,39 @@
+// Braid, Apache-2.0.
+//
+// A node as one of a cluster: the actor that hosts its replica of the catalog, puts there what the node owes it, and
+// says what the node is to do. It lives on a loop without clients, from before the node's start to after its end.
+#pragma once
+
+#include "actors/member/first_commands.hpp"
+#include "actors/member/node_network.hpp"
+#include "cluster/member_link.hpp"
+
+namespace braid::member {
+
+/// What a node is started from; `link` has every change behind `contents`.
+struct Handover {
+  cluster::Duty duty = cluster::Duty::waiting;
+  std::shared_ptr<cluster::MemberLink> link{};
+  CatalogContents contents{};
+};
+
+/// Callbacks run on the member's loop.
+struct MemberOptions {
+  cluster::ReplicaOptions place;
+  /// Of the node that runs now: it waits, or it has been alone.
+  cluster::Duty duty;
+  std::shared_ptr<cluster::MemberLink> link;
+  bool has_journals;
+  std::optional<Administrator> reset;  ///< whom `braid user reset` has asked for
+
+  /// The node has another duty: the one that runs is to end, and one to start from this.
+  std::function<void(Handover)> hand_over;
+  std::function<void(const Administrator&)> made_administrator;
+  /// It is no member and will be none: removed, refused, or broken.
+  std::function<void(const std::string& why)> ended;
+};
+
+/// `settings` and `network` outlive the loop's turning.
+void spawn_member(Loop& loop, const Settings& settings, NodeNetwork& network, MemberOptions options);
+
+}  // namespace braid::member

@@ -1,0 +1,109 @@
+// Braid, Apache-2.0.
+#include "actors/member/node_network.hpp"
+
+#include "codecs/tls/authority.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::member {
+namespace {
+
+constexpr std::int64_t kNodeHandshakeMs = 3000, kLogRefusalsMs = 10'000;
+
+/// A handshake that ends after its listener leads nowhere.
+struct NodeListener final : Listener {
+  std::unique_ptr<Listener> tcp;
+  std::shared_ptr<Network::Accepted> accepted;
+
+  const Address& address() const override { return tcp->address(); }
+  void pause() override { tcp->pause(); }
+  void resume() override { tcp->resume(); }
+};
+
+}  // namespace
+
+TlsSettings node_certificate_files(const Settings& settings) {
+  TlsSettings files;
+  files.certificate = settings.cluster.certificate;
+  files.key = settings.cluster.key;
+  files.client_ca = settings.cluster.ca;
+  files.reload_interval_ms = settings.tls.reload_interval_ms;
+  files.expiry_warning_ms = settings.tls.expiry_warning_ms;
+  files.is_between_nodes = true;
+  return files;
+}
+
+NodeNetwork::NodeNetwork(Loop& loop, const Settings& settings)
+    : loop_(loop),
+      trust_(settings),
+      files_(node_certificate_files(settings)),
+      acceptor_(
+          loop, [this] { return given_ ? given_->context() : trust_.context(); }, budget_, metrics_, kNodeHandshakeMs) {
+  acceptor_.log_seldom(kLogRefusalsMs);
+}
+
+Result<std::unique_ptr<NodeNetwork>, std::string> NodeNetwork::open(Loop& loop, const Settings& settings) {
+  std::unique_ptr<NodeNetwork> network(new NodeNetwork(loop, settings));
+  if (network->files_.is_set()) {
+    auto loaded = tls::load_files(network->files_);
+    if (!loaded) return Unexpected{loaded.error()};
+    network->given_.emplace(loop, network->files_, network->metrics_, std::move(*loaded));
+  } else if (const auto made = network->trust_.refresh({}, false, {}); !made) {
+    return Unexpected{made.error()};
+  }
+  const auto authority = tls::make_authority("the nodes of a Braid cluster");
+  if (!authority) return Unexpected{authority.error()};
+  network->drafted_ = {authority->certificate.text, authority->key.text};
+  return network;
+}
+
+void NodeNetwork::refresh(const cluster::Facts& facts, bool is_open) {
+  if (given_) return;
+  when_fresh([=, this] {
+    is_refreshing_ = true;
+    const auto next = std::make_shared<Trust>(trust_);
+    loop_.offload(
+        [next, facts, is_open, now = loop_.wall_clock()] {
+          if (const auto made = next->refresh(facts, is_open, now); !made)
+            BRAID_LOG_LIMITED(error, "cluster", {}, "{}", made.error());
+          tls::release_thread_state();
+        },
+        [this, next] {
+          trust_ = std::move(*next);
+          is_refreshing_ = false;
+          for (auto& work : std::exchange(behind_refresh_, {})) when_fresh(std::move(work));
+        });
+  });
+}
+
+void NodeNetwork::when_fresh(std::function<void()> work) {
+  is_refreshing_ ? behind_refresh_.push_back(std::move(work)) : work();
+}
+
+Result<std::unique_ptr<Listener>, std::string> NodeNetwork::listen(const std::string& bind, std::uint16_t port,
+                                                                   Accepted accepted) {
+  auto listener = std::make_unique<NodeListener>();
+  listener->accepted = std::make_shared<Accepted>(std::move(accepted));
+  const auto established = [weak = std::weak_ptr(listener->accepted)](std::unique_ptr<Stream> stream, Admission) {
+    if (const auto take = weak.lock()) (*take)(std::move(stream));
+  };
+  auto tcp = loop_.network().listen(bind, port, [this, established](std::unique_ptr<Stream> stream) {
+    if (const std::string ip = stream->peer().ip; gate_.admit(ip) == ConnectionGate::Verdict::admitted)
+      acceptor_.shake_hands(std::move(stream), Admission(gate_, ip), established);
+  });
+  if (!tcp) return Unexpected{"listeners.cluster: " + tcp.error()};
+  listener->tcp = std::move(*tcp);
+  return std::unique_ptr<Listener>(std::move(listener));
+}
+
+void NodeNetwork::connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) {
+  using Made = Result<std::unique_ptr<Stream>, std::string>;
+  loop_.network().connect(host, port, timeout_ms, [=, this](Made tcp) {
+    if (!tcp) return connected(std::move(tcp));
+    // Into a new connection it would take what is about to be replaced.
+    if (is_refreshing_) return when_fresh([=, this] { connect(host, port, timeout_ms, connected); });
+    const std::string hint = given_ ? "see cluster.tls on both" : trust_.hint();
+    acceptor_.greet(std::move(*tcp), given_ ? tls::Dialling{} : trust_.dialling(), hint, connected);
+  });
+}
+
+}  // namespace braid::member

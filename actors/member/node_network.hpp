@@ -1,0 +1,48 @@
+// Braid, Apache-2.0.
+//
+// The network between nodes: the loop's, behind TLS in which both ends have proved themselves. It outlives the turning
+// of its loop.
+#pragma once
+
+#include "actors/member/trust.hpp"
+#include "actors/tls/acceptor.hpp"
+
+namespace braid::member {
+
+class NodeNetwork final : public Network {
+ public:
+  /// Blocks. The error is a sentence about the files of `cluster.tls`.
+  static Result<std::unique_ptr<NodeNetwork>, std::string> open(Loop& loop, const Settings& settings);
+
+  /// For a cluster that has none yet.
+  const cluster::NodeAuthority& drafted_authority() const { return drafted_; }
+  /// `Trust::refresh`, beside the loop. Nobody is dialled meanwhile, so a node that has just read its catalog shows a
+  /// certificate.
+  void refresh(const cluster::Facts& facts, bool is_open);
+
+  Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
+                                                        Accepted accepted) override;
+  void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override;
+
+ private:
+  NodeNetwork(Loop& loop, const Settings& settings);
+  void when_fresh(std::function<void()> work);
+
+  Loop& loop_;
+  Trust trust_;
+  cluster::NodeAuthority drafted_;
+  bool is_refreshing_ = false;
+  std::vector<std::function<void()>> behind_refresh_;
+  const TlsSettings files_;
+  LoopMetrics metrics_;  ///< apart from those of clients
+  std::optional<tls::CertificateWatch> given_;
+  /// Of handshakes, which anybody can begin.
+  MemoryBudget budget_{256 << 20};
+  ConnectionGate gate_{budget_, 512, 32};
+  tls::Acceptor acceptor_;
+};
+
+/// Not set when the cluster makes its own certificates.
+TlsSettings node_certificate_files(const Settings& settings);
+
+}  // namespace braid::member

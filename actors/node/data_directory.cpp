@@ -1,0 +1,111 @@
+// Braid, Apache-2.0.
+#include "actors/node/data_directory.hpp"
+
+#include <filesystem>
+
+#include "actors/door/follower.hpp"
+#include "actors/node/broker.hpp"
+#include "cluster/facts.hpp"
+#include "cluster/storage/replica_files.hpp"
+#include "runtime/log.hpp"
+#include "runtime/node_runtime.hpp"
+#include "runtime/this_machine.hpp"
+#include "security/stored_accounts.hpp"
+
+namespace braid {
+namespace {
+
+Result<DataDirectory, std::string> lock_stopped(Disk& disk, const Settings& settings) {
+  const auto has = [&](const char* name) {
+    std::error_code error;
+    return std::filesystem::exists(settings.storage.path + name, error);
+  };
+  if (!has("/catalog.db") && !has("/catalog.log"))
+    return Unexpected{"no broker's data can be found in " + settings.storage.path + "; name it as for `braid serve`"};
+  return DataDirectory::lock(disk, settings);
+}
+
+Outcome<std::string> store_administrator(const DataDirectory& directory, const member::Administrator& administrator) {
+  const auto catalog = directory.open_catalog();
+  if (!catalog) return Unexpected{catalog.error()};
+  const auto whole = (*catalog)->load_whole();
+  if (!whole) return Unexpected{whole.error().what};
+  security::Accounts accounts;
+  if (auto read = follow_accounts(accounts, *whole); !read) return read;
+  const auto command = administrator.command(accounts);
+  if (!command) return Unexpected{command.error()};
+  if (const auto applied = (*catalog)->apply(std::vector{*command}); !applied) return Unexpected{applied.error().what};
+  return ok;
+}
+
+}  // namespace
+
+Result<DataDirectory, std::string> DataDirectory::lock(Disk& disk, const Settings& settings) {
+  const auto held = lock_directory(settings.storage.path);
+  if (!held) return Unexpected{held.error()};
+  const auto address = cluster::ReplicaFiles(disk, settings.storage.path, {}).find_address();
+  if (!address) return Unexpected{address.error().what};
+  DataDirectory directory(settings);
+  directory.lock_ = *held;
+  directory.address_ = *address;
+  return directory;
+}
+
+Result<std::unique_ptr<CatalogStore>, std::string> DataDirectory::open_catalog() const {
+  auto store =
+      CatalogStore::open({.path = settings_.storage.path + "/catalog.db", .defaults = settings_.topic_defaults});
+  if (!store) return Unexpected{store.error().what};
+  return std::move(*store);
+}
+
+Outcome<std::string> DataDirectory::note_reset(Disk& disk, const member::Administrator& administrator) const {
+  if (const auto tried = administrator.command({}); !tried) return Unexpected{tried.error()};
+  const Json note = Json::Object{{"name", administrator.name}, {"user", stored_user(administrator.user)}};
+  if (const auto written = reset_file(disk).replace({Bytes::copy(to_json(note))}); !written)
+    return Unexpected{written.error().what};
+  return ok;
+}
+
+std::optional<member::Administrator> DataDirectory::noted_reset(Disk& disk) const {
+  const auto text = reset_file(disk).read();
+  if (text && text->empty()) return std::nullopt;
+  const Json note = text ? parse_json(text->view()).value_or({}) : Json();
+  if (auto user = note.find("user") ? security::read_stored_user(*note.find("user")) : std::nullopt)
+    return member::Administrator{note.text("name"), std::move(*user)};
+  log::error("access", "{} cannot be read: run `braid user reset` again, as the broker's user",
+             reset_file(disk).path());
+  return std::nullopt;
+}
+
+void DataDirectory::forget_reset(Disk& disk) const {
+  if (const auto removed = reset_file(disk).remove(); !removed) log::error("access", "{}", removed.error().what);
+}
+
+Result<bool, std::string> reset_administrator(const Settings& settings, const std::string& name,
+                                              const std::string& password) {
+  NodeRuntime runtime({.loops = 1});
+  Disk& disk = runtime.loop(0).disk();
+  const auto directory = lock_stopped(disk, settings);
+  if (!directory) return Unexpected{directory.error()};
+  const auto wanted = member::Administrator::with(name, password, settings);
+  const auto done =
+      directory->address() ? directory->note_reset(disk, wanted) : store_administrator(*directory, wanted);
+  if (!done) return Unexpected{done.error()};
+  return directory->address().has_value();
+}
+
+Outcome<std::string> leave_lost_cluster(const Settings& settings) {
+  NodeRuntime runtime({.loops = 1});
+  Disk& disk = runtime.loop(0).disk();
+  const auto directory = lock_stopped(disk, settings);
+  if (!directory) return Unexpected{directory.error()};
+  if (!directory->address()) return Unexpected{settings.storage.path + " is in no cluster"};
+  if (const auto left = cluster::ReplicaFiles(disk, settings.storage.path, {}).secede(cluster::Facts::forget_all());
+      !left)
+    return Unexpected{left.error().what};
+  const auto reset = directory->noted_reset(disk);
+  directory->forget_reset(disk);
+  return reset ? store_administrator(*directory, *reset) : ok;
+}
+
+}  // namespace braid

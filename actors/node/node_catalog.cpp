@@ -1,0 +1,131 @@
+// Braid, Apache-2.0.
+//
+// What a node takes from the catalog, at its start and from then on: topics, settings, users, where the data is.
+#include <limits>
+
+#include "actors/admin/routes.hpp"
+#include "actors/door/follower.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/node/node.hpp"
+#include "cluster/catalog_door.hpp"
+#include "config/check.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+
+Outcome<std::string> Node::read_store() {
+  Loop& loop = *loops_.front();
+  std::vector<Bytes> commands;
+  first_start_ = !store_->state().initialized();
+  const std::uint32_t shards = first_start_ ? cluster::default_shards : store_->state().shards;
+  if (const std::string& given = settings_.cluster_id; first_start_)
+    commands.push_back(
+        encode(InitializeCatalog{given.empty() ? format_topic_id(member::random_topic_id(loop)) : given, shards}));
+  commands.push_back(member::create_own_topics(settings_, shards, loop));
+  if (const auto applied = store_->apply(commands); !applied) return Unexpected{applied.error().what};
+  auto whole = store_->load_whole();
+  if (!whole) return Unexpected{whole.error().what};
+  if (!whole->facts.empty())
+    return Unexpected{settings_.storage.path +
+                      " has a cluster's catalog.db without its catalog.votes: remove the files catalog.*, and let this "
+                      "node join again"};
+  auto amqp = store_->load_definitions();
+  if (!amqp) return Unexpected{amqp.error().what};
+  start_.contents = {std::move(*whole), store_->state(), std::move(*amqp)};
+  return ok;
+}
+
+Outcome<std::string> Node::open_catalog() {
+  if (auto read = store_ ? read_store() : ok; !read) return read;
+  const CatalogChange& whole = start_.contents.whole;
+  const CatalogState& state = start_.contents.state;
+  // Every start applies a command, so this grows with every start. Past the largest epoch it stands still, and clients
+  // don't notice restarts any more.
+  const LeaderEpoch start_epoch{static_cast<std::int32_t>(
+      std::min<std::uint64_t>(state.applied_index, std::numeric_limits<std::int32_t>::max()))};
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    services_[i]->cluster_id = state.cluster_id;
+    services_[i]->start_epoch = start_epoch;
+    follow(i, whole);
+    services_[i]->directory.apply(whole);
+  }
+  if (whole.settings) {
+    Settings own = settings_;
+    if (needs_login(own)) own.security.authentication = Authentication::required;
+    for (const std::string& sentence : overruled_settings(whole.settings->shared, own))
+      log::warning("settings", "{}", sentence);
+    if (!whole.settings->shared.empty())
+      for (const SettingsConflict& conflict : check_settings(views_.front().settings))
+        log::warning("settings", "{}: {}", conflict.setting, conflict.text);
+  }
+  return ok;
+}
+
+void Node::follow(std::size_t loop, const CatalogChange& change) {
+  LoopView& view = views_[loop];
+  Services& services = *services_[loop];
+  if (change.settings) {
+    put_in_force(change.settings->shared, settings_, view.settings);
+    view.routes = RouteTable(view.settings.routes);
+    if (loop == 0) gatehouse_.follow(view.settings.security);
+    if (!doors_.empty()) doors_[loop]->follow_settings();
+  }
+  if (change.facts.empty()) return;
+  view.facts.follow(change);
+  if (start_.duty == cluster::Duty::catalog) {
+    services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
+    services.start_epoch = services.data_elsewhere->epoch;
+  }
+  if (const auto noted = view.facts.data_node(); loop == 0 && has_data() && noted && noted->is_heir) {
+    const std::string text =
+        "this node has taken the place of the replica that had the messages: those that its own journals lack are "
+        "lost, and so are queues, sessions and offsets";
+    if (services.health->damage.report("heir " + std::to_string(noted->replica.incarnation),
+                                       {.text = text, .since_ms = services.loop.now_ms()}))
+      log::error("damage", "{}", text);
+  }
+}
+
+Outcome<std::string> Node::open_doors() {
+  const Settings& settings = views_.front().settings;
+  security::Accounts accounts;
+  if (auto read = follow_accounts(accounts, start_.contents.whole); !read) return read;
+  // In a cluster the member has seen to it.
+  if (const auto first = store_ ? member::Administrator::first(settings, accounts) : std::nullopt) {
+    const auto applied = store_->apply(std::vector{*first->command(accounts)});
+    if (!applied) return Unexpected{applied.error().what};
+    if (auto read = follow_accounts(accounts, applied->change); !read) return read;
+    first_password_ = first->random_password;
+  }
+  const std::string& chosen = settings.security.admin_password;
+  if (const auto* admin = accounts.find_user("admin");
+      accounts.ever_had_users() && !chosen.empty() && !(admin && admin->password.matches(chosen)))
+    log::warning("access",
+                 "security.admin_password is not in use: there was an administrator before; `braid user set` changes a "
+                 "password");
+  if (!needs_login(settings) && accounts.ever_had_users())
+    log::warning("access",
+                 "there are users, but who does not log in may everything; security.authentication=required ends that");
+  const auto shared = std::make_shared<const security::Accounts>(std::move(accounts));
+  for (auto& services : services_) doors_.push_back(std::make_unique<Door>(*services, gatehouse_, shared));
+  return ok;
+}
+
+CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
+  Loop& home = *loops_.front();
+  std::vector<DirectoryActor> directories;
+  for (std::size_t i = 0; i < loops_.size(); ++i)
+    directories.push_back(spawn_directory_actor(*loops_[i], services_[i]->directory,
+                                                [this, i](const CatalogChange& change) { follow(i, change); }));
+  directories.push_back(std::move(accounts));
+  start_.link->lead_to(&home);
+  std::shared_ptr<CatalogBackend> backend = start_.link;
+  if (store_) {
+    const auto growing = std::make_shared<GrowingCatalog>(open_local_catalog(home, std::move(store_)), backend);
+    growing_ = growing;
+    backend = growing;
+  }
+  return spawn_catalog_door(home, backend, std::move(directories), {.budget = &budget_});
+}
+
+}  // namespace braid

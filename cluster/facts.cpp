@@ -1,0 +1,96 @@
+// Braid, Apache-2.0.
+#include "cluster/facts.hpp"
+
+#include "config/json.hpp"
+#include "persistence/catalog/commands.hpp"
+
+namespace braid::cluster {
+namespace {
+
+using FactTexts = std::map<std::string, std::string>;
+constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
+                     *invitations_key = "invitations";
+
+std::optional<Json> read_fact(const FactTexts& texts, const char* key) {
+  if (!texts.contains(key)) return std::nullopt;
+  return parse_json(texts.at(key)).value_or({});
+}
+
+template <class Number>
+Number number_in(const Json& object, std::string_view name) {
+  const Json* member = object.find(name);
+  return static_cast<Number>(member && member->get<std::int64_t>() ? *member->get<std::int64_t>() : 0);
+}
+
+Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value) {
+  DefinitionEdit known{DefinitionKind::cluster, Bytes::copy(key), {}};
+  if (texts.contains(key)) known.value = Bytes::copy(texts.at(key));
+  return encode(AlterDefinitions{{{known.kind, known.key, Bytes::copy(to_json(value))}}, {known}});
+}
+
+}  // namespace
+
+void Facts::follow(const CatalogChange& change) {
+  if (change.is_whole) texts_.clear();
+  for (const DefinitionChange& fact : change.facts) {
+    const std::string key(fact.key.view());
+    texts_.erase(key);
+    if (!fact.is_gone) texts_.emplace(key, fact.value.view());
+  }
+}
+
+std::optional<DataNode> Facts::data_node() const {
+  const auto it = read_fact(texts_, data_node_key);
+  if (!it) return std::nullopt;
+  return DataNode{{NodeId{number_in<std::int32_t>(*it, "node")}, number_in<std::uint64_t>(*it, "incarnation")},
+                  number_in<bool>(*it, "heir")};
+}
+Bytes Facts::note(const DataNode& it) const {
+  return replace_fact(texts_, data_node_key,
+                      {{"node", it.replica.node.value},
+                       {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
+                       {"heir", std::int32_t{it.is_heir}}});
+}
+
+std::optional<KafkaEndpoints> Facts::kafka() const {
+  const auto it = read_fact(texts_, kafka_key);
+  if (!it) return std::nullopt;
+  return KafkaEndpoints{NodeId{number_in<std::int32_t>(*it, "node")},
+                        LeaderEpoch{number_in<std::int32_t>(*it, "epoch")}, it->text("plain"), it->text("tls")};
+}
+Bytes Facts::note(const KafkaEndpoints& it) const {
+  return replace_fact(texts_, kafka_key,
+                      {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}});
+}
+
+std::optional<NodeAuthority> Facts::authority() const {
+  const auto it = read_fact(texts_, authority_key);
+  if (!it) return std::nullopt;
+  return NodeAuthority{it->text("certificate"), it->text("key")};
+}
+Bytes Facts::note(const NodeAuthority& it) const {
+  return replace_fact(texts_, authority_key, {{"certificate", it.certificate}, {"key", it.key}});
+}
+
+std::vector<Invitation> Facts::invitations() const {
+  std::vector<Invitation> all;
+  if (const auto list = read_fact(texts_, invitations_key))
+    for (const Json& it : list->items("all"))
+      all.push_back({it.text("id"), it.text("secret"), number_in<std::int64_t>(it, "until")});
+  return all;
+}
+Bytes Facts::note(const std::vector<Invitation>& invitations) const {
+  Json::Array all;
+  for (const Invitation& it : invitations)
+    all.push_back(Json::Object{{"id", it.id}, {"secret", it.secret}, {"until", it.until_ms}});
+  return replace_fact(texts_, invitations_key, {{"all", std::move(all)}});
+}
+
+Bytes Facts::forget_all() {
+  AlterDefinitions command;
+  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key})
+    command.edits.push_back({DefinitionKind::cluster, Bytes::copy(key), {}});
+  return encode(command);
+}
+
+}  // namespace braid::cluster

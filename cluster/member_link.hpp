@@ -1,0 +1,121 @@
+// Braid, Apache-2.0.
+//
+// Between a node's loops and its member of the cluster (actors/member/), which has a thread of its own: neither clients
+// nor the reading of journals hold up a heartbeat. To the catalog's service this is a backend. Nothing but posted work
+// crosses it, and either end may come later, or go sooner, than the other.
+#pragma once
+
+#include <deque>
+#include <mutex>
+
+#include "cluster/catalog_backend.hpp"
+#include "cluster/facts.hpp"
+#include "cluster/replica/options.hpp"
+#include "runtime/loop.hpp"
+
+namespace braid::cluster {
+
+/// What a node does. It is started anew for another one.
+enum class Duty : std::uint8_t {
+  waiting,  ///< says on its admin port whom it waits for
+  catalog,  ///< answers from the catalog and changes it; sends Kafka's clients to the data node
+  data,     ///< has all data shards, and serves every protocol
+};
+
+struct MemberAnswer {
+  Errc error = Errc::none;
+  std::string text{};  ///< why not; or what was asked for
+};
+
+/// What can be asked of a member, on its loop.
+class MemberRequests {
+ public:
+  using Done = std::function<void(MemberAnswer)>;
+
+  virtual void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) = 0;
+  /// Read index: `done` when the node's loops have every change that anybody was told of before, on any node.
+  virtual void catch_up(Done done) = 0;
+  /// The one that has the messages only by force.
+  virtual void remove_node(NodeId node, bool by_force, Done done) = 0;
+  virtual void make_join_token(std::int64_t lifetime_ms, Done done) = 0;
+  /// The data node listens.
+  virtual void announce(KafkaEndpoints endpoints) = 0;
+  /// The node stops: nothing is to wait for a majority that is not there.
+  virtual void hurry() = 0;
+  virtual void leave(std::function<void()> left) = 0;
+
+ protected:
+  ~MemberRequests() = default;
+};
+
+struct MemberStatus {
+  ReplicaStatus replica;
+  std::string address;
+  std::optional<NodeId> data_node;
+  std::string awaited;      ///< why the node does not serve yet; empty when it does
+  bool lacks_data = false;  ///< the replica that had the messages is no more, and none has taken its place
+
+  /// What needs a person, a sentence each.
+  std::vector<std::string> problems() const;
+};
+
+class MemberLink final : public CatalogBackend, public std::enable_shared_from_this<MemberLink> {
+ public:
+  using Done = MemberRequests::Done;
+  using Visit = std::function<void(MemberRequests&)>;
+  /// Has a visit made on the member's loop; from any thread.
+  using Visitor = std::function<void(Visit)>;
+  /// Gives a node that is alone a member, which others reach at `host` (empty: as its settings say). From any thread.
+  using Grow = std::function<void(std::string host, Done)>;
+
+  explicit MemberLink(Grow grow = {}) : grow_(std::move(grow)) {}
+
+  // The node's end.
+
+  /// The loop of the catalog's service. Null before the node's loops end: nothing is posted to any of them afterwards.
+  void lead_to(Loop* home);
+  void open(Publish publish) override;
+  void apply(std::vector<Bytes> commands, Answer answer) override;
+  void close(std::function<void()> closed) override;
+
+  /// For the next node of the process.
+  std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
+  /// Null while the node is alone. These four from any thread.
+  std::shared_ptr<const MemberStatus> status() const;
+  /// Waits until there is a member.
+  void visit(Visit visit);
+  void grow(std::string host, Done done) {
+    grow_ ? grow_(std::move(host), std::move(done))
+          : done({Errc::invalid_setting, "this node has no process that could grow it"});
+  }
+  /// A callback for the member that has `done` run on that loop of the node.
+  Done back_to(Loop& loop, Done done);
+
+  // The member's end.
+
+  void connect(Visitor visitor);
+  void show(MemberStatus status);
+  /// As `Publish`. What comes before the service is open waits for it.
+  void carry(CatalogUpdate update, std::function<void()> seen);
+  /// The node at this link ends, and is not waited for any more.
+  void release();
+
+ private:
+  /// Null: to its home.
+  void post_to_node(Loop* loop, std::function<void()> work);
+  void publish_carried();
+  void note_seen();
+
+  const Grow grow_;
+  Publish publish_;                           ///< the home loop's
+  std::deque<std::function<void()>> unseen_;  ///< the member's
+
+  mutable std::mutex mutex_;  ///< for the rest
+  Loop* home_ = nullptr;
+  Visitor visitor_;
+  std::vector<Visit> early_visits_;
+  std::vector<CatalogUpdate> carried_;
+  std::shared_ptr<const MemberStatus> status_;
+};
+
+}  // namespace braid::cluster

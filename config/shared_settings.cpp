@@ -1,0 +1,69 @@
+// Braid, Apache-2.0.
+#include "config/shared_settings.hpp"
+
+#include "config/known_names.hpp"
+#include "config/load.hpp"
+
+namespace braid {
+
+Result<SettingValue, std::string> parse_shared_setting(std::string_view name, std::string_view text) {
+  const Setting* setting = find_setting(name);
+  if (!setting) return Unexpected{unknown_setting(std::string(name.substr(0, 100)))};
+  if (!setting->is_shared)
+    return Unexpected{std::string(name) + " is each node's own: change it in its file, and restart it"};
+  if (setting->kind == SettingKind::routes) {
+    const auto loaded = load_settings({{}, {}, {std::string(name) + "=" + std::string(text)}, {}});
+    if (!loaded) return Unexpected{loaded.error().front().text};
+    return setting->get(loaded->settings);
+  }
+  auto value = parse_setting(*setting, text);
+  if (!value) return Unexpected{std::string(name) + ": " + value.error()};
+  return value;
+}
+
+std::string shared_setting_text(const Setting& setting, const SettingValue& value) {
+  const auto* text = std::get_if<std::string>(&value);
+  return text ? *text : format_setting(setting, value);
+}
+
+std::string shown_value(const Setting& setting, const SettingValue& value) {
+  std::string text = shared_setting_text(setting, value);
+  return setting.is_secret && !text.empty() ? "(secret)" : text;
+}
+
+void put_in_force(const SharedSettings& shared, const Settings& own, Settings& in_force) {
+  for (const Setting& setting : settings_table()) {
+    if (!setting.is_shared) continue;
+    const auto found = shared.find(setting.name);
+    const SettingValue wanted = found == shared.end() ? setting.get(own) : found->second;
+    if (setting.get(in_force) != wanted) setting.set(in_force, wanted);
+  }
+}
+
+Settings in_force(const SharedSettings& shared, const Settings& own) {
+  Settings all = own;
+  put_in_force(shared, own, all);
+  return all;
+}
+
+TopicDefaults in_force(const SharedSettings& shared, const TopicDefaults& own) {
+  if (shared.empty()) return own;
+  constexpr std::string_view section = "topic_defaults.";
+  Settings all;
+  all.topic_defaults = own;
+  for (auto at = shared.lower_bound(section); at != shared.end() && at->first.starts_with(section); ++at)
+    find_setting(at->first)->set(all, at->second);
+  return all.topic_defaults;
+}
+
+std::vector<std::string> overruled_settings(const SharedSettings& shared, const Settings& own) {
+  std::vector<std::string> sentences;
+  for (const auto& [name, value] : shared)
+    if (const Setting& setting = *find_setting(name); setting.get(own) != value)
+      sentences.push_back(name + " is '" + shown_value(setting, value) + "' as the cluster has it, not '" +
+                          shown_value(setting, setting.get(own)) +
+                          "' as this node does; `braid settings set` changes it");
+  return sentences;
+}
+
+}  // namespace braid
