@@ -89,18 +89,21 @@ class Broker:
     def text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
-    def start(self):
+    def launch(self):
         settings = [f"storage.path={self.directory}/data", "kafka.group_initial_rebalance_delay=0ms"]
         settings += [f"listeners.{name}.port={port}" for name, port in self.ports.items()]
         settings += [f"listeners.{name}.tls_port={port}" for name, port in self.tls_ports.items()]
         arguments = [self.binary, "serve"]
         for setting in settings + self.settings:
             arguments += ["--set", setting]
-        logged = len(self.text())
+        self.logged = len(self.text())
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self):
+        self.launch()
         deadline = time.monotonic() + START_TIMEOUT_S
-        while "; ready" not in self.text()[logged:]:
+        while "; ready" not in self.text()[self.logged:]:
             if self.process.poll() is not None or time.monotonic() > deadline:
                 raise RuntimeError("the broker did not start")
             time.sleep(0.02)

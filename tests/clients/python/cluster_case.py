@@ -1,0 +1,124 @@
+# Braid, Apache-2.0.
+#
+# What the tests of a cluster share: real processes, each with ports and a directory of its own, and their operator.
+import json
+import os
+import shutil
+import signal
+import socket
+import unittest
+import urllib.error
+import urllib.request
+import warnings
+
+import launch
+from broker import HOST, eventually
+from tls_case import PATIENCE_S, run
+
+SECRET = "cluster.secret=long enough not to be guessed"
+
+
+class Node(launch.Broker):
+    def __init__(self, case, number, *settings):
+        super().__init__(os.environ["BRAID_BINARY"], [f"node.id={number}", "node.loops=2", *settings])
+        self.case, self.id, self.held_for_nodes = case, number, launch.Ports()
+        self.ports["cluster"] = self.held_for_nodes.numbers[0]
+        self.address, self.data = f"{HOST}:{self.ports['cluster']}", self.directory / "data"
+
+    def runs(self):
+        return self.process is not None and self.process.poll() is None
+
+    def tries(self, *words, **options):
+        return run(self.binary, *words, "--broker", f"{HOST}:{self.ports['http']}", env={**os.environ, **self.case.login}, **options)
+
+    def braid(self, *words, **options):
+        """The answer of a command that has to succeed."""
+        done = self.tries(*words, "-o", "json", **options)
+        self.case.assertEqual(done.returncode, 0, done.stderr)
+        return json.loads(done.stdout)
+
+    def on_data(self, *words):
+        return run(self.binary, *words, "--set", f"storage.path={self.data}")
+
+    def topics(self):
+        return {each["name"] for each in self.braid("topic", "list") if not each["internal"]}
+
+    def probe(self, path):
+        try:
+            return urllib.request.urlopen(f"http://{HOST}:{self.ports['http']}{path}", timeout=PATIENCE_S).status
+        except urllib.error.HTTPError as refusal:
+            return refusal.code
+
+    def listens(self, protocol):
+        with socket.socket() as probe:
+            return probe.connect_ex((HOST, self.ports[protocol])) == 0
+
+    def says(self, words):
+        """Since its last start."""
+        eventually(lambda: words in self.text()[self.logged:], lambda: f"node {self.id} says '{words}':\n{self.text()[-3000:]}")
+
+    def ends_with(self, words):
+        self.says(words)
+        self.case.assertEqual(self.process.wait(PATIENCE_S), 1)
+
+    def empty(self):
+        self.kill()
+        shutil.rmtree(self.data)
+
+
+class ClusterCase(unittest.TestCase):
+    def setUp(self):
+        warnings.simplefilter("ignore", ResourceWarning)
+        self.login = {}
+
+    def node(self, number, *settings):
+        node = Node(self, number, *settings)
+        self.addCleanup(self.end, node)
+        return node
+
+    def end(self, node):
+        """The last ones have no majority, and stop in order all the same."""
+        try:
+            if node.runs():
+                node.process.send_signal(signal.SIGCONT)
+                self.assertEqual(node.stop(), 0, node.text())
+            self.assertNotRegex(node.text(), "Sanitizer|runtime error|has failed")
+        finally:
+            shutil.rmtree(node.directory)
+
+    def seeds(self, *settings):
+        """Three that do not run yet; the first is the one that will form the cluster, and have the messages."""
+        nodes = sorted((self.node(number, *settings) for number in (1, 2, 3)), key=lambda node: node.address)
+        self.seed_list = "cluster.seeds=" + ",".join(node.address for node in reversed(nodes))
+        for node in nodes:
+            node.settings.append(self.seed_list)
+        return nodes
+
+    def start(self, *nodes):
+        for node in nodes:
+            node.launch()
+        for node in nodes:
+            node.says("; ready")
+        return nodes
+
+    def formed(self, *settings):
+        return self.whole(*self.start(*self.seeds(*settings)))
+
+    def whole(self, *nodes):
+        """Waits until each sees these and no others, and three of them vote."""
+        def is_whole(status):
+            voters = [each for each in status["nodes"] if each["role"] in ("leader", "voter")]
+            return (status["state"] == "healthy" and len(voters) == 3
+                    and [each["id"] for each in status["nodes"]] == sorted(node.id for node in nodes))
+
+        for node in nodes:
+            eventually(lambda: is_whole(node.braid("cluster", "status")), lambda: node.tries("cluster", "status").stdout)
+        return nodes
+
+    def kcat(self, node, *words, **options):
+        done = run("kcat", "-b", f"{HOST}:{node.ports['kafka']}", *words, **options)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def records(self, node, topic):
+        return self.kcat(node, "-C", "-e", "-q", "-t", topic).split()

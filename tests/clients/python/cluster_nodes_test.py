@@ -1,0 +1,327 @@
+# Braid, Apache-2.0.
+#
+# Real processes form a cluster, go on without one, take new ones, and refuse who does not belong (docs/cluster.md).
+import itertools
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+import time
+
+import pika
+from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer
+from kafka.admin import NewTopic
+
+import launch
+from authority import Authority
+from broker import HOST, eventually
+from cluster_case import SECRET, ClusterCase
+from secured import Mqtt
+from tls_case import PATIENCE_S, run
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+
+
+class Forming(ClusterCase):
+    def test_in_any_order_and_only_when_all_have_answered(self):
+        for order in itertools.permutations(range(3)):
+            with self.subTest(order=order):
+                nodes = self.seeds()
+                *early, last = (nodes[i] for i in order)
+                for node in early:
+                    node.launch()
+                    node.says("http on")
+                for node in early:
+                    node.says(f"waiting for {last.address}:")
+                    eventually(lambda: last.address in node.tries("node", "status").stdout)
+                    self.assertEqual((node.probe("/livez"), node.probe("/readyz")), (200, 503))
+                    for change in (["topic", "create", "early"], ["node", "remove", 1], ["cluster", "join-token"]):
+                        self.assertIn("does not serve yet", node.tries(*change).stderr)
+                last.launch()
+                for node in nodes:
+                    node.says("; ready")
+                self.whole(*nodes)
+                self.assertEqual(len({node.braid("cluster", "status")["cluster_id"] for node in nodes}), 1)
+                self.assertEqual(["forms cluster" in node.text() for node in nodes], [True, False, False])
+                self.doCleanups()
+
+    def test_two_emptied_nodes_found_nothing_and_the_third_can_go_on_alone(self):
+        one, *others = self.formed()
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        for node in others:
+            node.empty()
+        for node in others:
+            node.launch()
+        for node in others:
+            node.says("waiting for a majority")
+        eventually(lambda: one.braid("cluster", "status")["state"] == "no majority")
+        self.kcat(one, "-P", "-t", "kept", input="meanwhile")
+        self.assertIn("in use by another process", one.on_data("cluster", "recover", "--force").stderr)
+        self.assertEqual(one.stop(), 0)
+        self.assertIn("are lost", one.on_data("cluster", "recover").stderr)
+        self.assertEqual(one.on_data("cluster", "recover", "--force").returncode, 0)
+        one.settings.remove(self.seed_list)
+        one.start()
+        self.assertEqual(self.records(one, "kept"), ["before", "meanwhile"])
+        token = one.braid("cluster", "join-token")["token"]
+        for node in others:
+            node.empty()
+            node.settings.append(f"cluster.join_token={token}")
+        self.whole(one, *self.start(*others))
+
+    def test_one_node_grows_to_three_while_a_client_works(self):
+        one = self.node(1, "kafka.default_partitions=2")
+        one.start()
+        self.assertFalse(one.listens("cluster"))
+        self.assertEqual(one.braid("cluster", "status")["state"], "alone")
+        one.braid("topic", "create", "plant")
+        device, sent, over = Mqtt(one.ports["mqtt"]), [], threading.Event()
+
+        def work():
+            while not over.is_set():
+                device.publish("plant/pump", str(len(sent)))
+                sent.append(one.tries("topic", "create", f"t{len(sent)}").returncode)
+
+        worker = threading.Thread(target=work, daemon=True)
+        worker.start()
+        with socket.create_server((HOST, one.ports["cluster"])):
+            self.assertIn("is in use", one.tries("cluster", "join-token").stderr)
+        token = one.tries("cluster", "join-token").stdout.strip()
+        nodes = self.whole(one, *self.start(*(self.node(number, f"cluster.join_token={token}") for number in (2, 3))))
+        over.set()
+        worker.join()
+        self.assertEqual(set(sent), {0})
+        self.assertTrue(device.ends.empty())
+        for node in nodes:
+            node.kill()
+        self.whole(*self.start(*nodes))
+        self.assertEqual(self.records(nodes[2], "plant"), [str(i) for i in range(len(sent))])
+        self.assertEqual(len(nodes[1].topics()), len(sent) + 1)
+        self.assertEqual(nodes[2].braid("topic", "create", "late")["partitions"], 2)
+
+    def test_dev_cluster_does_what_it_says(self):
+        held = [launch.Ports() for _ in range(5)]
+        ports = " ".join(str(each.numbers[0]) for each in held)
+        output = self.node(0).log
+        with open(output, "w") as file:
+            script = subprocess.Popen([ROOT / ".ci/cluster", os.environ["BRAID_BINARY"]], stdin=subprocess.PIPE, stdout=file,
+                                      env=dict(os.environ, BRAID_FIRST_PORTS=ports), text=True)
+        self.addCleanup(script.terminate)
+        eventually(lambda: "Ctrl-C" in output.read_text(), output.read_text)
+        advice = re.findall(r"^    (.*)", output.read_text(), re.M)
+        answers = [run("sh", "-c", line) for line in advice]
+        self.assertEqual([each.returncode for each in answers], [0] * len(advice), answers)
+        self.assertIn("unreachable", answers[-1].stdout)
+        print(file=script.stdin, flush=True)
+        eventually(lambda: "healthy" in run("sh", "-c", advice[-1]).stdout, output.read_text)
+        script.terminate()
+        script.wait(PATIENCE_S)
+        self.assertNotEqual(run("sh", "-c", advice[-1]).returncode, 0)
+
+
+class GoingOn(ClusterCase):
+    def test_who_was_told_created_finds_the_topic_on_every_node(self):
+        one, two, three = nodes = self.formed()
+        for number, (maker, late) in enumerate([(two, one), (one, three), (three, two)]):
+            late.process.send_signal(signal.SIGSTOP)
+            maker.braid("topic", "create", f"t{number}")
+            late.process.send_signal(signal.SIGCONT)
+            self.assertIn(f"t{number}", late.topics())
+            self.whole(*nodes)
+        KafkaAdminClient(bootstrap_servers=f"{HOST}:{two.ports['kafka']}").create_topics([NewTopic("orders", 1, 1)])
+        for node in nodes:
+            self.assertIn('topic "orders"', self.kcat(node, "-L"))
+            self.kcat(node, "-P", "-X", "enable.idempotence=true", "-t", "orders", input="kcat")
+            KafkaProducer(bootstrap_servers=f"{HOST}:{node.ports['kafka']}").send("orders", b"python").get(PATIENCE_S)
+        group = KafkaConsumer("orders", bootstrap_servers=f"{HOST}:{three.ports['kafka']}", group_id="g", auto_offset_reset="earliest")
+        self.assertEqual([next(group).value for _ in range(6)], [b"kcat", b"python"] * 3)
+        group.close()
+        self.assertEqual([node.listens("mqtt") or node.listens("amqp") for node in nodes], [True, False, False])
+        self.assertIn(f"node {one.id} has the messages", two.tries("vhost", "list").stderr)
+        self.assertEqual([node.probe(path) for node in nodes for path in ("/healthz", "/metrics")], [200] * 6)
+
+    def test_with_each_killed_in_turn(self):
+        nodes = self.formed(SECRET)
+        self.kcat(nodes[0], "-P", "-t", "kept", input="before")
+        for dead in nodes:
+            dead.kill()
+            a, b = (node for node in nodes if node is not dead)
+            a.braid("topic", "create", f"without{dead.id}")
+            self.assertIn(f"without{dead.id}", b.topics())
+            eventually(lambda: b.probe("/healthz") == 503)
+            self.start(dead)
+            self.assertEqual(dead.topics(), a.topics())
+            self.whole(*nodes)
+        self.assertEqual(self.records(nodes[1], "kept"), ["before"])
+
+    def test_a_new_node_for_a_dead_one(self):
+        one, two, three = self.formed(SECRET)
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        two.empty()
+        self.whole(one, *self.start(two), three)
+        three.kill()
+        eventually(lambda: one.probe("/healthz") == 503)
+        self.assertIn("too few are in reach", one.tries("node", "remove", two.id).stderr)
+        two.braid("node", "remove", three.id)
+        self.assertEqual(len(two.braid("node", "list")["nodes"]), 2)
+        _, _, four = self.whole(one, two, *self.start(self.node(4, SECRET, self.seed_list)))
+        three.launch()
+        three.ends_with("was removed from the cluster")
+        two.kill()
+        four.braid("topic", "create", "later")
+        self.assertEqual(self.records(four, "kept"), ["before"])
+        self.assertEqual(four.tries("node", "remove", 9).returncode, 4)
+        self.whole(one, *self.start(two), four)
+        four.braid("node", "remove", four.id)
+        four.ends_with("was removed from the cluster")
+
+    def test_the_data_nodes_id_alone_takes_nothing_over(self):
+        one, two, three = self.formed()
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        one.kill()
+        namesake = self.node(one.id, self.seed_list)
+        namesake.launch()
+        namesake.ends_with("give this one another node.id")
+        one.data.rename(one.directory / "not mounted")
+        self.start(one)
+        self.assertFalse(one.listens("mqtt"))
+        two.says("no node has the messages")
+        one.empty()
+        (one.directory / "not mounted").rename(one.data)
+        self.whole(*self.start(one), two, three)
+        self.assertEqual(self.records(two, "kept"), ["before"])
+
+    def test_without_a_majority_amqp_goes_on_with_what_is_there(self):
+        one, *others = self.formed()
+
+        def client(exchange):
+            with pika.BlockingConnection(pika.ConnectionParameters(HOST, one.ports["amqp"])) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                channel.exchange_declare(exchange, "fanout", durable=True)
+                channel.queue_declare("work", durable=True)
+                for queue in ("work", channel.queue_declare("", exclusive=True).method.queue):
+                    channel.queue_bind(queue, exchange)
+                channel.basic_publish(exchange, "", b"job")
+                self.assertEqual(channel.basic_get("work", auto_ack=True)[2], b"job")
+
+        client("old")
+        for node in others:
+            node.kill()
+        for _ in range(2):
+            client("old")
+            self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "could not be stored", client, "new")
+        self.whole(one, *self.start(*others))
+        client("new")
+
+    def test_the_messages_are_given_up_only_by_force_and_loudly(self):
+        one, two, three = self.formed()
+        self.kcat(one, "-P", "-t", "kept", input="lost")
+        one.kill()
+        self.assertIn("--force", two.tries("node", "remove", one.id).stderr)
+        two.braid("node", "remove", one.id, "--force")
+        heir, = eventually(lambda: [node for node in (two, three) if node.text().count("; ready") == 2])
+        self.assertRegex(heir.tries("health").stderr, "lost")
+        for node in (two, three):
+            self.kcat(node, "-P", "-t", "kept", input="new")
+        self.assertEqual(self.records(two, "kept"), ["new", "new"])
+
+    def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
+        nodes, made, over = self.formed(SECRET), [], threading.Event()
+
+        def work(node):
+            for number in itertools.takewhile(lambda _: not over.is_set(), itertools.count()):
+                if node.tries("topic", "create", f"t{node.id}-{number}").returncode == 0:
+                    made.append(f"t{node.id}-{number}")
+
+        self.addCleanup(over.set)
+        workers = [threading.Thread(target=work, args=[node]) for node in nodes]
+        for worker in workers:
+            worker.start()
+        rounds = 60 if os.environ.get("BRAID_LONG") else 4
+        for _ in range(rounds):
+            victims = random.sample(nodes, random.choice([1, 1, 2, 3]))
+            for node in victims:
+                node.kill()
+                node.launch()
+            time.sleep(random.random())  # and again in the middle of their start
+            for node in victims:
+                node.kill()
+            self.start(*victims)
+            eventually(lambda before=len(made): len(made) > before + 5)
+        over.set()
+        for worker in workers:
+            worker.join()
+        for node in self.whole(*nodes):
+            self.assertEqual(set(made) - node.topics(), set())
+            self.assertNotRegex(node.text(), "put back|have lost")
+        print(f"{len(made)} topics acknowledged in {rounds} rounds")
+
+
+class Refusing(ClusterCase):
+    def test_who_cannot_prove_secret_or_token(self):
+        one, *_ = nodes = self.formed(SECRET)
+        token = one.braid("cluster", "join-token", "--valid-for", "1s")["token"]
+        for settings, sentence in [([self.seed_list], "cluster.secret is not the same"),
+                                   ([self.seed_list, "cluster.secret=another"], "cluster.secret is not the same"),
+                                   ([self.seed_list, SECRET, "node.cluster_id=other"], 'cluster "other"'),
+                                   ([f"cluster.join_token={token}"], "the join token has run out")]:
+            guest = self.node(4, *settings)
+            guest.launch()
+            guest.says(sentence)
+            self.assertEqual(guest.stop(), 0)
+            self.assertFalse((guest.data / "catalog.db").exists())
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        for _ in range(2):
+            with self.assertRaises(ssl.SSLError), context.wrap_socket(socket.create_connection((HOST, one.ports["cluster"]))) as peer:
+                peer.recv(1)
+            context.load_cert_chain(*Authority(one.directory, "stranger").issue("node 4")[:2])
+        self.whole(*nodes)
+        self.assertNotIn(SECRET.split("=")[1], one.text())
+        far = ["serve", "--check", "--set", "cluster.seeds=192.0.2.1:7400"]
+        self.assertIn("cluster.secret", one.on_data(*far).stderr)
+        self.assertEqual(one.on_data(*far, "--set", "security.authentication=off").returncode, 0)
+
+    def test_a_copied_directory_an_old_one_and_another_clusters(self):
+        one, two, three = nodes = self.formed()
+        self.assertEqual(three.stop(), 0)
+        copy = self.node(4, self.seed_list)
+        shutil.copytree(three.data, copy.data)
+        copy.launch()
+        copy.ends_with("or a copy of it")
+        self.start(three)
+        three.braid("topic", "create", "later")
+        three.empty()
+        shutil.copytree(copy.data, three.data)
+        self.start(three)
+        three.says("put back from a copy")
+        self.assertEqual(three.topics(), {"later"})
+        stranger = self.node(5)
+        stranger.start()
+        stranger.braid("cluster", "join-token")
+        stranger.kill()
+        stranger.settings.append(self.seed_list)
+        stranger.launch()
+        stranger.says("belongs to another cluster")
+        self.whole(*nodes)
+
+    def test_given_certificates_stand_in_place_of_a_secret(self):
+        nodes = self.seeds()
+        guest = self.node(4, self.seed_list)
+        ours, other = (Authority(guest.directory, name) for name in ("nodes", "other"))
+        for node in (*nodes, guest):
+            identity = (other if node is guest else ours).issue("node")
+            node.settings += [f"cluster.tls.certificate={identity.certificate}", f"cluster.tls.key={identity.key}",
+                              f"cluster.tls.ca={ours.certificate}"]
+        self.start(*nodes)
+        guest.launch()
+        nodes[0].says("certificate is refused")
+        guest.says("refuses this node's certificate")
+        self.whole(*nodes)
