@@ -134,7 +134,9 @@ std::optional<CatalogError> open_catalog_file(sqlite::Database& database, const 
     mode.reset();
   }
   if (!fresh) {
-    sqlite::Statement check(database, "PRAGMA quick_check(1)");
+    // A replica's file becomes the base of its log and other nodes' snapshot, so its indexes are held against their
+    // tables.
+    sqlite::Statement check(database, vfs ? "PRAGMA integrity_check(1)" : "PRAGMA quick_check(1)");
     if (check.step() && check.text(0) != "ok") return damaged(path, check.text(0));
     check.reset();
   }

@@ -241,6 +241,11 @@ TEST_CASE("three and five nodes keep one catalog under every fault and become wh
   }
 }
 
+TEST_CASE("damage that only an index of the catalog has gets into no log", "[nodes]") {
+  Tally tally;
+  CHECK(Chaos(4088, tally).run() == "");
+}
+
 TEST_CASE("a seed of the cluster replays", "[nodes]") {
   const auto trace_of = [](std::uint64_t seed) {
     Tally tally;
