@@ -16,7 +16,8 @@ std::span<std::uint8_t> ReceiveBuffer::writable(std::size_t min) {
     // All of it as soon as its first part has come: what nothing was written to takes no memory yet, and room that grew
     // with what is there would have it copied again and again.
     const std::size_t reserve = size() < kMaxReserveBytes ? std::min(wanted_, kMaxReserveBytes) : wanted_;
-    room = std::max(room, reserve - size());
+    // But for its own last few bytes a long frame is not copied whole.
+    room = std::max(size() > kMaxBlockBytes ? min : room, reserve - size());
   }
   if (!block_ || block_->capacity() - end_ < room) make_room(room);
   offered_ = block_->capacity() - end_;

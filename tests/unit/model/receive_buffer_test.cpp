@@ -140,6 +140,15 @@ TEST_CASE("writable yields at least what was asked for") {
   CHECK(buffer.readable() == "abc");
 }
 
+TEST_CASE("a long frame that lacks one byte stays where it is") {
+  ReceiveBuffer buffer;
+  const std::size_t total = 500'000;
+  buffer.want(total);
+  const auto room = buffer.writable();
+  buffer.commit(total - 1);
+  CHECK(buffer.writable().data() - room.data() == total - 1);
+}
+
 TEST_CASE("random reads, takes and skips keep the stream and every kept slice intact") {
   const auto seed = test_seed();
   CAPTURE(seed);
