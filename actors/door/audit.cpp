@@ -3,11 +3,11 @@
 
 #include "actors/log/services.hpp"
 #include "config/json.hpp"
+#include "model/batch_walker.hpp"
 #include "model/internal_topics.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
-#include "model/batch_walker.hpp"
 
 namespace braid {
 
