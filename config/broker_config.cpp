@@ -69,6 +69,21 @@ constexpr std::array broker_configs{
                      "kafka.max_fetch_bytes",
                      {},
                      [](const Settings& s) { return clamped(s.kafka_protocol.max_fetch_bytes); }},
+    BrokerConfigInfo{"group.consumer.heartbeat.interval.ms",
+                     ConfigType::int32,
+                     "kafka.group_consumer_heartbeat_interval",
+                     {},
+                     [](const Settings& s) {
+                       return clamped(
+                           static_cast<std::uint64_t>(s.kafka_protocol.group_consumer_heartbeat_interval_ms));
+                     }},
+    BrokerConfigInfo{"group.consumer.session.timeout.ms",
+                     ConfigType::int32,
+                     "kafka.group_consumer_session_timeout",
+                     {},
+                     [](const Settings& s) {
+                       return clamped(static_cast<std::uint64_t>(s.kafka_protocol.group_consumer_session_timeout_ms));
+                     }},
     BrokerConfigInfo{"group.initial.rebalance.delay.ms",
                      ConfigType::int32,
                      "kafka.group_initial_rebalance_delay",
@@ -153,6 +168,20 @@ constexpr std::array broker_configs{
                      "kafka.max_request_bytes",
                      {},
                      [](const Settings& s) { return clamped(s.kafka_protocol.max_request_bytes); }},
+    BrokerConfigInfo{"transaction.max.timeout.ms",
+                     ConfigType::int32,
+                     "kafka.transaction_max_timeout",
+                     {},
+                     [](const Settings& s) {
+                       return clamped(static_cast<std::uint64_t>(s.kafka_protocol.transaction_max_timeout_ms));
+                     }},
+    BrokerConfigInfo{"transactional.id.expiration.ms",
+                     ConfigType::int32,
+                     "kafka.transactional_id_expiration",
+                     {},
+                     [](const Settings& s) {
+                       return clamped(static_cast<std::uint64_t>(s.kafka_protocol.transactional_id_expiration_ms));
+                     }},
 };
 
 }  // namespace

@@ -21,6 +21,9 @@ struct ListenerSettings {
   bool enabled = true;
 };
 
+/// Durability for what has to outlive the process in any case.
+enum class DiskDurability : std::uint8_t { os, sync };
+
 struct KafkaSettings {
   std::string advertised;      ///< "host:port"; empty: the address that the client dialled
   std::string advertised_tls;  ///< the same for who came over TLS
@@ -34,6 +37,11 @@ struct KafkaSettings {
   std::int64_t group_min_session_timeout_ms = 6000;
   std::int64_t group_max_session_timeout_ms = 1800000;
   std::int32_t group_max_size = 10000;
+  std::int64_t group_consumer_session_timeout_ms = 45000;  ///< these two of groups of KIP-848
+  std::int64_t group_consumer_heartbeat_interval_ms = 5000;
+  std::int64_t transaction_max_timeout_ms = 900000;
+  std::int64_t transactional_id_expiration_ms = 7ll * 24 * 3600 * 1000;
+  DiskDurability transaction_durability = DiskDurability::sync;
   std::uint32_t offset_metadata_max_bytes = 4096;  ///< beside one committed offset
   std::int64_t offsets_retention_ms = 7ll * 24 * 3600 * 1000;
   std::int64_t quota_window_ms = 10000;

@@ -351,7 +351,8 @@ void add_kafka(std::vector<Setting>& t) {
   t.push_back(integer("kafka.max_described_partitions", BRAID_FIELD(kafka_protocol.max_described_partitions), 1,
                       1000000, "Partitions in one page of the answer to DescribeTopicPartitions."));
   t.push_back(integer("kafka.offsets_partitions", BRAID_FIELD(kafka_protocol.offsets_partitions), 1, 1000,
-                      "Partitions of the internal topic that keeps groups and offsets. Fixed at the first start."));
+                      "Partitions of the internal topics that keep groups and offsets, and transactions. Fixed when "
+                      "each is made."));
   t.push_back(duration("kafka.group_initial_rebalance_delay",
                        BRAID_FIELD(kafka_protocol.group_initial_rebalance_delay_ms), 0, 5 * minute,
                        "How long a new group waits for more members before its first rebalance."));
@@ -361,6 +362,21 @@ void add_kafka(std::vector<Setting>& t) {
                        day, "The longest session timeout that a group's member may ask for."));
   t.push_back(
       integer("kafka.group_max_size", BRAID_FIELD(kafka_protocol.group_max_size), 1, 1000000, "Members of one group."));
+  t.push_back(duration("kafka.group_consumer_session_timeout",
+                       BRAID_FIELD(kafka_protocol.group_consumer_session_timeout_ms), 100, day,
+                       "A member with `group.protocol=consumer` that says nothing for so long is out of its group."));
+  t.push_back(duration("kafka.group_consumer_heartbeat_interval",
+                       BRAID_FIELD(kafka_protocol.group_consumer_heartbeat_interval_ms), 10, hour,
+                       "How often such a member is told to ask for its partitions; three times in a session at "
+                       "least."));
+  t.push_back(duration("kafka.transaction_max_timeout", BRAID_FIELD(kafka_protocol.transaction_max_timeout_ms), 1,
+                       24 * day, "The longest `transaction.timeout.ms` that a producer may ask for."));
+  t.push_back(duration("kafka.transactional_id_expiration", BRAID_FIELD(kafka_protocol.transactional_id_expiration_ms),
+                       1000, 3650 * day, "How long a transactional id without a transaction is remembered."));
+  t.push_back(enumeration(
+      "kafka.transaction_durability", BRAID_FIELD(kafka_protocol.transaction_durability), {"os", "sync"},
+      "What holds of each step of a transaction before the next: `os` it is written, and survives the broker; `sync` "
+      "it is synced, and survives the power, after which with `os` a transaction may hang or be half committed."));
   t.push_back(size("kafka.offset_metadata_max_bytes", BRAID_FIELD(kafka_protocol.offset_metadata_max_bytes), 0, mib,
                    "What a client may attach to one committed offset."));
   t.push_back(duration("kafka.offsets_retention", BRAID_FIELD(kafka_protocol.offsets_retention_ms), minute, 3650 * day,
@@ -541,6 +557,7 @@ bool must_not_differ(std::string_view name) {
                                              "kafka.group_",
                                              "kafka.offset_metadata_max_bytes",
                                              "kafka.offsets_retention",
+                                             "kafka.transaction",
                                              "mqtt.max_subscriptions",
                                              "mqtt.max_queued_",
                                              "mqtt.max_session_expiry_s",

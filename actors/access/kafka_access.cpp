@@ -54,6 +54,41 @@ void Access::keep_visible(GroupsListed& listed) const {
     for (ListedGroup& each : listed.groups) each.group.erase(0, tenant().size() + 1);
 }
 
+std::function<bool(std::string_view)> Access::topic_filter() const {
+  return [own = rights()](std::string_view said) { return own.decide(Verb::describe, {Kind::topic, said}).allowed; };
+}
+
+OpenTransaction Access::open_transaction(Verb verb, std::string_view id) {
+  if (!allow(verb, {Kind::transactional_id, id})) return {{}, {}, ErrorCode::transactional_id_authorization_failed};
+  std::string whole = whole_name(tenant(), id);
+  if (id.empty() || whole.size() > INT16_MAX) return {{}, {}, ErrorCode::invalid_request};
+  return find_transaction(std::move(whole), ErrorCode::invalid_producer_id_mapping);
+}
+
+OpenTransaction Access::find_transaction(std::string whole, ErrorCode without_topic) const {
+  if (services_.transaction_coordinators.empty()) return {std::move(whole), {}, ErrorCode::not_coordinator};
+  const TopicRef topic = services_.directory.find(kTransactionsTopic);
+  if (!topic) return {std::move(whole), {}, without_topic};
+  const PartitionIndex index = offsets_partition(whole, static_cast<std::int32_t>(topic->partitions.size()));
+  return {std::move(whole), services_.transaction_coordinators[services_.loop_of(topic->partition(index)->shard)],
+          ErrorCode::coordinator_not_available};
+}
+
+CreateTopics Access::create_transactions_topic() const {
+  CreateTopics create;
+  NewTopic& topic = create.topics.emplace_back();
+  topic.name = kTransactionsTopic;
+  topic.partitions = services_.settings.kafka_protocol.offsets_partitions;
+  topic.internal = true;
+  topic.config = {{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"durability", "sync"}};
+  return create;
+}
+
+std::optional<Interface<Answers<WriteMarker, TransactionAnswer>>> Access::write_markers() {
+  if (!may(Verb::cluster_action, kCluster) && !allow(Verb::alter, kCluster)) return std::nullopt;
+  return services_.transaction_coordinators.at(services_.loop.index().value);
+}
+
 std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs() {
   if (!allow(Verb::describe, kCluster)) return {};
   return {services_.hosts.begin(), services_.hosts.end()};

@@ -75,6 +75,14 @@ struct OpenGroup {
   bool is_denied() const { return error == ErrorCode::group_authorization_failed; }
 };
 
+struct OpenTransaction {
+  std::string id;  ///< whole
+  std::optional<TransactionCoordinator> coordinator = {};
+  /// When there is none; invalid_producer_id_mapping while the cluster has never had a transactional producer.
+  ErrorCode error = ErrorCode::invalid_producer_id_mapping;
+  bool is_denied() const { return error == ErrorCode::transactional_id_authorization_failed; }
+};
+
 class Access final : public ConnectionAccess {
  public:
   using ConnectionAccess::ConnectionAccess;
@@ -106,6 +114,37 @@ class Access final : public ConnectionAccess {
           });
     return services_.coordinators.size();
   }
+
+  /// Whether a topic, as the client says it, is one that it may describe. Any thread may ask.
+  std::function<bool(std::string_view)> topic_filter() const;
+
+  OpenTransaction open_transaction(Verb verb, std::string_view id);
+  /// For a producer that begins: `done(OpenTransaction)`, when the coordinators' topic is there.
+  template <class Self, class Done>
+  void begin_transactions(Self* self, std::string_view id, Done done) {
+    const OpenTransaction open = open_transaction(Verb::write, id);
+    if (open.coordinator || open.error != ErrorCode::invalid_producer_id_mapping) return done(open);
+    const auto again = [this, whole = open.id, done] {
+      done(find_transaction(whole, ErrorCode::coordinator_not_available));
+    };
+    ask(
+        self, services_.catalog, create_transactions_topic(), [again](const TopicsApplied&) { again(); },
+        [again](const caf::error&) { again(); });
+  }
+  /// Asks each coordinator, and calls `done(TransactionsListed)` with all that it has: whole names, of which the client
+  /// may be told those that its `rights()` let it describe.
+  template <class Self, class Done>
+  std::size_t list_transactions(Self* self, Done done) {
+    for (const TransactionCoordinator& coordinator : services_.transaction_coordinators)
+      ask(
+          self, coordinator, ListTransactions{}, [done](TransactionsListed& listed) { done(std::move(listed)); },
+          [done](const caf::error&) { done(TransactionsListed{ErrorCode::coordinator_not_available}); });
+    return services_.transaction_coordinators.size();
+  }
+  /// Nothing unless it may alter the cluster, or act as one of its brokers.
+  std::optional<Interface<Answers<WriteMarker, TransactionAnswer>>> write_markers();
+  /// For those markers; null when there is none.
+  TopicRef find_marked_topic(std::string_view name) const { return ClientTopics(services_.directory).find(name); }
 
   /// Null when that is denied.
   const CatalogActor* change(Verb verb, const Resource& resource) {
@@ -153,6 +192,8 @@ class Access final : public ConnectionAccess {
   }
   OpenTopic open_limited(Verb verb, std::string_view name);
   void keep_visible(GroupsListed& listed) const;
+  OpenTransaction find_transaction(std::string whole, ErrorCode without_topic) const;
+  CreateTopics create_transactions_topic() const;
 };
 
 }  // namespace braid::kafka

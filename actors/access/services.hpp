@@ -6,6 +6,7 @@
 #include "actors/access/quotas.hpp"
 #include "actors/groups/interface.hpp"
 #include "actors/sessions/services.hpp"
+#include "actors/transactions/interface.hpp"
 #include "actors/vhosts/services.hpp"
 #include "cluster/read_barrier.hpp"
 
@@ -17,9 +18,10 @@ struct Services final : SessionServices, VhostServices {
         SessionServices(at, count, given, table, memory),
         VhostServices(at, count, given, table, memory) {}
 
-  std::vector<GroupCoordinator> coordinators;   ///< by loop
-  std::shared_ptr<QuotaBuckets> quota_buckets;  ///< of all loops
-  cluster::Duty duty = cluster::Duty::data;     ///< with any other there are only catalog, directory and health
+  std::vector<GroupCoordinator> coordinators;                    ///< by loop
+  std::vector<TransactionCoordinator> transaction_coordinators;  ///< likewise
+  std::shared_ptr<QuotaBuckets> quota_buckets;                   ///< of all loops
+  cluster::Duty duty = cluster::Duty::data;  ///< with any other there are only catalog, directory and health
   std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;
 };

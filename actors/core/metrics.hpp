@@ -41,6 +41,8 @@ struct LoopMetrics {
   std::uint64_t kafka_bytes_sent = 0;
   std::uint64_t kafka_produced = 0;  ///< records
   std::uint64_t kafka_fetched = 0;
+  std::uint64_t kafka_open_transactions = 0;
+  std::uint64_t kafka_commits = 0, kafka_aborts = 0, kafka_transactions_timed_out = 0;
   DurationHistogram kafka_produce, kafka_fetch, kafka_other;  ///< from a request to its answer
 
   std::uint64_t amqp_connections = 0;  ///< that are open (connection.open-ok)

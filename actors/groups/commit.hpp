@@ -9,14 +9,25 @@
 #include <vector>
 
 #include "actors/groups/coordinator.hpp"
+#include "actors/groups/offsets_records.hpp"
 
 namespace braid {
 
 struct GroupCoordinatorActor::Commit {
   CommitOffsets request;
   std::vector<kafka::ErrorCode> errors;
-  std::vector<bool> taken_back;  ///< removed since it was written
+  std::vector<bool> taken_back;            ///< not for the table: removed since it was written, or pending, or aborted
+  std::vector<PendingOffsets::Key> ended;  ///< pending no longer once this is written
+  std::uint64_t ended_before = 0;          ///< by their numbers
   Promise<OffsetsCommitted> promise;
+
+  void add_tombstones_of_ended(const PendingOffsets& pending, std::vector<StateChange>& changes) {
+    ended_before = pending.next_number();
+    for (const PendingOffsets::Key& key : ended) changes.push_back(pending_record(key, nullptr));
+  }
+  void erase_ended(PendingOffsets& pending) const {
+    for (const PendingOffsets::Key& key : ended) pending.erase(key, ended_before);
+  }
 
   void fail(kafka::ErrorCode error) {
     std::fill(errors.begin(), errors.end(), error);

@@ -21,7 +21,9 @@ namespace {
 /// them.
 constexpr std::uint64_t kShortMetadataBytes = 128;
 /// A millisecond of work or less.
-constexpr std::size_t kFetchedAtOnce = 1000;
+constexpr std::size_t kFetchedAtOnce = 1000, kEndedAtOnce = 250;
+/// Of offsets that are pending, while offsets take too much memory.
+constexpr std::uint64_t kFewPendingBytes = 1u << 20;
 
 GroupLimits group_limits(const KafkaSettings& settings) {
   GroupLimits limits;
@@ -29,6 +31,9 @@ GroupLimits group_limits(const KafkaSettings& settings) {
   limits.min_session_timeout_ms = settings.group_min_session_timeout_ms;
   limits.max_session_timeout_ms = settings.group_max_session_timeout_ms;
   limits.max_members = static_cast<std::size_t>(std::max(settings.group_max_size, 1));
+  limits.consumer_session_timeout_ms = settings.group_consumer_session_timeout_ms;
+  limits.consumer_heartbeat_interval_ms =
+      std::min(settings.group_consumer_heartbeat_interval_ms, settings.group_consumer_session_timeout_ms / 3);
   return limits;
 }
 
@@ -87,6 +92,10 @@ GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
       [this](const ListGroups&) { return list(); },
       [this](const DeleteGroup& request) { return remove(request); },
       [this](const DeleteOffsets& request) { return remove_offsets(request); },
+      [this](const EndPendingOffsets& request) { return end_pending(request); },
+      [this](const ConsumerHeartbeat& request) { return heartbeat(request); },
+      [this](const DescribeConsumers& request) { return describe(request); },
+      [this](const KeepConsumers& request) { return keep(request); },
   };
 }
 
@@ -122,15 +131,18 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
   if (entry.actor) return entry;
   shard.table.add_group(group);
   std::optional<GroupSnapshot> restored;
-  if (const OffsetTable::Group* kept = shard.table.find(group); !kept->record.empty()) {
+  const OffsetTable::Group* kept = shard.table.find(group);
+  if (!kept->record.empty()) {
     restored = decode_group(kept->record);
     // Until the group says so itself.
     entry.is.protocol_type = kept->protocol_type;
     entry.is.state = kept->has_members ? GroupState::stable : GroupState::empty;
     entry.is.occupied = kept->has_members;
+    entry.is.is_classic = kept->consumers.empty();
   }
   const auto limits = [&settings = services_.settings.kafka_protocol] { return group_limits(settings); };
-  entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, std::move(restored));
+  entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
+                                     std::move(restored), kept->consumers);
   monitor(entry.actor);
   by_actor_[entry.actor.id()] = group;
   return entry;
@@ -183,6 +195,17 @@ caf::result<GroupError> GroupCoordinatorActor::heartbeat(const GroupHeartbeat& r
   return delegate(entry->actor, request);
 }
 
+caf::result<ConsumerTold> GroupCoordinatorActor::heartbeat(const ConsumerHeartbeat& request) {
+  ConsumerTold refused;
+  Shard* shard = shard_of(request.group, refused.error);
+  if (!shard) return refused;
+  Entry* entry =
+      request.epoch == ConsumerHeartbeat::kJoins ? &open(request.group, *shard) : occupied(request.group, *shard);
+  if (!entry) return ConsumerTold{ErrorCode::unknown_member_id};
+  ++entry->sent;
+  return delegate(entry->actor, request);
+}
+
 caf::result<LeftGroup> GroupCoordinatorActor::leave(const LeaveGroup& request) {
   LeftGroup refused;
   Shard* shard = shard_of(request.group, refused.error);
@@ -220,7 +243,7 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets&
   }
   ++entry->sent;
   ask(
-      this, entry->actor, CheckCommit{request.member, request.instance, request.generation},
+      this, entry->actor, CheckCommit{{commit, &commit->request}},
       [this, shard, commit](const GroupError& checked) {
         if (checked.error != ErrorCode::none) return commit->fail(checked.error);
         store(*shard, commit);
@@ -235,24 +258,42 @@ void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit) 
   const std::uint64_t allowed = services_.settings.kafka_protocol.offset_metadata_max_bytes;
   const std::uint64_t most_metadata =
       memory_.is_full() || services_.budget.exceeded() ? std::min(allowed, kShortMetadataBytes) : allowed;
+  const ProducerId producer = commit->request.producer;
+  const bool is_pending = producer.value >= 0;
   for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
     auto& [key, committed] = commit->request.offsets[i];
     if (committed.metadata.size() > most_metadata) {
       commit->errors[i] = ErrorCode::offset_metadata_too_large;
       continue;
     }
-    if (memory_.is_full() && !shard.table.find(commit->request.group, key.topic, key.partition)) {
+    if (memory_.is_full() && (!shard.table.find(commit->request.group, key.topic, key.partition) ||
+                              (is_pending && shard.table.pending().bytes() > kFewPendingBytes))) {
       commit->errors[i] = ErrorCode::invalid_commit_offset_size;
       continue;
     }
     if (committed.committed.value < 0) committed.committed = now;
-    changes.push_back(offset_record(commit->request.group, key.topic, key.partition, committed));
+    if (!is_pending) {
+      changes.push_back(offset_record(commit->request.group, key.topic, key.partition, committed));
+      shard.table.pending().add_earlier(commit->request.group, key, producer, commit->ended);
+      continue;
+    }
+    // At once: from the group's check on nobody may take the partition over from the offset before.
+    PendingOffsets::Key pending{producer, commit->request.group, key};
+    if (!shard.table.pending().has_room_for(pending)) {
+      commit->errors[i] = ErrorCode::invalid_commit_offset_size;
+      continue;
+    }
+    changes.push_back(pending_record(pending, &committed));
+    shard.table.pending().put(std::move(pending), committed);
+    commit->taken_back[i] = true;
   }
   if (changes.empty()) return commit->promise.deliver(OffsetsCommitted{commit->errors});
+  commit->add_tombstones_of_ended(shard.table.pending(), changes);
   const auto place = shard.in_flight.insert(shard.in_flight.end(), commit);
   shard.log->put(this, std::move(changes), now, [this, &shard, commit, place](Errc result) {
     shard.in_flight.erase(place);
     const ErrorCode error = commit_error(result);
+    if (error == ErrorCode::none) commit->erase_ended(shard.table.pending());
     for (std::size_t i = 0; i < commit->errors.size(); ++i) {
       if (commit->errors[i] != ErrorCode::none) continue;
       commit->errors[i] = error;
@@ -266,10 +307,62 @@ void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit) 
   });
 }
 
+caf::result<GroupError> GroupCoordinatorActor::end_pending(const EndPendingOffsets& request) {
+  const auto shard = shards_.find(request.partition.value);
+  if (shard == shards_.end() || shard->second.state != Shard::State::ready)
+    return GroupError{ErrorCode::coordinator_load_in_progress};
+  auto promise = std::make_shared<Promise<GroupError>>(this);
+  auto later = promise->later();
+  end_some_pending(shard->second, request, std::move(promise));
+  return later;
+}
+
+/// In one write an offset is committed and no longer pending. After a crash the rest is asked for again.
+void GroupCoordinatorActor::end_some_pending(Shard& shard, const EndPendingOffsets& request,
+                                             std::shared_ptr<Promise<GroupError>> promise) {
+  const auto commit = std::make_shared<Commit>();
+  commit->request = shard.table.pending().some_of(request.producer, kEndedAtOnce);
+  const auto& offsets = commit->request.offsets;
+  if (offsets.empty()) return promise->deliver({});
+  commit->errors.assign(offsets.size(), ErrorCode::none);
+  commit->taken_back.assign(offsets.size(), request.marker == Marker::abort);
+  std::vector<StateChange> changes;
+  for (const auto& [key, committed] : offsets) {
+    commit->ended.push_back({request.producer, commit->request.group, key});
+    if (request.marker == Marker::abort) continue;
+    changes.push_back(offset_record(commit->request.group, key.topic, key.partition, committed));
+    shard.table.pending().add_earlier(commit->request.group, key, request.producer, commit->ended);
+  }
+  commit->add_tombstones_of_ended(shard.table.pending(), changes);
+  const auto place = shard.in_flight.insert(shard.in_flight.end(), commit);
+  shard.log->put(this, std::move(changes), loop().wall_clock(),
+                 [this, &shard, request, promise, commit, place](Errc result) {
+                   shard.in_flight.erase(place);
+                   if (result != Errc::none) return promise->deliver({commit_error(result)});
+                   for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
+                     const auto& [key, committed] = commit->request.offsets[i];
+                     if (!commit->taken_back[i])
+                       shard.table.commit(commit->request.group, key.topic, key.partition, committed);
+                   }
+                   commit->erase_ended(shard.table.pending());
+                   count_memory();
+                   end_some_pending(shard, request, promise);
+                   if (shard.log->snapshot_due()) snapshot(shard);
+                 });
+}
+
+CommittedOffset GroupCoordinatorActor::as_fetched(const Shard& shard, const std::string& group, const OffsetKey& key,
+                                                  const CommittedOffset* committed, bool stable_only) const {
+  CommittedOffset none;
+  none.is_unstable = stable_only && shard.table.pending().has(group, key);
+  return committed && !none.is_unstable && has_topic(key.topic, *committed) ? *committed : none;
+}
+
 /// All offsets of a group, gathered some each turn.
 struct GroupCoordinatorActor::Fetching {
   Fetching(GroupCoordinatorActor* self, std::string of) : group(std::move(of)), promise(self) {}
   const std::string group;
+  bool stable_only = false;
   OffsetKey last{"", -1};  ///< that was looked at
   OffsetsFetched offsets;
   Promise<OffsetsFetched> promise;
@@ -281,6 +374,7 @@ caf::result<OffsetsFetched> GroupCoordinatorActor::fetch(const FetchOffsets& req
   if (!shard) return fetched;
   if (request.all) {
     const auto fetching = std::make_shared<Fetching>(this, request.group);
+    fetching->stable_only = request.stable_only;
     auto later = fetching->promise.later();
     go_on_fetching(fetching);
     return later;
@@ -288,8 +382,7 @@ caf::result<OffsetsFetched> GroupCoordinatorActor::fetch(const FetchOffsets& req
   fetched.offsets.reserve(request.keys.size());
   for (const OffsetKey& key : request.keys) {
     const CommittedOffset* committed = shard->table.find(request.group, key.topic, key.partition);
-    const bool is_there = committed && has_topic(key.topic, *committed);
-    fetched.offsets.emplace_back(key, is_there ? *committed : CommittedOffset{});
+    fetched.offsets.emplace_back(key, as_fetched(*shard, request.group, key, committed, request.stable_only));
   }
   return fetched;
 }
@@ -305,7 +398,9 @@ void GroupCoordinatorActor::go_on_fetching(const std::shared_ptr<Fetching>& fetc
     for (auto at = topic->second.upper_bound(partition); at != topic->second.end(); ++at, --left) {
       if (left == 0) return loop().post(guard([this, fetching] { go_on_fetching(fetching); }));
       partition = at->first;
-      if (has_topic(name, at->second)) fetching->offsets.offsets.emplace_back(fetching->last, at->second);
+      if (has_topic(name, at->second))
+        fetching->offsets.offsets.emplace_back(
+            fetching->last, as_fetched(*shard, fetching->group, fetching->last, &at->second, fetching->stable_only));
     }
   }
   fetching->promise.deliver(std::move(fetching->offsets));

@@ -27,7 +27,8 @@
 namespace braid {
 
 using GroupCoordinatorBase =
-    GroupCoordinator::extend<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>>;
+    GroupCoordinator::extend<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>,
+                             Answers<KeepConsumers, GroupError>>;
 
 class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
  public:
@@ -91,9 +92,19 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   caf::result<OffsetsCommitted> commit(const CommitOffsets& request);
   caf::result<OffsetsFetched> fetch(const FetchOffsets& request);
   void go_on_fetching(const std::shared_ptr<Fetching>& fetching);
+  /// What a fetch is told of an offset, which may be null.
+  CommittedOffset as_fetched(const Shard& shard, const std::string& group, const OffsetKey& key,
+                             const CommittedOffset* committed, bool stable_only) const;
+  caf::result<GroupError> end_pending(const EndPendingOffsets& request);
+  void end_some_pending(Shard& shard, const EndPendingOffsets& request, std::shared_ptr<Promise<GroupError>> promise);
+  caf::result<ConsumerTold> heartbeat(const ConsumerHeartbeat& request);
 
   caf::result<GroupError> keep(const KeepGroup& request);
+  caf::result<GroupError> keep(const KeepConsumers& request);
+  /// Answered when the changes are durable.
+  caf::result<GroupError> write(Shard& shard, std::vector<StateChange> changes);
   caf::result<GroupDescription> describe(const DescribeGroup& request);
+  caf::result<ConsumersDescribed> describe(const DescribeConsumers& request);
   caf::result<GroupsListed> list();
   void go_on_listing(const std::shared_ptr<Listing>& listing);
   caf::result<GroupError> remove(const DeleteGroup& request);

@@ -24,10 +24,21 @@ caf::result<GroupDescription> GroupCoordinatorActor::describe(const DescribeGrou
     return delegate(entry->actor, request);
   }
   const OffsetTable::Group* group = shard->table.find(request.group);
-  if (!group) return description;
+  if (!group || !group->consumers.empty()) return description;
   description.state = GroupState::empty;
   description.protocol_type = group->protocol_type;
   return description;
+}
+
+caf::result<ConsumersDescribed> GroupCoordinatorActor::describe(const DescribeConsumers& request) {
+  ConsumersDescribed refused;
+  Shard* shard = shard_of(request.group, refused.error);
+  if (!shard) return refused;
+  const OffsetTable::Group* group = shard->table.find(request.group);
+  if (!group || group->consumers.empty()) return ConsumersDescribed{ErrorCode::group_id_not_found};
+  Entry& entry = open(request.group, *shard);
+  ++entry.sent;
+  return delegate(entry.actor, request);
 }
 
 /// A list of all groups that is being written, some of them each turn.
@@ -62,9 +73,11 @@ void GroupCoordinatorActor::go_on_listing(const std::shared_ptr<Listing>& listin
       const auto& [name, kept] = *group;
       if (left == 0) return loop().post(guard([this, listing] { go_on_listing(listing); }));
       if (const auto entry = groups_.find(name); entry != groups_.end())
-        listed.groups.push_back({name, entry->second.is.protocol_type, entry->second.is.state});
+        listed.groups.push_back(
+            {name, entry->second.is.protocol_type, entry->second.is.state, entry->second.is.is_classic});
       else
-        listed.groups.push_back({name, kept.protocol_type, kept.has_members ? GroupState::stable : GroupState::empty});
+        listed.groups.push_back({name, kept.protocol_type, kept.has_members ? GroupState::stable : GroupState::empty,
+                                 kept.consumers.empty()});
       listing->after = name;
     }
   }
@@ -83,6 +96,17 @@ std::vector<StateChange> GroupCoordinatorActor::take_offsets(
       commit->taken_back[i] = true;
       tombstones.push_back(offset_tombstone(group, key.topic, key.partition));
     }
+  }
+  // Or they would be back when their transactions commit.
+  PendingOffsets& pending = shard.table.pending();
+  std::vector<PendingOffsets::Key> ended;
+  for (auto line = pending.lines().lower_bound({group, {}});
+       line != pending.lines().end() && line->first.first == group; ++line)
+    if (const OffsetKey& of = line->first.second; matches(of.topic, of.partition))
+      pending.add_earlier(group, of, ProducerId{-1}, ended);
+  for (const PendingOffsets::Key& key : ended) {
+    tombstones.push_back(pending_record(key, nullptr));
+    pending.erase(key);
   }
   return tombstones;
 }

@@ -100,7 +100,7 @@ void GroupCoordinatorActor::restore_groups(Shard& shard) {
     }
     if (!group->second.has_members || known(group->first)) continue;
     open(group->first, shard);
-    work += kRestoreWork / 100 + group->second.record.size() / 128;
+    work += kRestoreWork / 100 + group->second.record.size() / 128 + 4 * group->second.consumers.size();
   }
   shard.restored.reset();
 }
@@ -125,13 +125,38 @@ caf::result<GroupError> GroupCoordinatorActor::keep(const KeepGroup& request) {
   GroupError refused;
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
-  std::vector<StateChange> changes = note_generation(*shard, request.group, request.generation, request.record);
+  return write(*shard, note_generation(*shard, request.group, request.generation, request.record));
+}
+
+caf::result<GroupError> GroupCoordinatorActor::keep(const KeepConsumers& request) {
+  GroupError refused;
+  Shard* shard = shard_of(request.group, refused.error);
+  if (!shard) return refused;
+  Generation generation;
+  generation.generation = request.epoch;
+  generation.protocol_type = kConsumerProtocol;
+  generation.since = loop().wall_clock();
+  const Bytes record = encode_group(generation);
+  shard->table.keep_group(request.group, generation, record);
+  std::vector<StateChange> changes{group_record(request.group, record)};
+  const auto add = [&](const std::string& member, const std::optional<Bytes>& encoded) {
+    shard->table.keep_consumer(request.group, member, encoded);
+    changes.push_back(member_record(request.group, member, encoded));
+  };
+  add({}, Bytes());
+  for (const auto& [member, encoded] : request.members) add(member, encoded);
+  return write(*shard, std::move(changes));
+}
+
+caf::result<GroupError> GroupCoordinatorActor::write(Shard& shard, std::vector<StateChange> changes) {
   if (changes.empty()) return GroupError{};
   auto promise = std::make_shared<Promise<GroupError>>(this);
   auto later = promise->later();
-  shard->log->put(this, std::move(changes), loop().wall_clock(), [promise](Errc error) {
+  shard.log->put(this, std::move(changes), loop().wall_clock(), [this, &shard, promise](Errc error) {
     promise->deliver(
         GroupError{error == Errc::none ? kafka::ErrorCode::none : kafka::ErrorCode::coordinator_not_available});
+    count_memory();
+    if (shard.log->snapshot_due()) snapshot(shard);
   });
   return later;
 }
@@ -141,6 +166,10 @@ std::vector<StateChange> GroupCoordinatorActor::note_generation(Shard& shard, co
   const OffsetTable::Group* last = shard.table.find(group);
   if (generation.members.empty() && (!last || (last->record.empty() && last->topics.empty()))) return {};
   std::vector<StateChange> changes;
+  if (last && !last->consumers.empty()) {  // it is a classic group again
+    changes.push_back(group_tombstone(group));
+    shard.table.forget_group(group);
+  }
   changes.push_back(group_record(group, record));
   shard.table.keep_group(group, generation, std::move(record));
   return changes;
@@ -156,10 +185,10 @@ void GroupCoordinatorActor::ended(const caf::down_msg& down) {
   kafka::ErrorCode error = kafka::ErrorCode::none;
   Shard* shard = shard_of(group, error);
   if (!shard || !shard->table.has_members(group)) return;
-  auto last = decode_group(shard->table.find(group)->record);
-  last->members.clear();
-  last->since = loop().wall_clock();
-  put(*shard, note_generation(*shard, group, *last, encode_group(*last)));
+  Generation last = decode_group(shard->table.find(group)->record).value_or(Generation{});
+  last.members.clear();
+  last.since = loop().wall_clock();
+  put(*shard, note_generation(*shard, group, last, encode_group(last)));
 }
 
 void GroupCoordinatorActor::topics_changed(const DirectoryChange& change) {

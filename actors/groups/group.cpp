@@ -50,6 +50,10 @@ std::string_view to_string(GroupState state) {
       return "Stable";
     case GroupState::dead:
       return "Dead";
+    case GroupState::assigning:
+      return "Assigning";
+    case GroupState::reconciling:
+      return "Reconciling";
   }
   return "Dead";
 }
@@ -145,8 +149,7 @@ void Group::join(JoinGroup request, GroupTicket ticket, const std::string& fresh
         return update_member(member, std::move(request), ticket, now_ms, answers);
       answers.joins.emplace_back(ticket, current_generation(member->first, false));
       return;
-    case GroupState::empty:
-    case GroupState::dead:
+    default:
       return refuse(ErrorCode::unknown_member_id);
   }
 }
@@ -286,6 +289,15 @@ std::optional<GroupSnapshot> Group::snapshot() const {
                                 {{snapshot.protocol, metadata_of(member)}},
                                 member.assignment});
   return snapshot;
+}
+
+GroupSnapshot Group::members_to_take_over() const {
+  GroupSnapshot all{generation_, protocol_type_.value_or(""), protocol_.value_or(""), leader_, {}};
+  for (const auto& [id, member] : members_)
+    if (!member.fresh)
+      all.members.push_back({id, member.instance, member.client_id, member.client_host, member.session_timeout_ms,
+                             member.rebalance_timeout_ms, member.protocols, member.assignment});
+  return all;
 }
 
 void Group::restore(GroupSnapshot snapshot, std::int64_t now_ms) {

@@ -29,11 +29,15 @@
 
 namespace braid {
 
+/// What consumers call their kind of group; the only metadata that a broker ever looks into.
+inline constexpr std::string_view kConsumerProtocol = "consumer";
+
 struct GroupLimits {
   std::int64_t initial_rebalance_delay_ms = 3000;
   std::int64_t min_session_timeout_ms = 6000;
   std::int64_t max_session_timeout_ms = 1800000;
   std::size_t max_members = 10000;
+  std::int64_t consumer_session_timeout_ms = 45000, consumer_heartbeat_interval_ms = 5000;  ///< of KIP-848
 };
 
 /// Names a request that waits for its answer; chosen by the caller, unique within the group.
@@ -74,6 +78,10 @@ class Group {
   std::optional<GroupSnapshot> snapshot() const;
   /// A group of an earlier life of the broker: all members are here, and have their whole session to say so.
   void restore(GroupSnapshot, std::int64_t now_ms);
+  /// In whatever state it is, those who have been in a generation: for a group that goes on under KIP-848.
+  GroupSnapshot members_to_take_over() const;
+  /// Everybody has to join again.
+  void rebalance(std::int64_t now_ms, GroupAnswers&);
   GroupDescription describe() const;
   /// Topics that the members subscribe to. Null when they cannot be known: no consumers, or a member whose subscription
   /// cannot be read.
@@ -99,8 +107,6 @@ class Group {
   void check_invariants() const;
 
  private:
-  /// What consumers call their kind of group; the only metadata that a broker ever looks into.
-  static constexpr std::string_view kConsumerProtocol = "consumer";
   static constexpr std::int64_t kNone = Deadlines::kNone;
   /// A member without its metadata, and an id that was handed out: names in several tables.
   static constexpr std::size_t kMemberBytes = 1024, kPendingBytes = 512, kProtocolBytes = 64;
@@ -142,7 +148,6 @@ class Group {
   void members_changed(std::int64_t now_ms, GroupAnswers&);
   void pending_gone(std::int64_t now_ms, GroupAnswers&);
 
-  void rebalance(std::int64_t now_ms, GroupAnswers&);
   void complete_join_if_ready(std::int64_t now_ms, GroupAnswers&);
   void join_deadline(std::int64_t now_ms, GroupAnswers&);
   void sync_deadline(std::int64_t now_ms, GroupAnswers&);

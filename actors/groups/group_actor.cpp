@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "actors/groups/member_id.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -18,7 +17,9 @@ constexpr std::size_t kAnswersAtOnce = 500;
 
 GroupActor::behavior_type GroupActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { asker_gone(down.source.id()); });
-  if (restored_) {
+  if (!restored_consumers_.empty()) {
+    restore_consumers();
+  } else if (restored_) {
     group_.restore(*std::exchange(restored_, std::nullopt), loop().now_ms());
     GroupAnswers none;
     settle(none);
@@ -26,37 +27,54 @@ GroupActor::behavior_type GroupActor::make_behavior() {
   return {
       [this](const JoinGroup& request) { return join(request); },
       [this](const SyncGroup& request) { return sync(request); },
-      [this](const GroupHeartbeat& request) {
+      [this](const GroupHeartbeat& request) -> caf::result<GroupError> {
         ++handled_;
+        if (consumers_) return answer_when_kept(GroupError{consumers_->heartbeat(request, loop().now_ms())});
         const GroupError answer{group_.heartbeat(request, loop().now_ms())};
         set_timer();
         return answer;
       },
       [this](const LeaveGroup& request) { return leave(request); },
-      [this](const CheckCommit& request) {
+      [this](const CheckCommit& check) {
         ++handled_;
-        const GroupError answer{
-            group_.check_commit(request.member, request.instance, request.generation, loop().now_ms())};
+        const GroupError answer{check_commit(*check.request)};
         set_timer();
         return answer;
       },
       [this](const DescribeGroup&) {
         ++handled_;
-        return group_.describe();
+        return consumers_ ? GroupDescription{} : group_.describe();
       },
       [this](const CloseIfEmpty&) {
         ++handled_;
-        if (group_.members() > 0) return GroupError{ErrorCode::non_empty_group};
+        if ((consumers_ ? consumers_->members() : group_.members()) > 0) return GroupError{ErrorCode::non_empty_group};
+        consumers_.reset();
         GroupAnswers answers;
         group_.close(answers);
         settle(answers);
         return GroupError{};
       },
       [this](const EndGroup&) { quit(); },
+      [this](const ConsumerHeartbeat& request) { return heartbeat(request); },
+      [this](const DescribeConsumers&) {
+        ++handled_;
+        return consumers_ ? consumers_->describe() : ConsumersDescribed{ErrorCode::group_id_not_found};
+      },
   };
 }
 
+ErrorCode GroupActor::check_commit(const CommitOffsets& request) {
+  const bool in_transaction = request.producer.value >= 0;
+  // Before KIP-447 a producer does not say for whom it commits.
+  if (in_transaction && request.generation < 0 && request.member.empty() && !request.instance) return ErrorCode::none;
+  if (consumers_) return consumers_->check_commit(request);
+  const ErrorCode error = group_.check_commit(request.member, request.instance, request.generation, loop().now_ms());
+  // Whoever gets the partition next waits for the transaction.
+  return in_transaction && error == ErrorCode::rebalance_in_progress ? ErrorCode::none : error;
+}
+
 void GroupActor::on_exit() {
+  consumers_.reset();
   GroupAnswers answers;
   group_.close(answers);
   settle(answers);
@@ -70,8 +88,13 @@ caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
   group_.set_limits(limits_());
   const GroupTicket ticket = ++last_ticket_;
   std::string fresh;
-  if (request.member.empty())
-    fresh = make_member_id(request.instance ? *request.instance : request.client_id, loop().random(), loop().random());
+  if (request.member.empty()) fresh = fresh_member_id(request.instance ? *request.instance : request.client_id);
+  if (consumers_ && consumers_->members() == 0 && !is_keeping_consumers_ && !is_assigning_)
+    return_to_classic({consumers_->epoch(), std::string(kConsumerProtocol), {}, {}, {}});
+  if (consumers_) {
+    consumers_->set_limits(limits_());
+    return answer_when_kept(consumers_->join(request, fresh, loop().now_ms()));
+  }
   auto later = wait(joins_, ticket, request.member.empty() ? fresh : request.member);
   GroupAnswers answers;
   group_.join(request, ticket, fresh, loop().now_ms(), answers);
@@ -81,6 +104,7 @@ caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
 
 caf::result<SyncedGroup> GroupActor::sync(const SyncGroup& request) {
   ++handled_;
+  if (consumers_) return answer_when_kept(consumers_->sync(request, loop().now_ms()));
   const GroupTicket ticket = ++last_ticket_;
   auto later = wait(syncs_, ticket, request.member);
   GroupAnswers answers;
@@ -92,6 +116,7 @@ caf::result<SyncedGroup> GroupActor::sync(const SyncGroup& request) {
 /// The last member's leave is kept before it is answered: nobody waits for it after a crash.
 caf::result<LeftGroup> GroupActor::leave(const LeaveGroup& request) {
   ++handled_;
+  if (consumers_) return answer_when_kept(consumers_->leave(request));
   GroupAnswers answers;
   LeftGroup left = group_.leave(request, loop().now_ms(), answers);
   settle(answers);
@@ -101,6 +126,7 @@ caf::result<LeftGroup> GroupActor::leave(const LeaveGroup& request) {
 }
 
 void GroupActor::settle(GroupAnswers& answers) {
+  if (consumers_) return settle_consumers();
   if (group_.state() == GroupState::dead) return deliver(answers);
   kept_memory_.set(this, kBytes + group_.bytes(), [this] { give_up_memory(); });
   tell_owner();
@@ -234,12 +260,12 @@ void GroupActor::asker_gone(caf::actor_id id) {
 }
 
 void GroupActor::give_up_memory() {
-  const std::size_t before = group_.bytes();
+  const std::size_t before = consumers_ ? consumers_->bytes() : group_.bytes();
   GroupAnswers answers;
-  group_.shrink(before / 2, loop().now_ms(), answers);
+  consumers_ ? consumers_->shrink(before / 2) : group_.shrink(before / 2, loop().now_ms(), answers);
   BRAID_LOG_LIMITED(warning, "group", {{"group", id_}},
                     "memory is short and this group kept {} bytes, more than others: members are put out, {} are left",
-                    before, group_.members());
+                    before, consumers_ ? consumers_->members() : group_.members());
   settle(answers);
 }
 
@@ -247,7 +273,7 @@ void GroupActor::give_up_memory() {
 void GroupActor::tell_owner() {
   const bool occupied = group_.members() > 0;
   const bool new_generation = group_.generation() != told_generation_;
-  if (occupied == told_.occupied && group_.state() == told_.state && !new_generation) return;
+  if (occupied == told_.occupied && group_.state() == told_.state && !new_generation && told_.is_classic) return;
   if (occupied != told_.occupied)
     log::debug("group", {{"group", id_}, {"generation", group_.generation()}}, "{}",
                occupied ? "the first member has come" : "the last member has gone");
@@ -255,6 +281,7 @@ void GroupActor::tell_owner() {
   told_.state = group_.state();
   told_.protocol_type = group_.protocol_type().value_or("");
   told_.occupied = occupied;
+  told_.is_classic = true;
   if (new_generation) {
     told_.subscribed_topics = group_.subscribed_topics();
     told_generation_ = group_.generation();
@@ -263,19 +290,19 @@ void GroupActor::tell_owner() {
 }
 
 void GroupActor::set_timer() {
-  if (group_.idle()) {
+  if (consumers_ ? consumers_->members() == 0 : group_.idle()) {
     timer_.cancel();
     idle_timer_ = after(kIdle_ms, [this] { tell(this, owner_, GroupIdle{id_, handled_}); });
     return;
   }
   idle_timer_.cancel();
-  const auto due_ms = group_.next_deadline_ms();
+  const auto due_ms = consumers_ ? consumers_->next_deadline_ms() : group_.next_deadline_ms();
   if (!due_ms) return timer_.cancel();
   if (timer_ && timer_due_ms_ <= *due_ms) return;
   timer_due_ms_ = *due_ms;
   timer_ = after(std::max<std::int64_t>(*due_ms - loop().now_ms(), 0), [this] {
     GroupAnswers answers;
-    group_.expire(loop().now_ms(), answers);
+    consumers_ ? consumers_->expire(loop().now_ms()) : group_.expire(loop().now_ms(), answers);
     settle(answers);
   });
 }

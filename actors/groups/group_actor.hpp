@@ -4,6 +4,8 @@
 // wait. It holds nothing that must survive: offsets are the coordinator's, and so is the generation that has begun,
 // which is kept before anybody learns its assignment. So it ends when nobody has been here for a while.
 //
+// A group is a classic one (group.hpp) or one of KIP-848 (consumer_group.hpp), and changes as its members do.
+//
 // Ending takes two: the actor says how many messages it has had, and the coordinator lets it go only if it sent no more
 // than that, so that no request falls between the two.
 #pragma once
@@ -18,9 +20,11 @@
 #include <variant>
 #include <vector>
 
+#include "actors/groups/consumer_group.hpp"
 #include "actors/groups/group.hpp"
 #include "actors/groups/interface.hpp"
-#include "actors/groups/offsets_records.hpp"
+#include "actors/groups/member_id.hpp"
+#include "actors/groups/offset_table.hpp"
 #include "runtime/memory_budget.hpp"
 #include "runtime/pinned.hpp"
 
@@ -28,9 +32,7 @@ namespace braid {
 
 /// May this member commit offsets? Answered with the error for all of them.
 struct CheckCommit {
-  std::string member;
-  std::optional<std::string> instance;
-  std::int32_t generation = -1;
+  std::shared_ptr<const CommitOffsets> request;
 };
 /// Ends the group if it has no members, else it is not empty. After a good answer it takes nothing more.
 struct CloseIfEmpty {};
@@ -40,7 +42,8 @@ struct EndGroup {};
 using GroupActorHandle =
     Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>, Answers<GroupHeartbeat, GroupError>,
               Answers<LeaveGroup, LeftGroup>, Answers<CheckCommit, GroupError>,
-              Answers<DescribeGroup, GroupDescription>, Answers<CloseIfEmpty, GroupError>, Takes<EndGroup>>;
+              Answers<DescribeGroup, GroupDescription>, Answers<CloseIfEmpty, GroupError>, Takes<EndGroup>,
+              Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>>;
 
 /// To the coordinator: the group has been without members for a while; it has handled so many messages.
 struct GroupIdle {
@@ -53,6 +56,7 @@ struct GroupChanged {
   GroupState state = GroupState::empty;
   std::string protocol_type;
   bool occupied = false;  ///< has members
+  bool is_classic = true;
   /// What they subscribe to; null when that is not known.
   std::shared_ptr<const TopicNames> subscribed_topics;
 };
@@ -62,7 +66,14 @@ struct KeepGroup {
   Generation generation;  ///< of its members one, or none
   Bytes record;           ///< all of it
 };
-using GroupOwner = Interface<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>>;
+/// The same of a group of KIP-848, for the members that have changed.
+struct KeepConsumers {
+  std::string group;
+  std::int32_t epoch = 0;
+  ConsumerChanges members;
+};
+using GroupOwner = Interface<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>,
+                             Answers<KeepConsumers, GroupError>>;
 
 class GroupActor : public Pinned<GroupActorHandle::base> {
  public:
@@ -70,16 +81,19 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   /// Of an actor without members.
   static constexpr std::size_t kBytes = 2048;
 
-  /// `restored`: the generation that was kept last.
+  /// `restored`: the generation that was kept last; with `consumers` it is the epoch of those.
   GroupActor(caf::actor_config& config, Loop& loop, std::string id, std::function<GroupLimits()> limits,
-             GroupOwner owner, MemoryBudget& budget, std::optional<GroupSnapshot> restored)
+             GroupOwner owner, MemoryBudget& budget, const Directory& directory, std::optional<GroupSnapshot> restored,
+             OffsetTable::Consumers consumers)
       : Pinned(config, loop),
         id_(std::move(id)),
         limits_(std::move(limits)),
         group_(limits_()),
         owner_(std::move(owner)),
         kept_memory_(budget),
-        restored_(std::move(restored)) {}
+        directory_(directory),
+        restored_(std::move(restored)),
+        restored_consumers_(std::move(consumers)) {}
   const char* name() const override { return "group"; }
   void on_exit() override;
 
@@ -122,13 +136,46 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   void asker_gone(caf::actor_id asker);
   /// Memory is short, and this group keeps most of it.
   void give_up_memory();
+  kafka::ErrorCode check_commit(const CommitOffsets& request);
+  std::string fresh_member_id(std::string_view prefix) {
+    return make_member_id(prefix, loop().random(), loop().random());
+  }
+
+  // group_actor_consumers.cpp
+  void restore_consumers();
+  caf::result<ConsumerTold> heartbeat(const ConsumerHeartbeat& request);
+  /// With an error when the classic group has to stay one.
+  ConsumerTold leave_classic(const std::string& tenant);
+  void return_to_classic(GroupSnapshot snapshot);
+  /// What `settle` is for a classic group.
+  void settle_consumers();
+  void keep_consumers();
+  void assign_elsewhere(AssignmentInput input);
+  /// Settles, and gives the answer when all that has changed so far is durable.
+  template <class Answer>
+  caf::result<Answer> answer_when_kept(Answer answer) {
+    settle_consumers();
+    if (!is_keeping_consumers_) return answer;
+    const auto promise = std::make_shared<Promise<Answer>>(this);
+    (unkept_ ? after_next_keep_ : after_keep_).push_back([promise, answer](kafka::ErrorCode error) mutable {
+      if (error != kafka::ErrorCode::none) answer = {}, answer.error = error;
+      promise->deliver(std::move(answer));
+    });
+    return promise->later();
+  }
 
   std::string id_;
   const std::function<GroupLimits()> limits_;  ///< as they are now
   Group group_;
   GroupOwner owner_;
   KeptMemory kept_memory_;
+  const Directory& directory_;
   std::optional<GroupSnapshot> restored_;
+  OffsetTable::Consumers restored_consumers_;
+  std::unique_ptr<ConsumerGroup> consumers_;  ///< while it is there `group_` is empty, and is asked nothing
+  std::optional<ConsumerChanges> unkept_;
+  bool is_keeping_consumers_ = false, is_assigning_ = false;
+  std::vector<std::function<void(kafka::ErrorCode)>> after_keep_, after_next_keep_;
   std::uint64_t kept_version_ = 0;  ///< that the coordinator has, or is about to have
   bool keeping_ = false;
   std::vector<std::pair<Promise<LeftGroup>, LeftGroup>> leaves_;  ///< not answered before the generation is kept
@@ -153,5 +200,6 @@ BRAID_MESSAGE(braid::CheckCommit)
 BRAID_MESSAGE(braid::EndGroup)
 BRAID_MESSAGE(braid::GroupIdle)
 BRAID_MESSAGE(braid::KeepGroup)
+BRAID_MESSAGE(braid::KeepConsumers)
 BRAID_MESSAGE(braid::GroupChanged)
 BRAID_MESSAGE(braid::CloseIfEmpty)

@@ -4,16 +4,19 @@
 // there; it starts an actor per group. What the messages mean: `messages.hpp`.
 #pragma once
 
+#include "actors/groups/consumer_messages.hpp"
 #include "actors/groups/messages.hpp"
 #include "runtime/spelling.hpp"
 
 namespace braid {
 
-using GroupCoordinator = Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>,
-                                   Answers<GroupHeartbeat, GroupError>, Answers<LeaveGroup, LeftGroup>,
-                                   Answers<CommitOffsets, OffsetsCommitted>, Answers<FetchOffsets, OffsetsFetched>,
-                                   Answers<DescribeGroup, GroupDescription>, Answers<ListGroups, GroupsListed>,
-                                   Answers<DeleteGroup, GroupError>, Answers<DeleteOffsets, OffsetsDeleted>>;
+using GroupCoordinator =
+    Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>, Answers<GroupHeartbeat, GroupError>,
+              Answers<LeaveGroup, LeftGroup>, Answers<CommitOffsets, OffsetsCommitted>,
+              Answers<FetchOffsets, OffsetsFetched>, Answers<DescribeGroup, GroupDescription>,
+              Answers<ListGroups, GroupsListed>, Answers<DeleteGroup, GroupError>,
+              Answers<DeleteOffsets, OffsetsDeleted>, Answers<EndPendingOffsets, GroupError>,
+              Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>>;
 
 }  // namespace braid
 
@@ -36,3 +39,8 @@ BRAID_MESSAGE(braid::DeleteGroup)
 BRAID_MESSAGE(braid::DeleteOffsets)
 BRAID_MESSAGE(braid::OffsetsDeleted)
 BRAID_MESSAGE(braid::GroupError)
+BRAID_MESSAGE(braid::EndPendingOffsets)
+BRAID_MESSAGE(braid::ConsumerHeartbeat)
+BRAID_MESSAGE(braid::ConsumerTold)
+BRAID_MESSAGE(braid::DescribeConsumers)
+BRAID_MESSAGE(braid::ConsumersDescribed)

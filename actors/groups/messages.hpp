@@ -16,10 +16,20 @@
 #include "codecs/kafka/errors.hpp"
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
+#include "model/transaction_marker.hpp"
 
 namespace braid {
 
-enum class GroupState : std::uint8_t { empty, preparing_rebalance, completing_rebalance, stable, dead };
+/// A classic group prepares and completes rebalances; one of KIP-848 assigns and reconciles.
+enum class GroupState : std::uint8_t {
+  empty,
+  preparing_rebalance,
+  completing_rebalance,
+  stable,
+  dead,
+  assigning,
+  reconciling
+};
 /// Kafka's name of the state: "PreparingRebalance".
 std::string_view to_string(GroupState);
 
@@ -34,6 +44,7 @@ struct JoinGroup {
   std::vector<GroupProtocol> protocols;
   bool requires_known_member = false;     ///< JoinGroup v4+: a first join gets MEMBER_ID_REQUIRED (KIP-394)
   bool supports_skip_assignment = false;  ///< v9, KIP-814
+  std::string tenant = {};                ///< within which the member names topics
 };
 struct GroupMember {
   std::string member;
@@ -86,14 +97,23 @@ struct CommittedOffset {
   LeaderEpoch leader_epoch{-1};
   std::string metadata;
   Timestamp committed{-1};
-  Timestamp expires{-1};  ///< asked for by the client (OffsetCommit v2 to v4); -1: by the broker's rule
-  TopicId topic_id;       ///< of the topic that the offset was committed for; another one of that name has none
+  Timestamp expires{-1};     ///< asked for by the client (OffsetCommit v2 to v4); -1: by the broker's rule
+  TopicId topic_id;          ///< of the topic that the offset was committed for; another one of that name has none
+  bool is_unstable = false;  ///< in an answer, in the place of an offset: a transaction is about to change it
 };
 struct CommitOffsets {
   std::string group, member;
   std::optional<std::string> instance;
   std::int32_t generation = -1;
   std::vector<std::pair<OffsetKey, CommittedOffset>> offsets;
+  bool knows_member_epochs = true;  ///< `generation` may be one (OffsetCommit v9)
+  ProducerId producer{-1};          ///< whose transaction they are part of: they are pending until it ends
+};
+/// The producer's transaction has ended, for the groups of this partition of `__consumer_offsets`.
+struct EndPendingOffsets {
+  PartitionIndex partition;
+  ProducerId producer;
+  Marker marker = Marker::abort;
 };
 struct OffsetsCommitted {
   std::vector<kafka::ErrorCode> errors;  ///< in the request's order
@@ -102,6 +122,7 @@ struct FetchOffsets {
   std::string group;
   bool all = false;
   std::vector<OffsetKey> keys;
+  bool stable_only = false;
 };
 struct OffsetsFetched {
   kafka::ErrorCode error = kafka::ErrorCode::none;
@@ -147,6 +168,7 @@ struct ListGroups {};
 struct ListedGroup {
   std::string group, protocol_type;
   GroupState state = GroupState::empty;
+  bool is_classic = true;
 };
 struct GroupsListed {
   kafka::ErrorCode error = kafka::ErrorCode::none;

@@ -8,12 +8,22 @@ namespace braid {
 namespace {
 /// A millisecond of work or less.
 constexpr std::size_t kSweepOffsets = 4000;
+
+std::uint64_t bytes_of_consumer(const OffsetTable::Consumers::value_type& consumer) {
+  return 128 + consumer.first.size() + consumer.second.pinned();
+}
+bool has_consumers(const OffsetTable::Group& group) {
+  return !group.consumers.empty() && !group.consumers.rbegin()->first.empty();
+}
 }  // namespace
 
 bool OffsetTable::apply(const Bytes& key, const std::optional<Bytes>& value) {
   const OffsetsRecord record = read_offsets_record(key, value);
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    if (offset->committed)
+    if (offset->producer.value >= 0) {
+      const PendingOffsets::Key of{offset->producer, offset->group, {offset->topic, offset->partition}};
+      offset->committed ? pending_.put(of, *offset->committed) : pending_.erase(of);
+    } else if (offset->committed)
       commit(offset->group, offset->topic, offset->partition, *offset->committed);
     else
       remove(offset->group, offset->topic, offset->partition);
@@ -26,7 +36,9 @@ bool OffsetTable::apply(const Bytes& key, const std::optional<Bytes>& value) {
       forget_group(group->group);
     return true;
   }
-  return false;
+  const auto* member = std::get_if<MemberRecord>(&record);
+  if (member) keep_consumer(member->group, member->member, value);
+  return member != nullptr;
 }
 
 OffsetTable::Group& OffsetTable::add(const std::string& name) {
@@ -36,6 +48,7 @@ OffsetTable::Group& OffsetTable::add(const std::string& name) {
 }
 
 OffsetTable::Groups::iterator OffsetTable::erase(Groups::iterator group) {
+  forget_consumers(group->second);
   bytes_ -= kGroupBytes + group->first.size() + group->second.record.pinned();
   return groups_.erase(group);
 }
@@ -69,7 +82,7 @@ void OffsetTable::remove(std::string_view name, std::string_view topic, std::int
   if (offsets == group->second.topics.end()) return;
   erase_matching(group->second, offsets,
                  [&](std::int32_t index, const CommittedOffset&) { return index == partition; });
-  if (group->second.topics.empty() && group->second.record.empty()) erase(group);
+  if (group->second.topics.empty() && group->second.record.empty() && group->second.consumers.empty()) erase(group);
 }
 
 const OffsetTable::Group* OffsetTable::find(std::string_view group) const {
@@ -96,15 +109,32 @@ void OffsetTable::keep_group(const std::string& name, const Generation& generati
   record = record.compact();
   bytes_ += record.pinned() - group.record.pinned();
   group.record = std::move(record);
-  group.has_members = !generation.members.empty();
+  if (!generation.members.empty()) forget_consumers(group);
+  group.has_members = !generation.members.empty() || has_consumers(group);
   group.protocol_type = generation.protocol_type;
   group.since = generation.since;
+}
+
+void OffsetTable::keep_consumer(const std::string& name, const std::string& member,
+                                const std::optional<Bytes>& record) {
+  Group& group = add(name);
+  if (const auto old = group.consumers.find(member); old != group.consumers.end()) {
+    bytes_ -= bytes_of_consumer(*old);
+    group.consumers.erase(old);
+  }
+  if (record) bytes_ += bytes_of_consumer(*group.consumers.emplace(member, record->compact()).first);
+  group.has_members = has_consumers(group);
+}
+
+void OffsetTable::forget_consumers(Group& group) {
+  for (const auto& consumer : std::exchange(group.consumers, {})) bytes_ -= bytes_of_consumer(consumer);
 }
 
 void OffsetTable::forget_group(std::string_view name) {
   const auto group = groups_.find(name);
   if (group == groups_.end()) return;
   if (group->second.topics.empty()) return void(erase(group));
+  forget_consumers(group->second);
   bytes_ -= group->second.record.pinned();
   auto topics = std::move(group->second.topics);
   group->second = Group();
@@ -154,6 +184,20 @@ bool OffsetTable::sweep(Place& place, const Rules& rules, std::vector<StateChang
 }
 
 bool OffsetTable::add_live(Place& place, StateSlice& slice) const {
+  if (!place.pending && add_live_groups(place, slice)) return true;
+  if (!place.pending) place.pending.emplace();
+  for (auto line = pending_.lines().upper_bound(*place.pending); line != pending_.lines().end(); ++line) {
+    if (slice.is_full()) return true;
+    for (const auto& [number, producer] : line->second) {
+      const PendingOffsets::Key key{producer, line->first.first, line->first.second};
+      slice.add(pending_record(key, &pending_.at(key)));
+    }
+    place.pending = line->first;
+  }
+  return false;
+}
+
+bool OffsetTable::add_live_groups(Place& place, StateSlice& slice) const {
   for (auto group = groups_.lower_bound(place.group); group != groups_.end(); ++group) {
     const auto& [name, state] = *group;
     if (name != place.group) place = {name, {}};
@@ -162,6 +206,12 @@ bool OffsetTable::add_live(Place& place, StateSlice& slice) const {
       slice.add(group_record(name, state.record));
     }
     place.past_record = true;
+    for (auto at = place.consumer ? state.consumers.upper_bound(*place.consumer) : state.consumers.begin();
+         at != state.consumers.end(); ++at) {
+      if (slice.is_full()) return true;
+      slice.add(member_record(name, at->first, at->second));
+      place.consumer = at->first;
+    }
     for (auto topic = state.topics.lower_bound(place.topic); topic != state.topics.end(); ++topic) {
       if (topic->first != place.topic) place.topic = topic->first, place.partition = -1;
       for (auto at = topic->second.upper_bound(place.partition); at != topic->second.end(); ++at) {

@@ -26,8 +26,11 @@ class OffsetTable {
  public:
   using Offsets = std::map<std::int32_t, CommittedOffset>;  ///< by partition
   using Topics = std::map<std::string, Offsets, std::less<>>;
+  /// Of a group of KIP-848, encoded, by their ids. One without an id says that the group is of that kind.
+  using Consumers = std::map<std::string, Bytes, std::less<>>;
   struct Group {
     Topics topics;
+    Consumers consumers;
     Bytes record;  ///< of the last generation, encoded; empty when the group never had members
     bool has_members = false;
     std::string protocol_type;
@@ -38,6 +41,8 @@ class OffsetTable {
     std::string group, topic;
     std::int32_t partition = -1;
     bool past_record = false;
+    std::optional<std::string> consumer = {};               ///< the last one that was met
+    std::optional<PendingOffsets::Partition> pending = {};  ///< likewise, behind all groups
   };
 
   /// Takes a record of the log in; false when it is not one that we know.
@@ -51,12 +56,16 @@ class OffsetTable {
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   bool has_members(std::string_view group) const;
   /// Memory that it takes, about.
-  std::uint64_t bytes() const { return bytes_; }
+  std::uint64_t bytes() const { return bytes_ + pending_.bytes(); }
+  PendingOffsets& pending() { return pending_; }
+  const PendingOffsets& pending() const { return pending_; }
 
   /// Somebody joins it: it is known from now on, whatever becomes of it.
   void add_group(const std::string& group) { add(group); }
   /// The group has begun this generation, or is empty. `record` is the same, encoded.
   void keep_group(const std::string& group, const Generation& generation, Bytes record);
+  /// Without a record the member has gone.
+  void keep_consumer(const std::string& group, const std::string& member, const std::optional<Bytes>& record);
   /// Its offsets stay.
   void forget_group(std::string_view group);
 
@@ -83,11 +92,14 @@ class OffsetTable {
   static std::uint64_t bytes_of(const CommittedOffset& committed) { return kOffsetBytes + committed.metadata.size(); }
   Group& add(const std::string& group);
   Groups::iterator erase(Groups::iterator group);
+  void forget_consumers(Group& group);
+  bool add_live_groups(Place& place, StateSlice& slice) const;
   /// Takes the partitions that match out of a topic, and the topic when none is left; returns the topic behind it.
   template <class Matches>
   Topics::iterator erase_matching(Group& group, Topics::iterator topic, Matches matches);
 
   Groups groups_;
+  PendingOffsets pending_;
   std::uint64_t bytes_ = 0;
 };
 

@@ -11,7 +11,7 @@ namespace braid {
 
 namespace {
 
-constexpr std::int16_t kOffsetKey = 1, kGroupKey = 2;
+constexpr std::int16_t kOffsetKey = 1, kGroupKey = 2, kPendingKey = 1000, kMemberKey = 1001;
 constexpr std::int16_t kOffsetValueVersion = 4, kGroupValueVersion = 3;
 /// Tagged fields of an offset: Kafka's id of the topic, and one of ours that Kafka's readers pass over. (Kafka itself
 /// writes an older version for an offset with a time of its own, and forgets the topic id.)
@@ -55,12 +55,14 @@ const Bytes& subscription_of(const GroupSnapshot::Member& member) {
   return member.protocols.at(0).metadata;
 }
 
-Bytes offset_key(std::string_view group, std::string_view topic, std::int32_t partition) {
-  ByteWriter writer(10 + group.size() + topic.size());
-  writer.i16(kOffsetKey);
+Bytes offset_key(std::string_view group, std::string_view topic, std::int32_t partition,
+                 ProducerId pending_for = ProducerId{-1}) {
+  ByteWriter writer(18 + group.size() + topic.size());
+  writer.i16(pending_for.value < 0 ? kOffsetKey : kPendingKey);
   put_string(writer, group);
   put_string(writer, topic);
   writer.i32(partition);
+  if (pending_for.value >= 0) writer.i64(pending_for.value);
   return writer.finish();
 }
 
@@ -129,15 +131,27 @@ StateChange group_record(std::string_view group, Bytes encoded) {
 StateChange group_tombstone(std::string_view group) {
   return {group_key(group), std::nullopt};
 }
+StateChange pending_record(const PendingOffsets::Key& key, const CommittedOffset* committed) {
+  return {offset_key(key.group, key.of.topic, key.of.partition, key.producer),
+          committed ? std::optional(encode_offset(*committed)) : std::nullopt};
+}
+StateChange member_record(std::string_view group, std::string_view member, std::optional<Bytes> encoded) {
+  ByteWriter key(6 + group.size() + member.size());
+  key.i16(kMemberKey);
+  put_string(key, group);
+  put_string(key, member);
+  return {key.finish(), std::move(encoded)};
+}
 
 OffsetsRecord read_offsets_record(const Bytes& key, const std::optional<Bytes>& value) {
   ByteReader reader(key);
   const std::int16_t kind = reader.i16();
-  if (kind == kOffsetKey) {
+  if (kind == kOffsetKey || kind == kPendingKey) {
     OffsetRecord record;
     record.group = take_string(reader);
     record.topic = take_string(reader);
     record.partition = reader.i32();
+    if (kind == kPendingKey) record.producer = ProducerId{reader.i64()};
     if (value) record.committed = decode_offset(*value);
     const bool sound = !reader.failed() && reader.remaining() == 0 && record.partition >= 0;
     if (sound && value.has_value() == record.committed.has_value()) return record;
@@ -147,6 +161,11 @@ OffsetsRecord read_offsets_record(const Bytes& key, const std::optional<Bytes>& 
     if (value) record.generation = decode_group(*value);
     const bool sound = !reader.failed() && reader.remaining() == 0;
     if (sound && value.has_value() == record.generation.has_value()) return OffsetsRecord(std::move(record));
+  } else if (kind == kMemberKey) {
+    MemberRecord record;
+    record.group = take_string(reader);
+    record.member = take_string(reader);
+    if (!reader.failed() && reader.remaining() == 0) return record;
   }
   return {};
 }

@@ -6,6 +6,12 @@
 //   1 group, topic, partition   an OffsetCommitValue: offset, leader epoch, metadata, time of the commit, topic id
 //   2 group                     a GroupMetadataValue: type, generation, protocol, leader, since when, members
 //
+// and two kinds of our own, which readers of Kafka's format pass over:
+//
+//   1000 group, topic, partition, producer id   the same as 1, pending until that producer's transaction ends
+//   1001 group, member                          a member under KIP-848 (consumer_member.hpp); its group's record has
+//                                               no members, and the group's epoch for its generation
+//
 // A key without a value (a tombstone) takes back what was said. Of a member's subscriptions the record has the one for
 // the protocol that was chosen; the member brings the others when it joins again.
 #pragma once
@@ -16,6 +22,7 @@
 #include <variant>
 
 #include "actors/groups/messages.hpp"
+#include "actors/groups/pending_offsets.hpp"
 #include "actors/log/state_log.hpp"
 
 namespace braid {
@@ -24,7 +31,11 @@ StateChange offset_record(std::string_view group, std::string_view topic, std::i
                           const CommittedOffset& committed);
 StateChange offset_tombstone(std::string_view group, std::string_view topic, std::int32_t partition);
 StateChange group_record(std::string_view group, Bytes encoded);
+/// Its members under KIP-848 go with it.
 StateChange group_tombstone(std::string_view group);
+/// Without `committed` a tombstone.
+StateChange pending_record(const PendingOffsets::Key& key, const CommittedOffset* committed);
+StateChange member_record(std::string_view group, std::string_view member, std::optional<Bytes> encoded);
 
 /// The last generation of a group: since when its members have their assignments; or nobody is there.
 struct Generation : GroupSnapshot {
@@ -35,13 +46,17 @@ struct OffsetRecord {
   std::string group, topic;
   std::int32_t partition = 0;
   std::optional<CommittedOffset> committed;  ///< nothing: a tombstone, likewise below
+  ProducerId producer{-1};                   ///< for whose transaction it is pending
+};
+struct MemberRecord {
+  std::string group, member;
 };
 struct GroupRecord {
   std::string group;
   std::optional<Generation> generation;
 };
-/// Nothing when the record is neither, or damaged, or of a version that Kafka 4 does not write.
-using OffsetsRecord = std::variant<std::monostate, OffsetRecord, GroupRecord>;
+/// Nothing when the record is none of these, or damaged, or of a version that Kafka 4 does not write.
+using OffsetsRecord = std::variant<std::monostate, OffsetRecord, GroupRecord, MemberRecord>;
 OffsetsRecord read_offsets_record(const Bytes& key, const std::optional<Bytes>& value);
 
 /// The value of a group's record.

@@ -170,7 +170,7 @@ void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition
   source.topic = topics_.size() - 1;
   source.kept = kept;
   source.place.partition_index = asked.partition;
-  if (request_.isolation_level == 0) source.place.aborted_transactions.reset();
+  if (!committed_only()) source.place.aborted_transactions.reset();
   const auto place = known.partition(asked.partition);
   if (!place) return fail(source, known.error());
   source.at = *place;
@@ -216,12 +216,12 @@ bool FetchWork::adopt_parked(std::size_t index) {
   Source& source = sources_[index];
   if (due_ || source.last_read_epoch) return false;
   ParkedRead* parked = session_.parked().find(source.at.id, source.next, source.epoch, session_.loop().now_ms());
-  if (!parked || parked->fetch == number_) return false;
+  if (!parked || parked->fetch == number_ || parked->committed_only != committed_only()) return false;
   parked->fetch = number_;
   parked->source = index;
   oldest_read_ms_ = std::min(oldest_read_ms_, parked->since_ms);
   source.parked = true;
-  source.high_watermark = parked->high_watermark;
+  source.end = committed_only() ? parked->last_stable : parked->high_watermark;
   set_watermarks(source, parked->high_watermark, parked->last_stable, parked->log_start);
   return true;
 }
@@ -240,12 +240,21 @@ void FetchWork::read(std::size_t index, bool at_least_one) {
   request.at_least_one = at_least_one;
   request.current_leader_epoch = source.epoch;
   request.last_read_epoch = source.last_read_epoch;
+  request.committed_only = committed_only();
   if (!due_) {
     request.park = WakeTarget(SessionActor(&session_));
     request.token = source.at.id.value;
   }
   source.at.request(&session_, std::move(request),
                     [self = shared_from_this(), index](const BatchesRead& result) { self->have(index, result); });
+}
+
+/// Consumers want them in the order in which they begin, and each once.
+void FetchWork::add_aborted(Source& source, const std::vector<AbortedTransaction>& aborted) {
+  auto& told = *source.place.aborted_transactions;
+  for (const AbortedTransaction& each : aborted) told.push_back({each.producer.value, each.first.value});
+  std::ranges::sort(told, {}, &FetchResponse::AbortedTransaction::first_offset);
+  told.erase(std::unique(told.begin(), told.end()), told.end());
 }
 
 void FetchWork::set_watermarks(Source& source, Offset high_watermark, Offset last_stable, Offset log_start) {
@@ -268,9 +277,10 @@ void FetchWork::have(std::size_t index, const BatchesRead& read) {
     const std::int64_t now_ms = session_.loop().now_ms();
     oldest_read_ms_ = std::min(oldest_read_ms_, now_ms);
     session_.parked().parked(source.at.id, {source.next, source.epoch, read.high_watermark, read.last_stable,
-                                            read.log_start, now_ms, true, number_, index});
+                                            read.log_start, now_ms, true, number_, index, committed_only()});
   }
-  source.high_watermark = read.high_watermark;
+  source.end = committed_only() ? read.last_stable : read.high_watermark;
+  if (!read.aborted.empty()) add_aborted(source, read.aborted);
   const auto bytes = static_cast<std::int64_t>(read.bytes);
   budget_ += source.offered - bytes;
   source.max_bytes = std::max<std::int64_t>(source.max_bytes - bytes, 0);
@@ -301,8 +311,7 @@ bool FetchWork::offer_left_over() {
   bool started = false;
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     const Source& source = sources_[i];
-    const bool starved =
-        !source.failed && !source.parked && source.batches.empty() && source.next < source.high_watermark;
+    const bool starved = !source.failed && !source.parked && source.batches.empty() && source.next < source.end;
     if (!starved) continue;
     if (bytes_ == 0 && !source.asked_for_one) {
       read(i, true);
@@ -325,7 +334,7 @@ void FetchWork::park_at_end() {
         source.next = batches.header().next_offset();
         source.last_read_epoch.reset();
       }
-    if (source.next < source.high_watermark || source.max_bytes == 0) continue;
+    if (source.next < source.end || source.max_bytes == 0) continue;
     read(i, false);
   }
 }

@@ -57,7 +57,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     OpenPartition at;
     std::optional<LeaderEpoch> epoch, last_read_epoch;
     Offset next;                 ///< what is read next
-    Offset high_watermark{0};    ///< as of the last read
+    Offset end{0};               ///< of what this reader may have, as of the last read
     std::int64_t max_bytes = 0;  ///< what it may still bring
     std::int64_t offered = -1;   ///< to the last read
     bool reading = false, parked = false, failed = false;
@@ -68,6 +68,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   };
 
   bool by_id() const;
+  bool committed_only() const { return request_.isolation_level != 0; }
   /// Finds or makes what the request says of sessions (KIP-227).
   /// `last`: the connection's last fetch, if it was quiet.
   ErrorCode open_session(FetchWork* last);
@@ -89,6 +90,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   bool adopt_parked(std::size_t index);
   void read(std::size_t index, bool at_least_one);
   void have(std::size_t index, const BatchesRead& read);
+  static void add_aborted(Source& source, const std::vector<AbortedTransaction>& aborted);
   void set_watermarks(Source& source, Offset high_watermark, Offset last_stable, Offset log_start);
   /// All reads of a round are back: starts another one, parks, or answers.
   void go_on();

@@ -50,6 +50,7 @@ void caught_up(Session& session, const Call& call, Request request) {
 
 // Produce is advertised from version 0, as Kafka 4 does: librdkafka before 2.11 takes a broker without it for one that
 // knows no compression and sends everything uncompressed, silently (KAFKA-18659). InitProducerId 6 is not stable yet.
+// AddPartitionsToTxn from 4 on is for brokers of Kafka among themselves.
 constexpr std::array kServed = {
     serve<ProduceRequest, produce>(3, 13, 0),
     serve<FetchRequest, fetch>(4, 18),
@@ -75,6 +76,11 @@ constexpr std::array kServed = {
     serve<DeleteRecordsRequest, delete_records>(0, 2),
     serve<InitProducerIdRequest, init_producer_id>(0, 5),
     serve<OffsetForLeaderEpochRequest, offset_for_leader_epoch>(2, 4),
+    serve<AddPartitionsToTxnRequest, add_partitions_to_txn>(0, 3),
+    serve<AddOffsetsToTxnRequest, add_offsets_to_txn>(0, 4),
+    serve<EndTxnRequest, end_txn>(0, 5),
+    serve<WriteTxnMarkersRequest, write_txn_markers>(1, 2),
+    serve<TxnOffsetCommitRequest, txn_offset_commit>(0, 5),
     serve<DescribeAclsRequest, describe_acls>(1, 3),
     serve<CreateAclsRequest, create_acls>(1, 3),
     serve<DeleteAclsRequest, delete_acls>(1, 3),
@@ -101,6 +107,14 @@ constexpr std::array kServed = {
     serve<AlterUserScramCredentialsRequest, alter_user_scram_credentials>(0, 0),
     serve<DescribeClusterRequest, describe_cluster>(0, 2),
     serve<DescribeProducersRequest, describe_producers>(0, 0),
+    serve<DescribeTransactionsRequest,
+          in_parts<&DescribeTransactionsRequest::transactional_ids, &DescribeTransactionsResponse::transaction_states,
+                   describe_transactions>>(0, 0),
+    serve<ListTransactionsRequest, list_transactions>(0, 2),
+    serve<ConsumerGroupHeartbeatRequest, consumer_group_heartbeat>(0, 1),
+    serve<ConsumerGroupDescribeRequest, in_parts<&ConsumerGroupDescribeRequest::group_ids,
+                                                 &ConsumerGroupDescribeResponse::groups, consumer_group_describe>>(0,
+                                                                                                                   1),
     serve<ListConfigResourcesRequest, list_config_resources>(0, 1),
     serve<DescribeTopicPartitionsRequest, caught_up<DescribeTopicPartitionsRequest, describe_topic_partitions>>(0, 0),
 };

@@ -22,6 +22,7 @@ struct ParkedRead {
   bool current = true;
   std::uint64_t fetch = 0;  ///< number of the request that it belongs to now,
   std::size_t source = 0;   ///< and its place there
+  bool committed_only = false;
 };
 
 class ParkedReads {

@@ -17,7 +17,7 @@ BatchRefusal refusal(BatchError error) {
 
 }  // namespace
 
-BatchRefusal check_form(const Bytes& batch, std::int16_t version) {
+BatchRefusal check_form(const Bytes& batch, std::int16_t version, bool has_transactional_id) {
   if (batch.empty()) return {ErrorCode::invalid_record, "no record batch for a partition"};
   const auto header = peek_batch_header(batch.span());
   if (!header && header.error() == BatchError::unsupported_magic)
@@ -28,9 +28,8 @@ BatchRefusal check_form(const Bytes& batch, std::int16_t version) {
   if (header->size() < batch.size()) return {ErrorCode::invalid_record, "more than one record batch for a partition"};
   if (header->compression() == Compression::zstd && version < kFirstVersionWithZstd)
     return {ErrorCode::unsupported_compression_type, "zstd needs version 7 of Produce"};
-  // As for a request with a transactional id: this ends the producer at once instead of letting it try for ever.
-  if (header->is_transactional())
-    return {ErrorCode::transactional_id_authorization_failed, "transactions are not served"};
+  if (header->is_transactional() && !has_transactional_id)
+    return {ErrorCode::transactional_id_authorization_failed, "a transactional batch without a transactional id"};
   return {};
 }
 

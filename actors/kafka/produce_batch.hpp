@@ -25,7 +25,7 @@ struct BatchRefusal {
 
 /// What can be said without looking at the checksum: there must be exactly one batch, of the one format, in a codec
 /// that the request's version knows, and not of a transaction.
-BatchRefusal check_form(const Bytes& batch, std::int16_t version);
+BatchRefusal check_form(const Bytes& batch, std::int16_t version, bool has_transactional_id);
 
 /// Inflates the first compressed batches of a connection and checks their records, until some of them were good. A
 /// client that compresses what is no record, or counts wrongly, does so from its first batch on; found out only by

@@ -152,6 +152,17 @@ class Session : public ConnectionActor<SessionActor::base> {
         [finish, unavailable](const caf::error&) mutable { finish(unavailable); });
   }
 
+  /// The same of a transaction's coordinator; `finish` gets a reply with nothing but its error when there is none.
+  template <class Reply, class Request, class Finish>
+  void ask_coordinator(const OpenTransaction& transaction, Request request, Finish finish) {
+    if (!transaction.coordinator) return finish(Reply{transaction.error});
+    request.producer.id = transaction.id;
+    ask(
+        this, *transaction.coordinator, std::move(request),
+        [finish](Reply& reply) mutable { finish(std::move(reply)); },
+        [finish](const caf::error&) mutable { finish(Reply{ErrorCode::coordinator_not_available}); });
+  }
+
   /// Fetches of a connection wait for data one after the other (fetch_work.hpp).
   void enqueue_fetch(std::shared_ptr<FetchWork> fetch);
   void fetch_finished();

@@ -95,6 +95,9 @@ class StateLog {
   StateLog(PartitionClient& partitions, PartitionId partition, Limits limits)
       : partitions_(partitions), partition_(partition), limits_(limits) {}
 
+  /// From the next append on, in the place of the topic's.
+  void set_durability(Durability durability) { durability_ = durability; }
+
   /// Replays the partition from its log start to its end, and passes over what is damaged.
   template <class Self>
   void recover(Self* self, Apply apply, Lost lost, Done done) {
@@ -234,6 +237,7 @@ class StateLog {
       request.batch = std::move(batches[i]);
       request.trusted = true;
       request.internal = true;
+      request.durability = durability_;
       partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
         if (appended.error != Errc::none) progress->error = appended.error;
         if (i == 0) progress->first = appended.base_offset;
@@ -245,6 +249,7 @@ class StateLog {
   PartitionClient& partitions_;
   PartitionId partition_;
   Limits limits_;
+  std::optional<Durability> durability_;
   std::deque<Put> in_flight_;  ///< put and not yet finished, in the order of the log
   std::uint64_t next_put_ = 0;
   std::uint64_t bytes_since_snapshot_ = 0;

@@ -149,6 +149,13 @@ const Metric kTable[] = {
      "store/messages/bytes"},
     {"kafka_requests", kNone, kCounter, "", "Requests of Kafka clients", &LoopMetrics::kafka_requests,
      "kafka/requests"},
+    {"kafka_open_transactions", kNone, kGauge, "",
+     "Transactions that have begun, and whose markers are not all written", &LoopMetrics::kafka_open_transactions},
+    {"kafka_transactions", kNone, kCounter, "outcome=\"committed\"", "Transactions that have ended",
+     &LoopMetrics::kafka_commits},
+    {"kafka_transactions", kNone, kCounter, "outcome=\"aborted\"", "", &LoopMetrics::kafka_aborts},
+    {"kafka_transaction_timeouts", kNone, kCounter, "",
+     "Transactions that the broker aborted because their time was up", &LoopMetrics::kafka_transactions_timed_out},
     {"amqp_channels", kNone, kGauge, "", "Open channels of AMQP", &LoopMetrics::amqp_channels, "amqp/channels"},
 
     {"request", kSeconds, kHistogram, "protocol=\"mqtt\",operation=\"publish\"",

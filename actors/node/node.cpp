@@ -28,6 +28,7 @@
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/tls/acceptor.hpp"
 #include "actors/topic_bridge/bridge.hpp"
+#include "actors/transactions/coordinator.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "cluster/catalog_service.hpp"
 #include "config/address.hpp"
@@ -212,6 +213,7 @@ void Node::spawn_residents() {
   std::vector<PartitionHost> hosts;
   std::vector<RouterActor> routers;
   std::vector<GroupCoordinator> coordinators;
+  std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
   std::vector<QueueHost> queues;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
@@ -219,6 +221,7 @@ void Node::spawn_residents() {
     routers.push_back(spawn_router(*loops_[i], *services_[i]));
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
+    transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
     queues.push_back(spawn_queue_host(*services_[i]));
   }
   const auto retained = spawn_retained(*services_.front());
@@ -228,6 +231,7 @@ void Node::spawn_residents() {
     guard_against_failure("the router", routers[i]);
     guard_against_failure("the registry of MQTT clients", clients[i]);
     guard_against_failure("the group coordinator", coordinators[i]);
+    guard_against_failure("the coordinator of transactions", transactions[i]);
     guard_against_failure("the queue host", queues[i]);
   }
   std::vector<Services*> all;
@@ -243,6 +247,7 @@ void Node::spawn_residents() {
     services->hosts = hosts;
     services->set_routing(routers, retained);
     services->coordinators = coordinators;
+    services->transaction_coordinators = transactions;
     services->clients = clients;
     services->queues = queues;
   }

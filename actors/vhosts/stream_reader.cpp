@@ -62,7 +62,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     Offset next{-1};            ///< -1: not known yet
     StreamOffset::From from{};  ///< where it begins
     bool reading = false, parked = false, failed = false;
-    std::deque<std::pair<BatchHeader, Bytes>> unopened = {};
+    std::deque<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
     std::deque<MessageRun> ready = {};
   };
 
@@ -88,7 +88,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       }
       // The last batch holds the last record.
       const bool last = of.from == From::last;
-      of.next = Offset(last ? std::max<std::int64_t>(found.offset.value - 1, 0) : found.offset.value);
+      const std::int64_t at = std::min(found.offset, found.last_stable).value;
+      of.next = Offset(last ? std::max<std::int64_t>(at - 1, 0) : at);
       pump();
     });
   }
@@ -166,6 +167,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     request.max_bytes = kReadBytes;
     request.park = WakeTarget(StreamReader(this));
     request.token = index;
+    request.committed_only = true;
     services_.partitions.request(this, source.partition, request,
                                  [this, index](const BatchesRead& read) { have(index, read); });
   }
@@ -176,7 +178,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     source.parked = read.parked;
     if (read.error == Errc::offset_out_of_range) {
       // Before what is kept: from there; behind the end: from there, once it is.
-      source.next = source.next < read.log_start ? read.log_start : read.high_watermark;
+      source.next = source.next < read.log_start ? read.log_start : read.last_stable;
       return pump_source(index);
     }
     if (read.error == Errc::unknown_partition || read.error == Errc::unknown_topic) {
@@ -190,7 +192,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     if (read.error != Errc::none) return retry(index);
     for (const Bytes& bytes : read.batches)
       for (BatchSequence batches(bytes); batches.next();)
-        source.unopened.emplace_back(batches.header(), batches.batch());
+        source.unopened.emplace_back(batches.header(),
+                                     is_aborted(read.aborted, batches.header()) ? Bytes() : batches.batch());
     open(index);
   }
 
@@ -202,7 +205,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       const auto [header, batch] = std::move(source.unopened.front());
       source.unopened.pop_front();
       const Offset from = std::exchange(source.next, header.next_offset());
-      if (header.is_control() || header.record_count == 0) continue;
+      if (batch.empty() || header.is_control() || header.record_count == 0) continue;
       auto records = batch_records(batch, header, here_bytes);
       if (!records && records.error() == BatchError::inflates_too_large) {
         source.reading = true;

@@ -8,10 +8,14 @@
 #include <type_traits>
 
 #include "codecs/kafka/api_keys.hpp"
+#include "codecs/kafka/messages/add_offsets_to_txn.hpp"
+#include "codecs/kafka/messages/add_partitions_to_txn.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/alter_configs.hpp"
 #include "codecs/kafka/messages/alter_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
+#include "codecs/kafka/messages/consumer_group_describe.hpp"
+#include "codecs/kafka/messages/consumer_group_heartbeat.hpp"
 #include "codecs/kafka/messages/create_acls.hpp"
 #include "codecs/kafka/messages/create_partitions.hpp"
 #include "codecs/kafka/messages/create_topics.hpp"
@@ -27,8 +31,10 @@
 #include "codecs/kafka/messages/describe_log_dirs.hpp"
 #include "codecs/kafka/messages/describe_producers.hpp"
 #include "codecs/kafka/messages/describe_topic_partitions.hpp"
+#include "codecs/kafka/messages/describe_transactions.hpp"
 #include "codecs/kafka/messages/describe_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/elect_leaders.hpp"
+#include "codecs/kafka/messages/end_txn.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/find_coordinator.hpp"
 #include "codecs/kafka/messages/heartbeat.hpp"
@@ -40,6 +46,7 @@
 #include "codecs/kafka/messages/list_groups.hpp"
 #include "codecs/kafka/messages/list_offsets.hpp"
 #include "codecs/kafka/messages/list_partition_reassignments.hpp"
+#include "codecs/kafka/messages/list_transactions.hpp"
 #include "codecs/kafka/messages/metadata.hpp"
 #include "codecs/kafka/messages/offset_commit.hpp"
 #include "codecs/kafka/messages/offset_delete.hpp"
@@ -49,6 +56,8 @@
 #include "codecs/kafka/messages/sasl_authenticate.hpp"
 #include "codecs/kafka/messages/sasl_handshake.hpp"
 #include "codecs/kafka/messages/sync_group.hpp"
+#include "codecs/kafka/messages/txn_offset_commit.hpp"
+#include "codecs/kafka/messages/write_txn_markers.hpp"
 
 namespace braid::kafka {
 
@@ -101,6 +110,11 @@ using Apis = ApiList<
     Api<ApiKey::delete_records, DeleteRecordsRequest, DeleteRecordsResponse>,
     Api<ApiKey::init_producer_id, InitProducerIdRequest, InitProducerIdResponse>,
     Api<ApiKey::offset_for_leader_epoch, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>,
+    Api<ApiKey::add_partitions_to_txn, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>,
+    Api<ApiKey::add_offsets_to_txn, AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>,
+    Api<ApiKey::end_txn, EndTxnRequest, EndTxnResponse>,
+    Api<ApiKey::write_txn_markers, WriteTxnMarkersRequest, WriteTxnMarkersResponse>,
+    Api<ApiKey::txn_offset_commit, TxnOffsetCommitRequest, TxnOffsetCommitResponse>,
     Api<ApiKey::describe_acls, DescribeAclsRequest, DescribeAclsResponse>,
     Api<ApiKey::create_acls, CreateAclsRequest, CreateAclsResponse>,
     Api<ApiKey::delete_acls, DeleteAclsRequest, DeleteAclsResponse>,
@@ -121,6 +135,10 @@ using Apis = ApiList<
     Api<ApiKey::alter_user_scram_credentials, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
     Api<ApiKey::describe_cluster, DescribeClusterRequest, DescribeClusterResponse>,
     Api<ApiKey::describe_producers, DescribeProducersRequest, DescribeProducersResponse>,
+    Api<ApiKey::describe_transactions, DescribeTransactionsRequest, DescribeTransactionsResponse>,
+    Api<ApiKey::list_transactions, ListTransactionsRequest, ListTransactionsResponse>,
+    Api<ApiKey::consumer_group_heartbeat, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
+    Api<ApiKey::consumer_group_describe, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
     Api<ApiKey::list_config_resources, ListConfigResourcesRequest, ListConfigResourcesResponse>,
     Api<ApiKey::describe_topic_partitions, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>>;
 // clang-format on

@@ -9,7 +9,9 @@
 namespace braid::compaction {
 
 Run::Run(const RunOptions& options)
-    : options_(options), keys_(options.seed, options.dirty_from, options.map_bytes), end_(options.dirty_from) {
+    : options_(options),
+      keys_(options.seed, options.dirty_from, options.map_bytes),
+      end_(options.by_key ? options.dirty_from : options.limit) {
   // A time that no clock reaches means never.
   if (options.tombstones_stay_ms <= std::numeric_limits<std::int64_t>::max() - options.now.value)
     rules_.delete_horizon = Timestamp(options.now.value + options.tombstones_stay_ms);
@@ -37,7 +39,7 @@ bool Run::gather_batch(const Bytes& batch, const BatchHeader& header) {
     too_young_ = header.max_timestamp;
     return false;
   }
-  if (!header.is_control()) {
+  if (!header.is_control() && !is_aborted(options_.aborted, header)) {
     // What cannot be read has no keys for us, and is left as it is later.
     const auto records = sound_records(batch, header, options_.max_inflated_bytes);
     for (RecordSlices slices(records ? records->view() : std::string_view()); slices.next();) {
@@ -57,6 +59,20 @@ void Run::passed_over(Offset from) {
   rules_.settled_end = std::min(rules_.settled_end, from);
 }
 
+FilteredBatch Run::filter(const Bytes& batch, const BatchHeader& header) {
+  const auto records = static_cast<std::uint64_t>(header.record_count);
+  const FilteredBatch gone = header.last_offset() == rules_.last
+                                 ? FilteredBatch{}
+                                 : FilteredBatch{.fate = Fate::gone, .records = records, .removed = records};
+  if (header.is_control()) {
+    const bool is_needed = with_batches_.erase(header.producer_id) != 0 || header.base_offset >= rules_.settled_end;
+    return is_needed || !decode_marker(batch) ? FilteredBatch{} : gone;
+  }
+  if (header.is_transactional()) with_batches_.insert(header.producer_id);
+  if (is_aborted(options_.aborted, header)) return gone;
+  return options_.by_key ? filter_batch(batch, header, {keys_, end_}, rules_) : FilteredBatch{};
+}
+
 std::vector<LogPiece> Run::clean(std::span<const Bytes> slices) {
   std::vector<LogPiece> pieces;
   for (const Bytes& slice : slices)
@@ -64,7 +80,7 @@ std::vector<LogPiece> Run::clean(std::span<const Bytes> slices) {
       const BatchHeader& header = batches.header();
       read_to_ = header.next_offset();
       if (header.base_offset >= end_ || header.next_offset() > options_.limit) break;
-      FilteredBatch filtered = filter_batch(batches.batch(), header, {keys_, end_}, rules_);
+      FilteredBatch filtered = filter(batches.batch(), header);
       LogPiece piece{header.base_offset, header.last_offset(), batches.batch(), filtered.fate == Fate::changed};
       if (filtered.fate == Fate::changed) piece.batch = std::move(filtered.batch);
       if (filtered.fate == Fate::gone) piece = {piece.first, piece.last, {}, true};

@@ -11,13 +11,18 @@
 //
 // It may stop anywhere and be done again: of each key the newest record stays, and so does each tombstone for which
 // something older may still be there.
+//
+// Batches of aborted transactions supersede nothing, and go. A marker goes in a run that finds no batch of its
+// transaction any more: one that is erased with them might be gone while they are not.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <unordered_set>
 #include <vector>
 
+#include "model/transaction_marker.hpp"
 #include "persistence/compaction/batch_filter.hpp"
 #include "persistence/compaction/batch_merge.hpp"
 #include "persistence/compaction/key_offsets.hpp"
@@ -36,6 +41,10 @@ struct RunOptions {
   std::optional<Timestamp> youngest = {};  ///< younger records, and all behind them, wait (min.compaction.lag.ms)
   std::size_t max_inflated_bytes = 100u << 20;
   MergeLimits merge = {};
+  /// Those that begin before `limit`, where no transaction is open; by producer, then by marker.
+  std::vector<AbortedTransaction> aborted = {};
+  /// False: there is nothing to gather, and from `dirty_from` on nothing goes but what was aborted.
+  bool by_key = true;
 };
 
 class Run {
@@ -67,12 +76,14 @@ class Run {
 
  private:
   bool gather_batch(const Bytes& batch, const BatchHeader& header);
+  FilteredBatch filter(const Bytes& batch, const BatchHeader& header);
 
   RunOptions options_;
   KeyOffsets keys_;
   Offset end_, read_to_;
   std::optional<Timestamp> too_young_;
   FilterRules rules_;
+  std::unordered_set<ProducerId> with_batches_;  ///< since their last marker
   Statistics statistics_;
 };
 

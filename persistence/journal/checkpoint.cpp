@@ -2,12 +2,12 @@
 //
 //   magic u64 | version u32 | sequence u64 | position: file u32, offset u32 | shards
 //   files: count, then id, end, flags, chain, control entries; without a footer arrivals and shards
-//   partitions: each a 1 (3: something of it was erased), id, shard, log start, end, end on disk, segments, producers;
-//     then a 0
+//   partitions: each a 1 (plus 2: something of it was erased; plus 4: it has transactions), id, shard, log start, end,
+//     end on disk, segments, producers, transactions; then a 0
 //   CRC32C of all that
 //
 // Version 1 has the number of partitions before them instead of the ones and the zero; version 2 knows of no batches
-// that were moved or erased, version 3 of no shards.
+// that were moved or erased, version 3 of no shards, version 4 of no transactions.
 #include "persistence/journal/checkpoint.hpp"
 
 #include <algorithm>
@@ -25,7 +25,7 @@ namespace {
 constexpr std::uint64_t kMagic = 0x4252414944434b50ull;  // "BRAIDCKP"
 constexpr std::uint32_t kVersionWithCount = 1, kVersionOfFormat1 = 2, kVersionOfFormat2 = 3;
 constexpr std::uint8_t kSealedFile = 1;
-constexpr std::uint8_t kRow = 1, kRowErased = 2;
+constexpr std::uint8_t kRow = 1, kRowErased = 2, kRowWithTransactions = 4;
 constexpr std::uint8_t kListGapBefore = 1, kListMoved = 2;
 /// About a millisecond's work.
 constexpr std::size_t kSliceBytes = 128u << 10;
@@ -165,6 +165,11 @@ bool decode_row(ByteReader& in, Store& store, std::uint32_t version, std::uint8_
   row.erased = flags & kRowErased;
   ProducerStates producers;
   if (!decode_producers(in, producers)) return false;
+  if (flags & kRowWithTransactions) {
+    const auto transactions = decode_transactions(in);
+    if (!transactions) return false;
+    producers.transactions().restore(*transactions);
+  }
   if (!producers.empty()) row.producers = std::make_unique<ProducerStates>(std::move(producers));
   return true;
 }
@@ -247,7 +252,8 @@ void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
     end = std::max(row.log_start, batches ? (*batches)[count].base_offset : segment.first_offset);
     break;
   }
-  out.u8(kRow | (row.erased ? kRowErased : 0));
+  const bool has_transactions = row.producers && !row.producers->transactions().empty();
+  out.u8(kRow | (row.erased ? kRowErased : 0) | (has_transactions ? kRowWithTransactions : 0));
   out.varint(row.partition.value);
   out.varint(row.shard.value);
   out.varint(static_cast<std::uint64_t>(row.log_start.value));
@@ -275,6 +281,7 @@ void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
     encode_producers(*row.producers, end, out);
   else
     out.varint(0);
+  if (has_transactions) encode_transactions(row.producers->transactions(), end, out);
 }
 
 bool decode_checkpoint(const Bytes& bytes, Store& store, CheckpointHead& head) {
@@ -292,7 +299,8 @@ bool decode_checkpoint(const Bytes& bytes, Store& store, CheckpointHead& head) {
     return in.u8();
   };
   while (const std::uint8_t flags = next_row())
-    if ((flags & ~kRowErased) != kRow || !decode_row(in, store, head.version, flags)) return false;
+    if ((flags & ~(kRowErased | kRowWithTransactions)) != kRow || !decode_row(in, store, head.version, flags))
+      return false;
   return !in.failed() && in.remaining() == 0;
 }
 

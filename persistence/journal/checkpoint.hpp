@@ -19,7 +19,7 @@
 namespace braid::journal {
 
 /// Of the checkpoints that are written; older ones are read.
-inline constexpr std::uint32_t kCheckpointVersion = 4;
+inline constexpr std::uint32_t kCheckpointVersion = 5;
 
 struct CheckpointHead {
   std::uint32_t version = kCheckpointVersion;

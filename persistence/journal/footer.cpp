@@ -11,8 +11,10 @@
 namespace braid::journal {
 namespace {
 
-constexpr std::uint8_t kDropped = 1, kGapBefore = 2, kHasBatches = 4, kTruncated = 8, kMoved = 16, kErased = 32;
-constexpr std::uint8_t kDirectoryFlags = kDropped | kGapBefore | kHasBatches | kTruncated | kMoved | kErased;
+constexpr std::uint8_t kDropped = 1, kGapBefore = 2, kHasBatches = 4, kTruncated = 8, kMoved = 16, kErased = 32,
+                       kTransactions = 64;
+constexpr std::uint8_t kDirectoryFlags =
+    kDropped | kGapBefore | kHasBatches | kTruncated | kMoved | kErased | kTransactions;
 constexpr std::size_t kSliceEntries = 2000, kPieceBytes = 256u << 10, kChecksumBytes = 4u << 20;
 
 const Segment* find_segment(const Row& row, std::uint32_t file, std::uint32_t list) {
@@ -27,7 +29,8 @@ void encode_entry(const DirectoryEntry& entry, ByteWriter& out) {
   out.varint(entry.shard.value);
   out.u8(static_cast<std::uint8_t>((entry.dropped ? kDropped : 0) | (entry.gap_before ? kGapBefore : 0) |
                                    (entry.segment ? kHasBatches : 0) | (entry.truncated_to ? kTruncated : 0) |
-                                   (entry.moved ? kMoved : 0) | (entry.erased ? kErased : 0)));
+                                   (entry.moved ? kMoved : 0) | (entry.erased ? kErased : 0) |
+                                   (entry.transactions ? kTransactions : 0)));
   if (entry.dropped) return;
   out.varint(static_cast<std::uint64_t>(entry.log_start.value));
   if (entry.truncated_to) out.varint(static_cast<std::uint64_t>(entry.truncated_to->value));
@@ -41,6 +44,7 @@ void encode_entry(const DirectoryEntry& entry, ByteWriter& out) {
   }
   out.varint(entry.producers.size());
   out.raw(entry.producers);
+  if (entry.transactions) out.sized(entry.transactions->view());
 }
 
 bool decode_entry(ByteReader& in, DirectoryEntry& entry, std::uint32_t format_version) {
@@ -74,6 +78,7 @@ bool decode_entry(ByteReader& in, DirectoryEntry& entry, std::uint32_t format_ve
     entry.end = Offset(segment.first_offset.value + static_cast<std::int64_t>(length));
   }
   entry.producers = in.take(in.varint());
+  if (flags & kTransactions) entry.transactions = in.take(in.varint());
   return !in.failed();
 }
 
@@ -120,7 +125,7 @@ bool FooterBuilder::step() {
   while (more(next_truncation_, file_.controls.size()))
     if (const auto& control = file_.controls[next_truncation_ - 1]; is_about_older_files(control)) add_control(control);
   while (more(next_list_, footer_.sections.size())) {
-    add_list(static_cast<std::uint32_t>(next_list_ - 1));
+    work += add_list(static_cast<std::uint32_t>(next_list_ - 1)) / 32;
     work += footer_.sections[next_list_ - 1].length / 64;
   }
   while (more(next_control_, file_.controls.size()))
@@ -150,10 +155,10 @@ void FooterBuilder::end_piece(ByteWriter& writer, std::vector<Bytes>& pieces) {
   if (writer.size() > 0) pieces.push_back(std::exchange(writer, ByteWriter(kPieceBytes)).finish());
 }
 
-void FooterBuilder::add_list(std::uint32_t number) {
+std::size_t FooterBuilder::add_list(std::uint32_t number) {
   const IndexList& list = file_.lists[number];
   const std::uint32_t row_number = partitions_.find(list.partition);
-  if (row_number == PartitionTable::kNone) return;
+  if (row_number == PartitionTable::kNone) return 0;
   const Row& row = partitions_[row_number];
   DirectoryEntry entry;
   entry.partition = row.partition;
@@ -182,7 +187,14 @@ void FooterBuilder::add_list(std::uint32_t number) {
     encode_producers(*row.producers, std::min(entry.end, row.end), producers);
     entry.producers = producers.finish();
   }
+  if (!list.moved) entry.transactions.emplace();
+  if (!list.moved && row.producers && !row.producers->transactions().empty()) {
+    ByteWriter transactions;
+    encode_transactions(row.producers->transactions(), std::min(entry.end, row.end), transactions);
+    entry.transactions = transactions.finish();
+  }
   add_entry(entry);
+  return entry.producers.size() + entry.transactions.value_or(Bytes()).size();
 }
 
 void FooterBuilder::add_control(const ControlEntry& control) {

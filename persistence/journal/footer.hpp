@@ -26,6 +26,8 @@ struct DirectoryEntry {
   std::optional<Segment> segment;
   Offset end{0};    ///< behind the segment's last batch
   Bytes producers;  ///< encoded; empty: none
+  /// All that the log has behind this file, encoded; empty: none. Nothing: they are as the files before have left them.
+  std::optional<Bytes> transactions;
 };
 
 /// Where a partition's batches will lie in the footer.
@@ -54,7 +56,8 @@ class FooterBuilder {
   Footer finish();
 
  private:
-  void add_list(std::uint32_t number);
+  /// Returns the bytes of its producers and transactions.
+  std::size_t add_list(std::uint32_t number);
   void add_control(const ControlEntry&);
   bool is_about_older_files(const ControlEntry& control) const {
     return control.kind == EntryKind::truncate || control.kind == EntryKind::erase;

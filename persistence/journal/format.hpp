@@ -72,8 +72,8 @@
 //
 // Place for what comes later: more kinds, files in an object tier (a directory entry needs only the file's id). A
 // reader that meets a kind or version it does not know refuses the file rather than guess. Older files are read as they
-// are, and not appended to: version 2 has no owner, terms, indexes or tables of shards, version 1 no times of arrival
-// either.
+// are, and not appended to: version 3 knows of no transactions, version 2 has no owner, terms, indexes or tables of
+// shards, version 1 no times of arrival either.
 #pragma once
 
 #include <algorithm>
@@ -89,7 +89,7 @@
 
 namespace braid::journal {
 
-inline constexpr std::uint32_t kFormatVersion = 3, kFormatWithShards = 3, kOldestFormat = 1;
+inline constexpr std::uint32_t kFormatVersion = 4, kFormatWithShards = 3, kOldestFormat = 1;
 inline constexpr std::uint32_t kFileHeaderBytes = 64;
 inline constexpr std::uint32_t kEntryHeaderBytes = 72;
 inline constexpr std::uint32_t kTrailerBytes = 64;

@@ -140,6 +140,12 @@ class FileJournal final : public Journal {
     return *row.producers;
   }
 
+  TransactionIndex* transactions(PartitionId partition) override {
+    const std::uint32_t number = store_.partitions.find(partition);
+    if (number == PartitionTable::kNone || !store_.partitions[number].producers) return nullptr;
+    return &store_.partitions[number].producers->transactions();
+  }
+
   void expire_producers(PartitionId partition, Timestamp now, std::int64_t idle_ms) override {
     const std::uint32_t number = store_.partitions.find(partition);
     if (number == PartitionTable::kNone) return;

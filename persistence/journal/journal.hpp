@@ -229,7 +229,9 @@ class Journal {
 
   /// Idempotent producers of a partition; kept with the log, survives a restart.
   virtual ProducerStates& producers(PartitionId) = 0;
-  /// Forgets those of a partition that have been idle for longer than `idle_ms`, if it has any.
+  /// Their transactions; null when it has no producers. Not to be kept.
+  virtual TransactionIndex* transactions(PartitionId) = 0;
+  /// Forgets producers of a partition that have been idle for longer than `idle_ms`, if it has any.
   virtual void expire_producers(PartitionId, Timestamp now, std::int64_t idle_ms) = 0;
 
   /// Syncs what `os` topics have written.

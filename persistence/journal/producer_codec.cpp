@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
-// A count, then per producer: id, epoch, last use, and up to five batches, oldest first.
+// A count, then per producer: id, epoch, last use, and up to five batches, oldest first. Transactions: a count, then
+// producer and first offset of each open one; a count, then the same and the distance of its marker of each aborted
+// one.
 #include "persistence/journal/producer_codec.hpp"
 
 #include <algorithm>
@@ -57,6 +59,38 @@ bool decode_producers(ByteReader& in, ProducerStates& into) {
     into.restore(id, producer);
   }
   return !in.failed();
+}
+
+void encode_transactions(const TransactionIndex& transactions, Offset end, ByteWriter& out) {
+  const TransactionIndex::Contents contents = transactions.as_of(end);
+  out.varint(contents.open.size());
+  for (const auto& [producer, first] : contents.open) {
+    out.zigzag64(producer.value);
+    out.zigzag64(first.value);
+  }
+  out.varint(contents.aborted.size());
+  for (const AbortedTransaction& aborted : contents.aborted) {
+    out.zigzag64(aborted.producer.value);
+    out.zigzag64(aborted.first.value);
+    out.zigzag64(aborted.marker.value - aborted.first.value);
+  }
+}
+
+std::optional<TransactionIndex::Contents> decode_transactions(ByteReader& in) {
+  TransactionIndex::Contents contents;
+  for (std::uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+    const ProducerId producer(in.zigzag64());
+    contents.open.emplace_back(producer, Offset(in.zigzag64()));
+    if (contents.open.back().second.value < 0) in.fail();
+  }
+  for (std::uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+    const ProducerId producer(in.zigzag64());
+    const std::int64_t first = in.zigzag64(), distance = in.zigzag64();
+    if (first < 0 || distance < 0 || distance > INT64_MAX - first) return std::nullopt;
+    contents.aborted.push_back({producer, Offset(first), Offset(first + distance)});
+  }
+  if (in.failed()) return std::nullopt;
+  return contents;
 }
 
 }  // namespace braid::journal

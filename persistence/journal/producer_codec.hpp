@@ -13,4 +13,9 @@ void encode_producers(const ProducerStates&, Offset end, ByteWriter& out);
 /// Reads what encode_producers wrote over `into`; false if the bytes are impossible.
 bool decode_producers(ByteReader& in, ProducerStates& into);
 
+/// Their transactions as of `end`.
+void encode_transactions(const TransactionIndex&, Offset end, ByteWriter& out);
+/// Nothing if the bytes are impossible.
+std::optional<TransactionIndex::Contents> decode_transactions(ByteReader& in);
+
 }  // namespace braid::journal

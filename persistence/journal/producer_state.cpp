@@ -57,7 +57,22 @@ void ProducerStates::appended(ProducerId id, ProducerEpoch epoch, ProducerBatch 
   producer.batches[producer.count++] = batch;
 }
 
+void ProducerStates::appended(const BatchHeader& header, const Bytes& batch, Offset base_offset, Timestamp now) {
+  const ProducerBatch noted{header.base_sequence, header.last_sequence(), base_offset,
+                            Offset(base_offset.value + header.last_offset_delta), header.max_timestamp};
+  if (!header.is_control()) {
+    if (header.is_transactional()) transactions_.note_batch(header.producer_id, base_offset);
+    return appended(header.producer_id, header.producer_epoch, noted, now);
+  }
+  if (const auto marker = decode_marker(batch)) transactions_.note_marker(header.producer_id, base_offset, *marker);
+  // A marker that begins an epoch stands there with sequence -1, so that the next batch has to be the first.
+  const auto known = producers_.find(header.producer_id);
+  if (known == producers_.end() || known->second.epoch < header.producer_epoch)
+    appended(header.producer_id, header.producer_epoch, noted, now);
+}
+
 void ProducerStates::truncate(Offset end) {
+  transactions_.truncate(end);
   for (auto& [id, producer] : producers_)
     while (producer.count > 0 && producer.batches[producer.count - 1].last_offset >= end) --producer.count;
 }
@@ -65,7 +80,8 @@ void ProducerStates::truncate(Offset end) {
 void ProducerStates::expire(Timestamp now, std::int64_t idle_ms) {
   for (auto at = producers_.begin(); at != producers_.end();) {
     if (at->second.last_used.value < 0) at->second.last_used = now;
-    at = now.value - at->second.last_used.value > idle_ms ? producers_.erase(at) : std::next(at);
+    at = now.value - at->second.last_used.value > idle_ms && !transactions_.open_from(at->first) ? producers_.erase(at)
+                                                                                                 : std::next(at);
   }
 }
 

@@ -11,6 +11,7 @@
 
 #include "model/errors.hpp"
 #include "model/ids.hpp"
+#include "persistence/journal/transaction_index.hpp"
 
 namespace braid {
 
@@ -34,10 +35,12 @@ class ProducerStates {
   Verdict check(ProducerId, ProducerEpoch, std::int32_t first_sequence, std::int32_t last_sequence) const;
   /// Notes a batch that was appended. `now` is when, -1 during recovery: idle producers expire by it.
   void appended(ProducerId, ProducerEpoch, ProducerBatch, Timestamp now);
+  /// The same for any batch with a producer, which lies at `base_offset`: of a transaction, or its marker, too.
+  void appended(const BatchHeader& header, const Bytes& batch, Offset base_offset, Timestamp now);
   /// Forgets batches at or behind `end`: they failed or were replaced.
   void truncate(Offset end);
-  /// Forgets producers that have been idle for longer than `idle_ms`. After a restart it may not be known when one was
-  /// used; its time begins with the first call then.
+  /// Forgets producers that have been idle for longer than `idle_ms` and have no transaction open. After a restart it
+  /// may not be known when one was used; its time begins with the first call then.
   void expire(Timestamp now, std::int64_t idle_ms);
   /// Forgets the ones idle longest, a part of all at a time, when there are more.
   void keep_at_most(std::size_t count);
@@ -50,10 +53,14 @@ class ProducerStates {
   };
   const std::unordered_map<ProducerId, Producer>& all() const { return producers_; }
   void restore(ProducerId id, const Producer& producer) { producers_[id] = producer; }
-  bool empty() const { return producers_.empty(); }
+  bool empty() const { return producers_.empty() && transactions_.empty(); }
+  /// They stay when their producers are forgotten.
+  TransactionIndex& transactions() { return transactions_; }
+  const TransactionIndex& transactions() const { return transactions_; }
 
  private:
   std::unordered_map<ProducerId, Producer> producers_;
+  TransactionIndex transactions_;
 };
 
 }  // namespace braid

@@ -16,11 +16,16 @@ ProducerStates& producers_of(Row& row) {
 
 void note_producer(Row& row, const EntryHeader& header, const Bytes& body) {
   const auto batch = read_batch_header(body);
-  if (!batch || !batch->has_producer() || batch->base_sequence < 0) return;
-  producers_of(row).appended(
-      batch->producer_id, batch->producer_epoch,
-      {batch->base_sequence, batch->last_sequence(), header.base_offset, header.last_offset(), header.max_timestamp},
-      Timestamp(-1));
+  if (batch && batch->has_producer()) producers_of(row).appended(*batch, body, header.base_offset, Timestamp(-1));
+}
+
+void restore_transactions(Row& row, const Bytes& encoded) {
+  if (encoded.empty()) {
+    if (row.producers) row.producers->transactions().restore({});
+    return;
+  }
+  ByteReader in(encoded);
+  if (const auto transactions = decode_transactions(in)) producers_of(row).transactions().restore(*transactions);
 }
 
 }  // namespace
@@ -237,6 +242,7 @@ bool Replay::footer(FileInfo& file, const FooterTrailer& trailer, const Bytes& d
       if (decode_producers(in, states))
         for (const auto& [id, producer] : states.all()) producers_of(row).restore(id, producer);
     }
+    if (entry.transactions) restore_transactions(row, *entry.transactions);
   }
   return true;
 }
@@ -276,6 +282,10 @@ void Replay::finish() {
     else if (!row.erased)
       move_start(store_, row, std::min(row.segments.front().first_offset, row.end));
     row.log_start = std::min(row.log_start, row.end);
+    if (!row.producers) continue;
+    row.producers->transactions().settle(row.end);
+    // Markers may have gone with the batches, and an empty log has nothing to hold back.
+    if (row.log_start == row.end) row.producers->transactions().restore({});
   }
 }
 

@@ -37,6 +37,7 @@ void Sealer::run() {
     busy_ = true;
     // Behind whatever failed writes may have left, so that the trailer is the end of the file.
     position_ = align_up(std::max(file->end, file->extent));
+    failures_before_ = failures();
     builder_.emplace(*file, store_.partitions, position_);
     build();
   }
@@ -69,7 +70,8 @@ void Sealer::put_off() {
 void Sealer::build() {
   if (builder_->step()) return store_.disk.in_next_turn(while_alive(store_, [this] { build(); }));
   footer_ = builder_->finish();
-  barrier_([this](Errc error) { error == Errc::none ? write() : put_off(); });
+  // An early slice may speak of an append that has failed since, and that the barrier knows nothing of.
+  barrier_([this](Errc error) { error == Errc::none&& failures() == failures_before_ ? write() : put_off(); });
 }
 
 void Sealer::write() {

@@ -36,6 +36,7 @@ class Sealer {
  private:
   /// The file that is being sealed.
   FileInfo& file() { return *store_.files.find(queue_.front()); }
+  std::uint64_t failures() const { return store_.statistics.failed_writes + store_.statistics.failed_syncs; }
   void build();
   void write();
   void adopt_places();
@@ -49,6 +50,7 @@ class Sealer {
   std::deque<std::uint32_t> queue_;  ///< the first is being sealed when busy
   bool busy_ = false;
   std::uint32_t position_ = 0;  ///< of its footer
+  std::uint64_t failures_before_ = 0;
   std::optional<FooterBuilder> builder_;
   Footer footer_;
   std::size_t adopted_ = 0;  ///< as many lists have left memory

@@ -38,6 +38,7 @@ class SoleReplica final : public ShardLog {
   }
   Errc drop(PartitionId partition, AppendDone done) override { return journal_.drop(partition, std::move(done)); }
   ProducerStates& producers(PartitionId partition) override { return journal_.producers(partition); }
+  TransactionIndex* transactions(PartitionId partition) override { return journal_.transactions(partition); }
 
  private:
   const ShardId shard_;

@@ -41,6 +41,7 @@ class ShardLog {
   virtual Errc set_log_starts(std::span<const LogStart>, AppendDone done) = 0;
   virtual Errc drop(PartitionId, AppendDone done) = 0;
   virtual ProducerStates& producers(PartitionId) = 0;
+  virtual TransactionIndex* transactions(PartitionId) = 0;
 };
 
 /// A quorum of one: what this journal has made as durable as asked is committed.

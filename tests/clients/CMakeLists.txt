@@ -44,6 +44,7 @@ endforeach()
 # Java is compiled at test time, against the jars of the cache. A topic that a test calls unknown stays so, and what
 # compaction takes goes at once.
 braid_client_suite(java TLS KIND java SETTINGS kafka.auto_create_topics=false storage.retention_check_interval=100ms
+  kafka.group_consumer_heartbeat_interval=200ms
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java/run.sh ${BRAID_CLIENTS_CACHE}/java --exclude-tag=framework)
 # Frameworks on top of the client, each in a process of its own that is killed on its way, as the broker is.
 braid_client_suite("java frameworks" KIND java SETTINGS storage.retention_check_interval=100ms
@@ -63,6 +64,8 @@ braid_python_suite(paho MODULES paho_test paho_sessions_test)
 braid_python_suite("paho crash" MODULES paho_crash_test)
 set_tests_properties("clients: python paho crash" PROPERTIES LABELS "clients;long" TIMEOUT 900)
 braid_python_suite(librdkafka PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES librdkafka_test)
+braid_python_suite("librdkafka transactions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES transactions_test
+  SETTINGS kafka.group_consumer_heartbeat_interval=200ms)
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)

@@ -82,6 +82,18 @@ void checkpoint(const Bytes& input) {
   require(second_head.sequence == head.sequence);
 }
 
+void transactions(const Bytes& input) {
+  ByteReader in(input);
+  const auto contents = decode_transactions(in);
+  if (!contents) return;
+  TransactionIndex index;
+  index.restore(*contents);
+  ByteWriter out;
+  encode_transactions(index, Offset(INT64_MAX), out);
+  ByteReader again(out.finish());
+  require(decode_transactions(again).has_value());
+}
+
 void producers(const Bytes& input) {
   ByteReader in(input);
   ProducerStates states;
@@ -167,6 +179,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 3:
       producers(input);
+      transactions(input);
       break;
     case 4:
       headers(input);

@@ -14,6 +14,10 @@ namespace {
 
 constexpr std::int16_t kFirstApiVersionsWithSoftware = 3;
 
+/// Clients speak the second generation of transactions (KIP-890) only to a cluster that has it in force. Neither can be
+/// turned off here, and older clients are served all the same.
+constexpr std::pair<std::string_view, std::int16_t> kFeatures[] = {{"group.version", 1}, {"transaction.version", 2}};
+
 /// Letters and digits, with '-' and '.' inside: Kafka's rule for the names of client software.
 bool is_software_name(std::string_view text) {
   const auto alphanumeric = [](char c) {
@@ -34,6 +38,11 @@ void api_versions(Session& session, const Call& call, ApiVersionsRequest request
   }
   for (const ServedApi& served : served_apis())
     response.api_keys.push_back({static_cast<std::int16_t>(served.key), served.advertised_from, served.versions.last});
+  response.finalized_features_epoch = 1;
+  for (const auto& [name, level] : kFeatures) {
+    response.supported_features.push_back({Text::literal(name), level, level});
+    response.finalized_features.push_back({Text::literal(name), level, level});
+  }
   session.respond(call, response);
 }
 

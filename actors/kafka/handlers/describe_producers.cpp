@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// DescribeProducers: the idempotent producers that partitions remember (KIP-664). None has a transaction open, since
-// there are none.
+// DescribeProducers: the idempotent producers that partitions remember, and where their open transactions begin
+// (KIP-664).
 #include "actors/kafka/handlers/fan_out.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 
@@ -16,6 +16,7 @@ DescribeProducersResponse::Producer describe(const ProducerDescription& known) {
   producer.last_sequence = known.last_sequence;
   producer.last_timestamp = known.last_timestamp.value;
   producer.coordinator_epoch = -1;
+  producer.current_txn_start_offset = known.transaction_from.value;
   return producer;
 }
 

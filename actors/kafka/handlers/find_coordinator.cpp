@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// FindCoordinator: one node coordinates all groups. Transactions are not served; their producers get the one code that
-// ends them at once (others they would retry until their time is up, and say nothing but "timed out").
+// FindCoordinator: one node coordinates all groups and all transactions.
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -17,14 +16,13 @@ FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type
   found.key = key;
   found.node_id = -1;
   found.port = -1;
-  if (key_type == kTransaction) {
-    found.error_code = ErrorCode::transactional_id_authorization_failed;
-    found.error_message = Text::literal("transactions are not served by this broker");
-  } else if (key_type != kGroup) {
+  if (key_type != kGroup && key_type != kTransaction) {
     found.error_code = ErrorCode::invalid_request;
     found.error_message = Text::literal("this kind of coordinator is not served by this broker");
-  } else if (!session.access().allow(Verb::describe, {Kind::group, key.view()})) {
-    found.error_code = ErrorCode::group_authorization_failed;
+  } else if (!session.access().allow(Verb::describe,
+                                     {key_type == kGroup ? Kind::group : Kind::transactional_id, key.view()})) {
+    found.error_code =
+        key_type == kGroup ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
   } else {
     found.node_id = session.node_id();
     found.host = Text(session.endpoint().host);

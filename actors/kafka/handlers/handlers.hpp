@@ -31,6 +31,15 @@ void offset_for_leader_epoch(Session&, const Call&, OffsetForLeaderEpochRequest)
 void describe_log_dirs(Session&, const Call&, DescribeLogDirsRequest);
 void describe_producers(Session&, const Call&, DescribeProducersRequest);
 void init_producer_id(Session&, const Call&, InitProducerIdRequest);
+void add_partitions_to_txn(Session&, const Call&, AddPartitionsToTxnRequest);
+void add_offsets_to_txn(Session&, const Call&, AddOffsetsToTxnRequest);
+void end_txn(Session&, const Call&, EndTxnRequest);
+void write_txn_markers(Session&, const Call&, WriteTxnMarkersRequest);
+void txn_offset_commit(Session&, const Call&, TxnOffsetCommitRequest);
+void describe_transactions(Session&, const Call&, DescribeTransactionsRequest);
+void list_transactions(Session&, const Call&, ListTransactionsRequest);
+void consumer_group_heartbeat(Session&, const Call&, ConsumerGroupHeartbeatRequest);
+void consumer_group_describe(Session&, const Call&, ConsumerGroupDescribeRequest);
 void describe_groups(Session&, const Call&, DescribeGroupsRequest);
 void list_groups(Session&, const Call&, ListGroupsRequest);
 void delete_groups(Session&, const Call&, DeleteGroupsRequest);

@@ -48,6 +48,7 @@ void join_group(Session& session, const Call& call, JoinGroupRequest request) {
   join.member = request.member_id.str();
   join.instance = string(request.group_instance_id);
   join.protocol_type = request.protocol_type.str();
+  join.tenant = session.access().tenant();
   join.client_id = session.client_id();
   join.client_host = "/" + session.peer_ip();
   join.session_timeout_ms = request.session_timeout_ms;

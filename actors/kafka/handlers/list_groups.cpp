@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// ListGroups: the groups of all coordinators, filtered by state and by type. All groups here are of the classic
-// protocol.
+// ListGroups: the groups of all coordinators, filtered by state and by type.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -13,7 +12,7 @@ namespace braid::kafka {
 
 namespace {
 
-constexpr std::string_view kClassic = "classic";
+constexpr std::string_view kClassic = "classic", kConsumer = "consumer";
 
 std::string lower(std::string_view text) {
   const std::size_t begin = std::min(text.find_first_not_of(" \t\r\n"), text.size());
@@ -31,12 +30,15 @@ std::set<std::string> lower(const std::vector<Text>& texts) {
 struct ListGroupsWork {
   Session& session;
   Call call;
-  std::set<std::string> states;  ///< empty: any
+  std::set<std::string> states, types;  ///< empty: any
   ListGroupsResponse response;
   std::size_t left = 1;  ///< coordinators asked, and the handler itself
 
   ListGroupsWork(Session& its_session, const Call& its_call, const ListGroupsRequest& request)
-      : session(its_session), call(its_call), states(lower(request.states_filter)) {}
+      : session(its_session),
+        call(its_call),
+        states(lower(request.states_filter)),
+        types(lower(request.types_filter)) {}
 
   void one_done() {
     if (--left > 0) return;
@@ -61,8 +63,10 @@ struct ListGroupsWork {
       at = type + group.protocol_type.size();
       const std::string_view state = to_string(group.state);
       if (!states.empty() && states.count(lower(state)) == 0) continue;
+      const std::string_view kind = group.is_classic ? kClassic : kConsumer;
+      if (!types.empty() && types.count(std::string(kind)) == 0) continue;
       response.groups.push_back({Text(names.slice(name, type - name)), Text(names.slice(type, at - type)),
-                                 Text::literal(state), Text::literal(kClassic)});
+                                 Text::literal(state), Text::literal(kind)});
     }
   }
 };
@@ -71,13 +75,10 @@ struct ListGroupsWork {
 
 void list_groups(Session& session, const Call& call, ListGroupsRequest request) {
   const auto work = std::make_shared<ListGroupsWork>(session, call, request);
-  const std::set<std::string> types = lower(request.types_filter);
-  if (types.empty() || types.count(std::string(kClassic)) > 0) {
-    work->left += session.access().list_groups(&session, [work](const GroupsListed& listed) {
-      work->add(listed);
-      work->one_done();
-    });
-  }
+  work->left += session.access().list_groups(&session, [work](const GroupsListed& listed) {
+    work->add(listed);
+    work->one_done();
+  });
   work->one_done();
 }
 

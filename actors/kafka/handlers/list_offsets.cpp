@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ListOffsets: first, last, by time. Everything is local and nothing is in a transaction, so "earliest local" is the
-// earliest, "latest tiered" does not exist, and both isolation levels see the same end.
+// ListOffsets: first, last, by time. Everything is local, so "earliest local" is the earliest, and "latest tiered" does
+// not exist. For who reads committed records only the log ends at its last stable offset.
 #include <unordered_map>
 #include <utility>
 
@@ -52,7 +52,8 @@ void list_offsets(Session& session, const Call& call, ListOffsetsRequest request
         work->response.topics[t].partitions.resize(asked.partitions.size());
         return work->session.access().open_topic(Verb::describe, asked.name.view());
       },
-      [work, seen = std::unordered_map<PartitionId, std::pair<std::size_t, std::size_t>>{}](
+      [work, committed_only = request.isolation_level != 0,
+       seen = std::unordered_map<PartitionId, std::pair<std::size_t, std::size_t>>{}](
           std::size_t t, std::size_t p, const OpenTopic& known, const Asked::Partition& wanted) mutable {
         ListOffsetsResponse::Partition& place = work->response.topics[t].partitions[p];
         place.partition_index = wanted.partition_index;
@@ -74,7 +75,14 @@ void list_offsets(Session& session, const Call& call, ListOffsetsRequest request
         if (look_up != LookUp::partition) return;
         place.error_code = ErrorCode::request_timed_out;
         work->ask(*partition, std::move(find),
-                  [t, p, version](ListOffsetsResponse& response, const OffsetFound& found) {
+                  [t, p, version, committed_only, latest = wanted.timestamp == kLatest](ListOffsetsResponse& response,
+                                                                                        OffsetFound found) {
+                    if (committed_only && found.offset >= found.last_stable) {
+                      if (latest)
+                        found.offset = found.last_stable;
+                      else
+                        found = {};
+                    }
                     auto& answered = response.topics[t].partitions[p];
                     if (answered.error_code == ErrorCode::invalid_request) return;
                     answered.error_code = to_error_code(found.error);

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // OffsetFetch: the committed offsets of a group, or (from version 8) of several, each asked at its own coordinator.
-// Nothing is in a transaction, so every committed offset is stable.
+// Who asks for stable ones is told to ask again while a transaction is about to change them (KIP-447).
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -34,7 +34,7 @@ struct FetchInParts {
 void ask_next(const std::shared_ptr<FetchInParts>& parts) {
   const auto& keys = parts->wanted.keys;
   const std::size_t from = std::exchange(parts->asked, std::min(parts->asked + kFetchedAtOnce, keys.size()));
-  FetchOffsets part{{}, parts->wanted.all, {}};
+  FetchOffsets part{{}, parts->wanted.all, {}, parts->wanted.stable_only};
   for (std::size_t i = from; i < parts->asked; ++i) part.keys.push_back(keys[i]);
   parts->session.ask_coordinator(parts->group, std::move(part), OffsetsFetched{},
                                  [parts](const OffsetsFetched& fetched) {
@@ -59,6 +59,7 @@ Partition describe(std::int32_t index, const CommittedOffset& committed) {
   place.committed_offset = committed.offset.value;
   place.committed_leader_epoch = committed.leader_epoch.value;
   place.metadata = Text(committed.metadata);
+  if (committed.is_unstable) place.error_code = ErrorCode::unstable_offset_commit;
   return place;
 }
 
@@ -90,6 +91,7 @@ std::vector<Topic> gather(Access& access, const OffsetsFetched& fetched, bool na
 void fetch_one(Session& session, const Call& call, OffsetFetchRequest request) {
   FetchOffsets fetch;
   fetch.all = !request.topics;
+  fetch.stable_only = request.require_stable;
   if (request.topics)
     for (const OffsetFetchRequest::Topic& topic : *request.topics)
       for (const std::int32_t index : topic.partition_indexes)
@@ -149,6 +151,7 @@ void fetch_many(Session& session, const Call& call, OffsetFetchRequest request) 
     place.group_id = asked.group_id;
     FetchOffsets fetch;
     fetch.all = !asked.topics;
+    fetch.stable_only = request.require_stable;
     if (asked.topics) {
       for (const OffsetFetchRequest::GroupTopic& topic : *asked.topics) {
         const OpenTopic known = by_id ? session.access().open_topic(Verb::describe, topic.topic_id) : OpenTopic();

@@ -1,9 +1,11 @@
 // Braid, Apache-2.0.
 //
 // Produce: one record batch per partition, each appended on its own. The batch's bytes go to the partition as the slice
-// of the receive block that they are; the partition judges and stamps them.
+// of the receive block that they are; the partition judges and stamps them. Those of a transaction go there by way of
+// its coordinator.
 #include "actors/core/inflation.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
+#include "actors/kafka/handlers/transaction_errors.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
 #include "actors/kafka/produce_batch.hpp"
@@ -15,7 +17,7 @@ namespace braid::kafka {
 namespace {
 
 constexpr std::int16_t kNoAcks = 0, kLeaderAck = 1, kAllAcks = -1;
-constexpr std::int16_t kFirstProduceWithIds = 13, kFirstProduceWithLeaderHints = 10;
+constexpr std::int16_t kFirstProduceWithIds = 13, kFirstProduceWithLeaderHints = 10, kFirstProduceThatEnrols = 12;
 
 struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Session& session;
@@ -75,8 +77,6 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
 ErrorCode check_request(const ProduceRequest& request) {
   if (request.acks != kNoAcks && request.acks != kLeaderAck && request.acks != kAllAcks)
     return ErrorCode::invalid_required_acks;
-  // Transactions are not served. This code ends a transactional producer at once instead of letting it try for ever.
-  if (request.transactional_id) return ErrorCode::transactional_id_authorization_failed;
   return ErrorCode::none;
 }
 
@@ -87,6 +87,11 @@ class Appender {
       : work_(std::move(work)), refused_(check_request(request)), request_(std::move(request)) {
     // Places in the response stay where they are from here on: appends refer to them.
     work_->response.responses.resize(request_.topic_data.size());
+    if (request_.transactional_id) {
+      transaction_ = std::make_shared<OpenTransaction>(
+          work_->session.access().open_transaction(Verb::write, request_.transactional_id->view()));
+      if (transaction_->is_denied()) refused_ = transaction_->error;
+    }
     if (refused_ != ErrorCode::none || !work_->session.services().disk_space->low()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).
     refused_ = ErrorCode::kafka_storage_error;
@@ -149,7 +154,7 @@ class Appender {
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
     Bytes batch = data.records ? data.records->joined() : Bytes{};
-    BatchRefusal refusal = check_form(batch, work_->call.version);
+    BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);
     if (refusal.error != ErrorCode::none) return fail(refusal);
     if (!wants_other_codec(known_->settings, batch)) {
@@ -180,13 +185,32 @@ class Appender {
     const std::uint64_t records = count_records(batch);
     append.batch = std::move(batch);
     append.source = &work_->session;
-    partition.request(&work_->session, std::move(append),
-                      [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
-                        if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
-                        work->have(work->response.responses[t].partition_responses[p], partition, appended);
-                      });
+    auto have = [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
+      if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
+      work->have(work->response.responses[t].partition_responses[p], partition, appended);
+    };
+    if (transaction_ && peek_batch_header(append.batch.span())->is_transactional())
+      send_in_transaction(std::move(append), std::move(have));
+    else
+      partition.request(&work_->session, std::move(append), std::move(have));
     ++p_;
     return {};
+  }
+
+  template <class Have>
+  void send_in_transaction(AppendBatch append, Have have) {
+    const BatchHeader header = *peek_batch_header(append.batch.span());
+    const TransactionalProducer producer{
+        {}, {header.producer_id, header.producer_epoch}, work_->call.version >= kFirstProduceThatEnrols};
+    append.begins_at_zero = producer.ends_epochs;
+    work_->session.ask_coordinator<AppendedInTransaction>(
+        *transaction_, AppendInTransaction{producer, known_.ref(), place().index, std::move(append)},
+        [work = work_, t = t_, p = p_, have](const AppendedInTransaction& answer) {
+          if (answer.error == ErrorCode::none) return have(answer.appended);
+          work->fail(work->response.responses[t].partition_responses[p], transaction_error(work->call, answer.error),
+                     "the transaction's coordinator says: " + std::string(to_string(answer.error)));
+          work->one_done();
+        });
   }
 
   std::shared_ptr<ProduceWork> work_;
@@ -196,6 +220,7 @@ class Appender {
   std::size_t t_ = 0, p_ = 0;  ///< topic and partition that are next
   OpenTopic known_;
   std::shared_ptr<Preparation> prepared_;
+  std::shared_ptr<const OpenTransaction> transaction_;  ///< null without a transactional id
 };
 
 }  // namespace

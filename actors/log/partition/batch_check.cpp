@@ -94,7 +94,6 @@ CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules) {
   checked.header = *valid;
   if (checked.header.record_count <= 0) return refused(Errc::invalid_record, "the batch is empty");
   if (request.internal) return checked;
-  if (checked.header.is_transactional()) return refused(Errc::invalid_record, "transactions are not served");
   return check_times(request.batch, std::move(checked), times, rules);
 }
 

@@ -54,6 +54,12 @@ void Compactor::consider(const Topic& topic, const PartitionPlacement& partition
     journal.rewritable_end(partition.id, true);
 }
 
+void Compactor::consider_aborted(const PartitionPlacement& partition, Timestamp now) {
+  if (work_ || candidates_.size() == kMostCandidates || now < known(partition.id).not_before) return;
+  services_.journal_of(partition.shard).rewritable_end(partition.id, true);
+  candidates_.push_back({partition.id, kOverdue, false});
+}
+
 /// Whether the first record that is not compacted has waited for max.compaction.lag.ms. Its time is looked up once, and
 /// known in one of the next sweeps.
 bool Compactor::is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from,
@@ -81,16 +87,16 @@ void Compactor::begin() {
 
 void Compactor::next_log() {
   while (!candidates_.empty()) {
-    const PartitionId partition = candidates_.back().partition;
+    const Candidate candidate = candidates_.back();
     candidates_.pop_back();
-    const auto place = services_.directory.find_partition(partition);
-    if (!place || !place->topic->settings.compacts()) continue;
-    if (start(*place->topic, *place->topic->partition(place->index))) return;
+    const auto place = services_.directory.find_partition(candidate.partition);
+    if (!place || (candidate.by_key && !place->topic->settings.compacts())) continue;
+    if (start(*place->topic, *place->topic->partition(place->index), candidate.by_key)) return;
   }
   report();
 }
 
-bool Compactor::start(const Topic& topic, const PartitionPlacement& partition) {
+bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, bool by_key) {
   Journal& journal = services_.journal_of(partition.shard);
   const TopicSettings& settings = topic.settings;
   const Timestamp now = services_.expiry_clock.now();
@@ -100,33 +106,49 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition) {
   options.dirty_from = std::max(state.log_start, known(partition.id).compacted_to);
   options.tried_to = known(partition.id).tried_to;
   options.limit = journal.rewritable_end(partition.id, false);
+  options.by_key = by_key;
+  const TransactionIndex* transactions = journal.transactions(partition.id);
+  const Offset stable = transactions ? transactions->first_unstable().value_or(state.end) : state.end;
+  options.limit = std::min(options.limit, stable);
+  if (transactions) options.aborted = transactions->as_of(state.end).aborted;
+  if (!by_key) {
+    options.dirty_from = options.limit;
+    for (const AbortedTransaction& aborted : options.aborted)
+      options.dirty_from = std::min(options.dirty_from, std::max(aborted.first, state.log_start));
+  }
   if (options.limit <= options.dirty_from) return false;
-  options.last = Offset(state.end.value - 1);
-  options.map_bytes = static_cast<std::size_t>(std::min<std::uint64_t>(
-      {services_.settings.storage.compaction_memory_bytes, services_.budget.largest_request_bytes() / services_.loops,
-       compaction::KeyOffsets::bytes_for(static_cast<std::uint64_t>(options.limit.value - options.dirty_from.value))}));
+  options.last = Offset(stable.value - 1);
+  options.map_bytes = !by_key ? 0
+                              : static_cast<std::size_t>(std::min<std::uint64_t>(
+                                    {services_.settings.storage.compaction_memory_bytes,
+                                     services_.budget.largest_request_bytes() / services_.loops,
+                                     compaction::KeyOffsets::bytes_for(
+                                         static_cast<std::uint64_t>(options.limit.value - options.dirty_from.value))}));
   options.now = now;
   options.tombstones_stay_ms = settings.tombstones_stay_ms;
   if (settings.min_compaction_lag_ms > 0)
     options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
-  const auto wanted = [this, id = partition.id] {
+  const auto wanted = [this, id = partition.id, by_key] {
     const auto place = services_.directory.find_partition(id);
-    return place && place->topic->settings.compacts();
+    return place && (!by_key || place->topic->settings.compacts());
   };
-  const auto done = [this, id = partition.id](const LogCompaction::Result& result) { finished(id, result); };
+  const auto done = [this, &journal, id = partition.id, by_key](const LogCompaction::Result& result) {
+    if (TransactionIndex* index = journal.transactions(id); index && result.complete) index->forget_before(result.end);
+    finished(id, result, by_key);
+  };
   work_ = std::make_unique<LogCompaction>(host_, services_, journal, partition.id, options, wanted, done);
   return true;
 }
 
-void Compactor::finished(PartitionId partition, const LogCompaction::Result& result) {
+void Compactor::finished(PartitionId partition, const LogCompaction::Result& result, bool by_key) {
   work_.reset();
   if (const auto place = services_.directory.find_partition(partition)) {
     Log& log = logs_[partition];
-    if (result.complete) {
+    if (result.complete && by_key) {
       log = {.compacted_to = result.end, .compacted_bytes = result.statistics.bytes_after, .tried_to = log.tried_to};
-    } else {
-      log.tried_to = std::max(log.tried_to, result.end);
+    } else if (!result.complete) {
+      if (by_key) log.tried_to = std::max(log.tried_to, result.end);
       log.not_before = Timestamp(services_.expiry_clock.now().value + kRetryAfterMs);
     }
     if (result.too_young)
@@ -154,7 +176,8 @@ void Compactor::report() {
     if (taken.records == 0 || ++lines > kLines) continue;
     log::info(
         "compaction", {{"topic", topic}},
-        "{} records of {} partitions had newer ones of their keys, or none, and are gone: {} of {} bytes are left",
+        "{} records of {} partitions had newer ones of their keys, or none, or were aborted, and are gone: {} of {} "
+        "bytes are left",
         taken.records, taken.partitions, taken.bytes_after, taken.bytes_before);
   }
   if (lines > kLines) log::info("compaction", "the same in {} further topics", lines - kLines);

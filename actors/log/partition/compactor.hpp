@@ -27,6 +27,8 @@ class Compactor {
 
   /// Looks at a log whose topic is compacted. Called for each of them in each sweep of the host.
   void consider(const Topic& topic, const PartitionPlacement& partition, Timestamp now);
+  /// The same for a log of any topic that has many aborted transactions: they are erased, and nothing else is.
+  void consider_aborted(const PartitionPlacement& partition, Timestamp now);
   /// The sweep is over: begins with the best that was found.
   void begin();
   void forget(PartitionId partition) { logs_.erase(partition); }
@@ -43,6 +45,7 @@ class Compactor {
   struct Candidate {
     PartitionId partition;
     double urgency = 0;  ///< the part of it that is new; 2 when it has waited for too long
+    bool by_key = true;
   };
   /// What was taken from a topic since the last report.
   struct Taken {
@@ -53,8 +56,8 @@ class Compactor {
   bool is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from, Timestamp now);
   void next_log();
   /// False when there is nothing to do.
-  bool start(const Topic& topic, const PartitionPlacement& partition);
-  void finished(PartitionId partition, const LogCompaction::Result& result);
+  bool start(const Topic& topic, const PartitionPlacement& partition, bool by_key);
+  void finished(PartitionId partition, const LogCompaction::Result& result, bool by_key);
   void report();
 
   LogCompaction::Host& host_;

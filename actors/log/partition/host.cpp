@@ -199,6 +199,7 @@ void PartitionHostActor::sweep_some() {
     return;
   }
   report_removed();
+  transactions_memory_.set(std::exchange(swept_transaction_bytes_, 0));
   compactor_.begin();
   for (auto* journal : services_.journals) journal->reclaim(kMoveBytes);
   sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
@@ -216,6 +217,12 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   // State in the broker's own topics goes by snapshots, never by age.
   if (place->topic->internal && place->topic->name != kAuditTopic) return;
   if (settings.compacts()) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
+  if (TransactionIndex* transactions = journal.transactions(partition)) {
+    transactions->forget_before(journal.state(partition).log_start);
+    swept_transaction_bytes_ += transactions->memory_bytes();
+    if (transactions->aborted_count() >= TransactionIndex::kManyAborted / (transactions_memory_.is_full() ? 100 : 1))
+      compactor_.consider_aborted(*place->topic->partition(place->index), now);
+  }
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;

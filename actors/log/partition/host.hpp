@@ -67,6 +67,9 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
 
   LogServices& services_;
   BudgetShare journal_memory_;  ///< of this loop's: recent batches, those in memory alone, indexes
+  /// What the logs know of transactions, as of the last sweep, and of the current one so far.
+  DefinedMemory transactions_memory_{services_.budget, MemoryOf::transactions};
+  std::uint64_t swept_transaction_bytes_ = 0;
   std::unordered_map<PartitionId, Entry> active_;
   std::unordered_map<caf::actor_id, PartitionId> by_actor_;
   Timer sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;

@@ -15,6 +15,7 @@
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
+#include "model/transaction_marker.hpp"
 #include "persistence/catalog/topic.hpp"
 #include "runtime/spelling.hpp"
 
@@ -33,8 +34,11 @@ struct AppendBatch {
   Bytes batch;
   /// The batch was just built here (MQTT, AMQP, internal state), so checksum and records need no second look.
   bool trusted = false;
-  /// Control batches and transactional flags are for coordinators only.
+  /// Control batches are for coordinators only. One that is not trusted has to be of its producer's newest epoch.
   bool internal = false;
+  /// A producer that is not known here has to begin with sequence 0: it does so in each transaction (KIP-890).
+  bool begins_at_zero = false;
+  std::optional<Durability> durability = {};  ///< in the place of the topic's
   /// For subscribers of other protocols: a byte per record (see PublishFlags) or empty, and the session that
   /// published, 0 for none. Not stored.
   Bytes publish_flags;
@@ -77,6 +81,7 @@ struct ReadBatches {
   /// Where to send Wake when there is nothing to read yet. One parked read per target: a new one replaces it.
   WakeTarget park = {};
   std::uint64_t token = 0;
+  bool committed_only = false;  ///< up to the last stable offset, and with `aborted` (Kafka's read_committed)
 };
 struct BatchesRead {
   Errc error = Errc::none;
@@ -88,7 +93,17 @@ struct BatchesRead {
   Offset readable_from{-1};  ///< after `damaged` and `storage_failed`: where to go on behind what cannot be read
   bool parked = false;       ///< nothing there; a Wake will come
   std::optional<EpochEnd> diverging = {};
+  std::vector<AbortedTransaction> aborted = {};  ///< that some of the batches belong to; by producer, then by marker
 };
+
+/// Passes a part of the producer's open transaction on to subscribers, who get nothing of it before it is committed.
+/// Asked before the marker is written, so that a crash in between repeats messages and loses none. The answer comes
+/// when the routers have done it; its `base_offset` is the `from` of the next part, or -1.
+struct PublishCommitted {
+  ProducerId producer;
+  Offset from{0};
+};
+
 /// Takes a parked read back: the reader ended or has what it needs.
 struct Unpark {
   std::uint64_t reader = 0;  ///< actor id of the parked target
@@ -109,6 +124,7 @@ struct OffsetFound {
   Offset offset{-1};
   Timestamp timestamp{-1};
   LeaderEpoch leader_epoch{-1};
+  Offset last_stable{INT64_MAX};  ///< who reads committed records only is not to be told of anything behind it
 };
 
 /// How far the records of an epoch reach (KIP-320).
@@ -145,6 +161,7 @@ struct ProducerDescription {
   ProducerEpoch epoch;
   std::int32_t last_sequence = -1;
   Timestamp last_timestamp{-1};
+  Offset transaction_from{-1};  ///< of the one that is open
 };
 struct ProducersDescribed {
   Errc error = Errc::none;
@@ -168,13 +185,15 @@ using PartitionActor = caf::typed_actor<
     caf::replies_to<DeleteRecords>::with<RecordsDeleted>, caf::replies_to<DescribeLog>::with<LogDescription>,
     caf::replies_to<FindEpochEnd>::with<EpochEndFound>, caf::replies_to<DescribeProducers>::with<ProducersDescribed>,
     caf::reacts_to<Rest>, caf::replies_to<DrainPartitions>::with<PartitionsDrained>, caf::reacts_to<TopicRemoved>,
-    caf::reacts_to<TopicChanged>, caf::reacts_to<MessagesStored>>;
+    caf::reacts_to<TopicChanged>, caf::reacts_to<MessagesStored>, caf::replies_to<PublishCommitted>::with<Appended>>;
 
 /// The reply that belongs to a request.
 template <class Request>
 struct PartitionReplyOf;
 template <>
 struct PartitionReplyOf<AppendBatch> : std::type_identity<Appended> {};
+template <>
+struct PartitionReplyOf<PublishCommitted> : std::type_identity<Appended> {};
 template <>
 struct PartitionReplyOf<ReadBatches> : std::type_identity<BatchesRead> {};
 template <>
@@ -230,6 +249,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::AppendBatch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Appended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::ReadBatches)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::BatchesRead)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::PublishCommitted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Unpark)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindOffset)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::OffsetFound)

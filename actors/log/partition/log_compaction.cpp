@@ -26,6 +26,7 @@ LogCompaction::LogCompaction(Host& host, LogServices& services, Journal& journal
       done_(std::move(done)),
       run_(std::make_shared<compaction::Run>(options)),
       memory_(services.budget, true),
+      gathering_(options.by_key),
       next_(options.dirty_from) {
   memory_.set(run_->map_bytes());
   read_slice();

@@ -66,7 +66,7 @@ class LogCompaction {
   std::function<void(Result)> done_;
   std::shared_ptr<compaction::Run> run_;
   BudgetShare memory_;
-  bool gathering_ = true, refused_ = false;
+  bool gathering_, refused_ = false;
   Offset next_;
   std::vector<compaction::LogPiece> pieces_;  ///< of the slice, to be rewritten; the next is last
   std::size_t rewriting_ = 0;                 ///< on their way, and one for who sends them there

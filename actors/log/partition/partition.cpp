@@ -22,6 +22,7 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
 
 Partition::behavior_type Partition::make_behavior() {
   watch_idleness();
+  find_first_unstable();
   return {
       [this](const AppendBatch& request) { return append(request); },
       [this](const ReadBatches& request) { return read(request); },
@@ -48,6 +49,7 @@ Partition::behavior_type Partition::make_behavior() {
       [this](const TopicRemoved&) { removed(); },
       [this](const TopicChanged& change) { topic_ = change.topic; },
       [this](const MessagesStored& message) { stored(message); },
+      [this](const PublishCommitted& request) { return publish_committed(request); },
   };
 }
 
@@ -85,9 +87,7 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
 
   Pending pending;
   if (header.producer_id.value >= 0) {
-    const auto last_sequence = header.last_sequence();
-    const auto verdict = log_.producers(placement_.id)
-                             .check(header.producer_id, header.producer_epoch, header.base_sequence, last_sequence);
+    const auto verdict = judge(header, request);
     if (verdict.error != Errc::none) {
       refused.error = verdict.error;
       refused.reason = to_string(verdict.error);
@@ -106,6 +106,13 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
       auto later = pending.promise.later();
       pending_.push_back(std::move(pending));
       return later;
+    }
+    pending.transactional = header.is_transactional();
+    pending.is_marker = header.is_control();
+    if (const char* why =
+            pending.transactional || first_unstable_ ? transaction_refuses(header, refused.error) : nullptr) {
+      refused.reason = why;
+      return refused;
     }
   }
 
@@ -141,7 +148,7 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
                                   .last_offset = pending.last_offset,
                                   .max_timestamp = header.max_timestamp,
                                   .arrived = services_.expiry_clock.at(now),
-                                  .durability = topic_->settings.durability},
+                                  .durability = request.durability.value_or(topic_->settings.durability)},
                                  guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
   if (taken != Errc::none) {
     note_names(request.once, std::nullopt);
@@ -152,17 +159,28 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
     return later;
   }
   pending.number = ++appends_;
-  if (header.producer_id.value >= 0) note_producer(header, pending.base_offset, pending.last_offset);
+  if (header.producer_id.value >= 0) note_producer(header, batch, pending.base_offset);
   auto later = pending.promise.later();
   pending_.push_back(std::move(pending));
   return later;
 }
 
-void Partition::note_producer(const BatchHeader& header, Offset base_offset, Offset last_offset) {
+ProducerStates::Verdict Partition::judge(const BatchHeader& header, const AppendBatch& request) {
+  const ProducerStates& producers = log_.producers(placement_.id);
+  const auto verdict =
+      producers.check(header.producer_id, header.producer_epoch, header.base_sequence, header.last_sequence());
+  if (request.begins_at_zero && header.base_sequence != 0 && !producers.all().contains(header.producer_id))
+    return {.error = Errc::out_of_order_sequence};
+  if (!header.is_control()) return verdict;
+  // A marker has no sequence, and whatever anybody has written under that producer id, its coordinator's must get in.
+  if (!request.trusted && verdict.error == Errc::invalid_producer_epoch) return verdict;
+  return {};
+}
+
+void Partition::note_producer(const BatchHeader& header, const Bytes& batch, Offset base_offset) {
   ProducerStates& producers = log_.producers(placement_.id);
-  producers.appended(header.producer_id, header.producer_epoch,
-                     {header.base_sequence, header.last_sequence(), base_offset, last_offset, header.max_timestamp},
-                     services_.expiry_clock.now());
+  producers.appended(header, batch, base_offset, services_.expiry_clock.now());
+  if (header.is_transactional()) first_unstable_ = producers.transactions().first_unstable();
   producers.keep_at_most(services_.settings.kafka_protocol.max_producers_per_partition);
 }
 
@@ -188,8 +206,10 @@ void Partition::finish_front(Errc result) {
   Appended answer{result, pending.base_offset, pending.log_append_time, log_start(), {}, {}};
   if (result == Errc::none && !pending.duplicate_of_pending) {
     high_watermark_ = Offset{pending.last_offset.value + 1};
+    if (pending.is_marker) find_first_unstable();
     return publish(pending, answer);
   }
+  if (pending.transactional) find_first_unstable();
   if (result != Errc::none) {
     if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
     answer.base_offset = Offset{-1};
@@ -199,11 +219,12 @@ void Partition::finish_front(Errc result) {
 }
 
 void Partition::publish(Pending& pending, const Appended& answer) {
-  if (topic_->internal) return pending.promise.deliver(answer);
+  if (topic_->internal || pending.is_marker) return pending.promise.deliver(answer);
   LoopMetrics& metrics = services_.metrics;
   metrics.records_appended += static_cast<std::uint64_t>(pending.last_offset.value - pending.base_offset.value + 1);
   metrics.bytes_appended += pending.published.batch.size();
   metrics.append.add_us(turn_began_us - pending.arrived_us);
+  if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 

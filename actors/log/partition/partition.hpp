@@ -41,6 +41,7 @@ class Partition : public Pinned<PartitionActor::base> {
     AppendBatch published;        ///< for subscribers; the batch is a slice, not a copy
     std::int64_t arrived_us = 0;  ///< see turn_began_us
     bool duplicate_of_pending = false;
+    bool transactional = false, is_marker = false;
   };
   /// An answer that waits until sessions have stored what they get of the batch.
   struct Storing {
@@ -53,11 +54,13 @@ class Partition : public Pinned<PartitionActor::base> {
     WakeTarget target;
     std::uint64_t token = 0;
     Offset from;
+    bool committed_only = false;
   };
 
   caf::result<Appended> append(const AppendBatch& request);
   Timestamp append_time_of(const ProducerBatch& batch) const;
-  void note_producer(const BatchHeader& header, Offset base_offset, Offset last_offset);
+  ProducerStates::Verdict judge(const BatchHeader& header, const AppendBatch& request);
+  void note_producer(const BatchHeader& header, const Bytes& batch, Offset base_offset);
   void completed(std::uint64_t number, Errc result);
   void finish_front(Errc result);
   void publish(Pending& pending, const Appended& answer);
@@ -71,6 +74,20 @@ class Partition : public Pinned<PartitionActor::base> {
   bool is_stored(const AppendBatch& request) const;
   /// Of a batch that will lie at `offset`; without one it was not stored after all.
   void note_names(const OnceNames& once, std::optional<Offset> offset);
+
+  // partition_transactions.cpp
+  /// Why a transaction does not let the batch in; null when nothing speaks against it.
+  const char* transaction_refuses(const BatchHeader& header, Errc& error);
+  /// After anything that may have moved the last stable offset.
+  void find_first_unstable();
+  Offset last_stable() const { return first_unstable_ ? stable_before(*first_unstable_) : high_watermark_; }
+  Offset stable_before(Offset unstable) const;
+  Offset readable_end(bool committed_only) const { return committed_only ? last_stable() : high_watermark_; }
+  std::uint32_t forgettings();
+  std::vector<AbortedTransaction> find_aborted(const std::vector<Bytes>& batches);
+  caf::result<Appended> publish_committed(const PublishCommitted& request);
+  void route_committed(ProducerId producer, Offset end, const ReadResult& read, Promise<Appended>& promise);
+
   caf::result<BatchesRead> read(const ReadBatches& request);
   caf::result<BatchesRead> read_in_range(const ReadBatches& request);
   void read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
@@ -104,6 +121,7 @@ class Partition : public Pinned<PartitionActor::base> {
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
   Offset high_watermark_;
+  std::optional<Offset> first_unstable_;  ///< as the log has it
   std::deque<Pending> pending_;
   std::uint64_t appends_ = 0;                         ///< given to the journal so far
   std::vector<Promise<PartitionsDrained>> drained_;   ///< want to know when nothing is pending

@@ -17,7 +17,7 @@ BatchesRead Partition::watermarks(Errc error) const {
   BatchesRead reply;
   reply.error = error;
   reply.high_watermark = high_watermark_;
-  reply.last_stable = high_watermark_;
+  reply.last_stable = last_stable();
   reply.log_start = log_start();
   return reply;
 }
@@ -26,6 +26,7 @@ caf::result<BatchesRead> Partition::read(const ReadBatches& request) {
   ++uses_;
   // What an actor before this one had appended when it failed is committed without a word to anybody.
   if (pending_.empty()) high_watermark_ = log_.committed_end(placement_.id);
+  if (pending_.empty() && first_unstable_) find_first_unstable();
   if (const Errc error = check_epoch(request.current_leader_epoch); error != Errc::none) return watermarks(error);
   if (request.last_read_epoch) return read_after_epoch(request);
   return read_in_range(request);
@@ -34,7 +35,7 @@ caf::result<BatchesRead> Partition::read(const ReadBatches& request) {
 caf::result<BatchesRead> Partition::read_in_range(const ReadBatches& request) {
   if (request.from < log_start() || request.from > log_.state(placement_.id).end)
     return watermarks(Errc::offset_out_of_range);
-  if (request.from >= high_watermark_) {
+  if (request.from >= readable_end(request.committed_only)) {
     auto reply = watermarks(Errc::none);
     if (request.park) {
       park(request);
@@ -49,19 +50,25 @@ caf::result<BatchesRead> Partition::read_in_range(const ReadBatches& request) {
 
 void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
   ++reading_;
-  log_.read({.partition = placement_.id,
-             .from = request.from,
-             .limit = high_watermark_,
-             .max_bytes = request.max_bytes,
-             .at_least_one = request.at_least_one},
-            guard([this, promise](ReadResult result) {
-              --reading_;
-              auto reply = watermarks(result.error);
-              reply.batches = std::move(result.batches);
-              reply.bytes = result.bytes;
-              reply.readable_from = result.readable_from;
-              promise->deliver(std::move(reply));
-            }));
+  log_.read(
+      {.partition = placement_.id,
+       .from = request.from,
+       .limit = readable_end(request.committed_only),
+       .max_bytes = request.max_bytes,
+       .at_least_one = request.at_least_one},
+      guard([this, promise, from = request.from, max_bytes = request.max_bytes, one = request.at_least_one,
+             forgotten = request.committed_only ? std::optional(forgettings()) : std::nullopt](ReadResult result) {
+        --reading_;
+        if (forgotten && forgotten != forgettings())
+          return read_journal({.from = from, .max_bytes = max_bytes, .at_least_one = one, .committed_only = true},
+                              promise);
+        auto reply = watermarks(result.error);
+        if (forgotten) reply.aborted = find_aborted(result.batches);
+        reply.batches = std::move(result.batches);
+        reply.bytes = result.bytes;
+        reply.readable_from = result.readable_from;
+        promise->deliver(std::move(reply));
+      }));
 }
 
 caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request) {
@@ -77,7 +84,7 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
                      reply.diverging = end;
                      return promise->deliver(std::move(reply));
                    }
-                   if (request.from < high_watermark_) return read_journal(request, promise);
+                   if (request.from < readable_end(request.committed_only)) return read_journal(request, promise);
                    auto reply = watermarks(Errc::none);
                    if (request.park) park(request);
                    reply.parked = static_cast<bool>(request.park);
@@ -87,12 +94,13 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
 }
 
 void Partition::park(const ReadBatches& request) {
-  parked_.insert_or_assign(request.park.id(), Parked{request.park, request.token, request.from});
+  parked_.insert_or_assign(request.park.id(),
+                           Parked{request.park, request.token, request.from, request.committed_only});
 }
 
 void Partition::wake_readers() {
   for (auto at = parked_.begin(); at != parked_.end();) {
-    if (at->second.from < high_watermark_) {
+    if (at->second.from < readable_end(at->second.committed_only)) {
       send(at->second.target, Wake{at->second.token});
       at = parked_.erase(at);
     } else {
@@ -112,6 +120,7 @@ caf::result<OffsetFound> Partition::find(const FindOffset& request) {
     case kLatestTimestamp:
       found.leader_epoch = epoch_;
       found.offset = high_watermark_;
+      found.last_stable = last_stable();
       return found;
     case kEarliestTimestamp:
       return find_earliest();
@@ -158,7 +167,9 @@ void Partition::find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Off
               const auto answer = [this, promise, at](const TimeFound& searched) {
                 --reading_;
                 if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
-                promise->deliver(searched.found);
+                OffsetFound found = searched.found;
+                found.last_stable = last_stable();
+                promise->deliver(found);
               };
               const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
               Bytes batch = std::move(result.batches.front());
@@ -223,8 +234,10 @@ caf::result<EpochEndFound> Partition::epoch_end(const FindEpochEnd& request) {
 ProducersDescribed Partition::describe_producers() {
   ++uses_;
   ProducersDescribed described;
-  for (const auto& [id, producer] : log_.producers(placement_.id).all()) {
+  const ProducerStates& producers = log_.producers(placement_.id);
+  for (const auto& [id, producer] : producers.all()) {
     ProducerDescription description{id, producer.epoch, -1, producer.last_used};
+    description.transaction_from = producers.transactions().open_from(id).value_or(Offset{-1});
     if (producer.count > 0) description.last_sequence = producer.batches[producer.count - 1u].last_sequence;
     if (producer.count > 0) description.last_timestamp = producer.batches[producer.count - 1u].timestamp;
     described.producers.push_back(description);

@@ -16,7 +16,7 @@ import pika
 
 import kafka_requests
 import mqtt_scram
-from broker import unique
+from broker import eventually, unique
 from secured import PASSWORD, PATIENCE_S, SecuredCase, basic, run
 from tls_case import packet, showing
 
@@ -65,6 +65,10 @@ class AccessTableTest(SecuredCase):
             self.topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(self.admin("GET", f"/api/v1/topics/{name}")["topic"]["id"] + "=="))
             if "Group" in request or "Offset" in request:
                 self.assertEqual(self.by_kafka_python("OffsetCommit", name, "admin", False, 8), DONE)
+            if request == "ConsumerGroupDescribe":
+                self.assertEqual(self.by_kafka_python("ConsumerGroupHeartbeat", name, "admin", False, 1), DONE)
+            if re.search("Txn|[Tt]ransaction", request):
+                eventually(lambda: self.by_kafka_python("InitProducerId with a transactional id", name, "admin", False, 2) == DONE)
         return name
 
     def walk(self, protocol, attempt, requests=None, anonymous=None):
@@ -93,6 +97,10 @@ class AccessTableTest(SecuredCase):
         values |= dict.fromkeys("topic_names groups groups_names coordinator_keys".split(), [name])
         values |= dict(topic_id=getattr(self, "topic_id", None), partitions=[0], partition_indexes=[0], resource_type=2, configs=[],
                        assignments=[], forgotten_topics_data=[], transactional_id=None, timeout_ms=30000, mechanism="PLAIN")
+        if re.search("Txn|[Tt]ransaction", request):
+            values |= dict(transactional_id=name, v3_and_below_transactional_id=name, transactional_ids=[name], key_type=1,
+                           transaction_timeout_ms=60000)
+        request = request.split()[0]
         acl = dict(operation=3, permission_type=3, principal="User:nobody", host="*")
         values |= {"Produce": dict(acks=-1, records=kafka_requests.batch()),
                    "ApiVersions": dict(client_software_name="test", client_software_version="1"),
@@ -105,6 +113,8 @@ class AccessTableTest(SecuredCase):
                    "CreateAcls": acl, "DeleteAcls": acl | dict(resource_type_filter=2), "DescribeAcls": acl | dict(resource_type_filter=2),
                    "DescribeUserScramCredentials": dict(name="admin"),
                    "AlterUserScramCredentials": dict(deletions=[], mechanism=1, iterations=4096, salt=b"salt", salted_password=b"x" * 32),
+                   "EndTxn": dict(producer_id=-5), "AddOffsetsToTxn": dict(producer_id=-5), "TxnOffsetCommit": dict(producer_id=-5),
+                   "AddPartitionsToTxn": dict(v3_and_below_producer_id=-5),
                    "DescribeClientQuotas": dict(components=[]),
                    "AlterClientQuotas": dict(entity_type="user", entity_name=name, key="producer_byte_rate", value=1e6)}.get(request, {})
         with self.connection("kafka", tls) as connection:
@@ -112,24 +122,31 @@ class AccessTableTest(SecuredCase):
                 self.assertEqual(kafka_requests.log_in(connection, f"\0{user or 'admin'}\0{PASSWORD}").error_code, 0)
             if request.startswith("Sasl") and (user or request == "SaslAuthenticate"):
                 return DONE
+            if request in kafka_requests.OF_CONSUMERS.values():
+                error = kafka_requests.ask_of_consumers(connection, request, version, name)
+                return OUTSIDE if error is None else DONE if error == 0 else DENIED if error == self.code else error
             answer = kafka_requests.ask(connection, request, version, **values)
         if answer is None:
             return OUTSIDE
-        if request == "ListGroups":
-            return DONE if name in kafka_requests.found(answer, "group_id") else DENIED
-        errors = set(kafka_requests.found(answer, "error_code")) - {0, 25, 79, 84}  # no such member, a member id first, no election
+        if request in ("ListGroups", "ListTransactions"):
+            return DONE if name in kafka_requests.found(answer, "group_id") + kafka_requests.found(answer, "transactional_id") else DENIED
+        errors = {*kafka_requests.found(answer, "error_code"), *kafka_requests.found(answer, "partition_error_code")}
+        errors -= {0, 25, 49, 79, 84}  # no such member, no such producer, a member id first, no election
         if not errors:
             return DENIED if request == "DescribeLogDirs" and not answer.results else DONE
         return DENIED if errors == {self.code} else errors
 
     def test_every_request_of_kafka_in_its_oldest_and_newest_version(self):
         names = {each.API_KEY: name.removesuffix("Request") for name, each in kafka_requests.MESSAGES.items() if name.endswith("Request") and hasattr(each, "API_KEY")}
+        names |= kafka_requests.OF_CONSUMERS
         served = {names[each.api_key]: each for each in kafka_requests.ask(self.connection("kafka", False), "ApiVersions", 0).api_keys}
-        self.assertEqual(set(served), set(table("Kafka")))
+        self.assertEqual(set(served), {request.split()[0] for request in table("Kafka")})
 
         def version(request, newest):
-            known = kafka_requests.MESSAGES[request + "Request"].valid_versions
-            return min(served[request].max_version, known[1]) if newest else max(served[request].min_version, known[0], 3 * (request == "Produce"))
+            first = {"Produce": 3, "FindCoordinator of a transactional id": 1}.get(request, 0)
+            request = request.split()[0]
+            known = (0, 1) if request in kafka_requests.OF_CONSUMERS.values() else kafka_requests.MESSAGES[request + "Request"].valid_versions
+            return min(served[request].max_version, known[1]) if newest else max(served[request].min_version, known[0], first)
 
         self.walk("Kafka", lambda request, name, user, tls: self.by_kafka_python(request, name, user, tls, version(request, tls)))
 

@@ -122,14 +122,11 @@ TEST_CASE("batches of every codec are kept as they came") {
   CHECK(values_of(fetch(client, fetch_from("t", {{0, 0}}))) == expected);
 }
 
-TEST_CASE("acknowledgements that do not exist are refused, and transactions are too") {
+TEST_CASE("acknowledgements that do not exist are refused") {
   KafkaWorld world;
   world.create_topic("t");
   auto& client = world.client();
   CHECK(produce(client, produce_to("t", 0, make_batch({"v"}), 2)).error_code == ErrorCode::invalid_required_acks);
-  auto request = produce_to("t", 0, make_batch({"v"}));
-  request.transactional_id = Text("tx");
-  CHECK(produce(client, request).error_code == ErrorCode::transactional_id_authorization_failed);
   CHECK(fetch(client, fetch_from("t", {{0, 0}})).high_watermark == 0);
 }
 
@@ -194,18 +191,6 @@ TEST_CASE("an idempotent producer's retry gets the first offset, its gap an erro
   CHECK(again.base_offset == 0);
   CHECK(send(6).error_code == ErrorCode::out_of_order_sequence_number);
   CHECK(fetch(client, fetch_from("t", {{0, 0}})).high_watermark == 4);
-}
-
-TEST_CASE("a transactional producer is told at once that it has come to the wrong place") {
-  KafkaWorld world;
-  auto& client = world.client();
-  InitProducerIdRequest init;
-  init.transactional_id = Text("tx");
-  CHECK(client.call<InitProducerIdResponse>(init, 4).error_code == ErrorCode::transactional_id_authorization_failed);
-  FindCoordinatorRequest find;
-  find.key = Text("tx");
-  find.key_type = 1;
-  CHECK(client.call<FindCoordinatorResponse>(find, 2).error_code == ErrorCode::transactional_id_authorization_failed);
 }
 
 TEST_CASE("a fetch waits for records and is woken by them") {

@@ -82,9 +82,10 @@ class AdminTopicsTest {
 
   /** Mirrors and backups take every topic that they see. */
   @Test
-  void theBrokersOwnTopicsAreNotListedButForTheCommittedOffsets() throws Exception {
+  void theBrokersOwnTopicsAreNotListedButForThoseThatKafkaHasToo() throws Exception {
     List<String> internal = admin.listTopics(new ListTopicsOptions().listInternal(true)).listings().get().stream()
-        .filter(TopicListing::isInternal).map(TopicListing::name).toList();
+        .filter(TopicListing::isInternal).map(TopicListing::name)
+        .filter(name -> !name.equals("__transaction_state")).toList();  // there from the first transactional producer on
     assertEquals(List.of("__consumer_offsets"), internal);
     assertEquals(Optional.of(UnknownTopicOrPartitionException.class),
         Broker.failure(admin.describeTopics(List.of("__queues")).allTopicNames()));

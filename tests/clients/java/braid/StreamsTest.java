@@ -17,10 +17,13 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
@@ -92,6 +95,32 @@ class StreamsTest {
       assertEquals("compact", admin.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.TOPIC, changelog)))
           .all().get().values().iterator().next().get("cleanup.policy").value());
     }
+  }
+
+  @Test
+  @Tag("framework")
+  void withExactlyOnceEachRecordIsCountedOnceThoughApplicationAndBrokerAreKilledAtWork() throws Exception {
+    String from = createTopic("count-in", 2), to = createTopic("count-out", 1);
+    String state = Files.createTempDirectory("streams").toString();
+    try (Program application = new Program(CountOfEach.class, unique("counts"), from, to, state); Admin admin = Broker.admin()) {
+      Map<TopicPartition, OffsetSpec> latest = Map.of(Broker.at(to, 0), OffsetSpec.latest());
+      Callable<Long> written = () -> admin.listOffsets(latest).partitionResult(Broker.at(to, 0)).get().offset();
+      for (int round = 0; round < 3; ++round) {
+        long before = written.call();
+        send(from, 0, 20000);
+        Broker.await("it is at work", () -> written.call() > before + 100);
+        if (round != 1) application.kill();
+        if (round != 0) Broker.order("crash");
+        if (round != 1) application.start();
+      }
+      Broker.await("all are counted", () -> TransactionTest.committed(to).size() >= 60000);
+    }
+    Map<String, Integer> counts = new HashMap<>();
+    for (String value : TransactionTest.committed(to)) {
+      String name = value.substring(0, value.indexOf('='));
+      assertEquals(name + "=" + counts.merge(name, 1, Integer::sum), value);
+    }
+    assertEquals(Set.of(600), Set.copyOf(counts.values()));
   }
 
   /** Numbers from "from" to below "to", for a hundred names in turn. */

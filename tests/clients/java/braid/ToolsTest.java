@@ -233,4 +233,21 @@ class ToolsTest {
       Files.delete(file);
     }
   }
+
+  @Test
+  void transactionsAreListedDescribedAndAbortedAndTheirLogIsKafkas() throws Exception {
+    String tool = "org.apache.kafka.tools.TransactionsCommand", topic = createTopic("hanging", 1), id = unique("stuck");
+    try (var producer = TransactionTest.producer(id, 60000)) {
+      TransactionTest.begin(producer, topic, "never");
+      fill(topic, 1, 0, 1);
+      run(tool, "list").ok().says(id).says("Ongoing");
+      run(tool, "describe", "--transactional-id", id).ok().says(topic + "-0");
+      run(tool, "find-hanging", "--topic", topic, "--max-transaction-timeout", "0").ok().silentAbout(topic);
+      run("org.apache.kafka.tools.consumer.ConsoleConsumer", "--topic", "__transaction_state", "--from-beginning", "--timeout-ms",
+          "2000", "--formatter", "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter").says(id).says(topic);
+      assertEquals(List.of(), TransactionTest.committed(topic));
+      run(tool, "abort", "--topic", topic, "--partition", "0", "--start-offset", "0").ok();
+      assertEquals(List.of("0"), TransactionTest.committed(topic));
+    }
+  }
 }

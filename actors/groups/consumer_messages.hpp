@@ -1,0 +1,82 @@
+// Braid, Apache-2.0.
+//
+// What a group of KIP-848 is asked and what it answers, beside what it has in common with classic ones (messages.hpp).
+// The broker assigns here, so subscriptions and assignments are no opaque bytes. What may be large is shared and
+// immutable.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "actors/core/name_pattern.hpp"
+#include "actors/groups/messages.hpp"
+
+namespace braid {
+
+/// Each list ascends, and none is empty.
+using PartitionSet = std::map<TopicId, std::vector<std::int32_t>>;
+using PartitionSetRef = std::shared_ptr<const PartitionSet>;
+using NameSetRef = std::shared_ptr<const std::set<std::string>>;
+/// Whole names.
+using NamesOfTopics = std::map<TopicId, std::string>;
+
+enum class Assignor : std::uint8_t { uniform, range };
+inline constexpr std::string_view kAssignorNames[] = {"uniform", "range"};
+
+/// Topics as a member names them.
+struct ConsumerSubscription {
+  std::string tenant;
+  NameSetRef names;  ///< never null
+  std::optional<NamePattern> pattern;
+  /// Which of those that match the member may know of. Not kept over a restart: until its next heartbeat the pattern
+  /// matches what the member has.
+  std::function<bool(std::string_view)> may_describe;
+};
+
+/// What is not there is as the member said it last.
+struct ConsumerHeartbeat {
+  static constexpr std::int32_t kJoins = 0, kLeaves = -1, kLeavesForAWhile = -2;
+
+  std::string group, member, client_id, client_host, tenant;
+  std::int32_t epoch = kJoins;
+  std::optional<std::string> instance, rack;
+  std::optional<Assignor> assignor;
+  std::optional<std::int32_t> rebalance_timeout_ms;
+  NameSetRef names;
+  std::optional<std::optional<NamePattern>> pattern;
+  std::function<bool(std::string_view)> may_describe;
+  PartitionSetRef owned;
+};
+struct ConsumerTold {
+  kafka::ErrorCode error = kafka::ErrorCode::none;
+  std::string_view reason = {};  ///< from a group: a literal
+  std::string member = {};
+  std::int32_t epoch = 0;
+  std::int64_t interval_ms = 0;
+  PartitionSetRef assignment = {};  ///< null: as before
+};
+
+struct DescribeConsumers {
+  std::string group;
+};
+struct DescribedConsumer {
+  std::string member, client_id, client_host;
+  std::optional<std::string> instance, rack;
+  std::int32_t epoch = 0;
+  bool is_classic = false;
+  std::shared_ptr<const ConsumerSubscription> subscription;
+  PartitionSetRef assigned, target;
+};
+/// group_id_not_found also when it is a classic one.
+struct ConsumersDescribed {
+  kafka::ErrorCode error = kafka::ErrorCode::none;
+  GroupState state = GroupState::empty;
+  std::int32_t epoch = 0, assignment_epoch = 0;
+  Assignor assignor = Assignor::uniform;
+  std::shared_ptr<const NamesOfTopics> topics = {};  ///< that somebody subscribes to
+  std::vector<DescribedConsumer> members = {};
+};
+
+}  // namespace braid

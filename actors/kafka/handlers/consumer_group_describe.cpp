@@ -1,0 +1,94 @@
+// Braid, Apache-2.0.
+//
+// ConsumerGroupDescribe: groups of KIP-848, each asked at its own coordinator. A classic one is not found, upon which
+// clients ask DescribeGroups. As in Kafka, who may not describe one of a group's topics is told nothing of the group.
+#include <memory>
+
+#include "actors/kafka/handlers/authorized_operations.hpp"
+#include "actors/kafka/handlers/handlers.hpp"
+#include "actors/kafka/handlers/text.hpp"
+#include "actors/kafka/large_requests.hpp"
+
+namespace braid::kafka {
+
+namespace {
+
+struct DescribeConsumersWork {
+  using Response = ConsumerGroupDescribeResponse;
+
+  Call call;
+  security::Rights rights;
+  ConsumerGroupDescribeRequest request;
+  std::vector<ConsumersDescribed> groups = {};
+  std::size_t left = 1;  ///< groups asked for, and the handler itself
+  std::size_t things = 0;
+
+  Response response() const {
+    Response response;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      Response::Group& place = response.groups.emplace_back();
+      place.group_id = request.group_ids[i];
+      place.error_code = groups[i].error;
+      if (place.error_code == ErrorCode::group_id_not_found)
+        place.error_message = Text::literal("there is no group of that name with the consumer protocol");
+      if (place.error_code == ErrorCode::none) fill(place, groups[i]);
+    }
+    return response;
+  }
+  void fill(Response::Group& place, const ConsumersDescribed& group) const {
+    std::map<TopicId, Text> names;
+    for (const auto& [id, name] : *group.topics) {
+      const auto said = name_within(rights.principal().tenant, name);
+      if (!said || !rights.decide(Verb::describe, {Kind::topic, *said})) {
+        place.error_code = ErrorCode::topic_authorization_failed;
+        return;
+      }
+      names.emplace(id, Text(*said));
+    }
+    const auto named = [&](const PartitionSet& partitions) {
+      Response::Assignment assignment;
+      for (const auto& [id, indexes] : partitions)
+        if (const auto name = names.find(id); name != names.end())
+          assignment.topic_partitions.push_back({id, name->second, indexes});
+      return assignment;
+    };
+    place.group_state = Text::literal(to_string(group.state));
+    place.group_epoch = group.epoch;
+    place.assignment_epoch = group.assignment_epoch;
+    place.assignor_name = Text::literal(kAssignorNames[static_cast<std::size_t>(group.assignor)]);
+    if (request.include_authorized_operations)
+      place.authorized_operations = authorized_operations(rights, {Kind::group, place.group_id.view()});
+    for (const DescribedConsumer& member : group.members) {
+      const ConsumerSubscription& wanted = *member.subscription;
+      place.members.push_back({Text(member.member), text(member.instance), text(member.rack), member.epoch,
+                               Text(member.client_id), Text(member.client_host),
+                               std::vector<Text>(wanted.names->begin(), wanted.names->end()),
+                               wanted.pattern ? std::optional(Text(wanted.pattern->text())) : std::nullopt,
+                               named(*member.assigned), named(*member.target), !member.is_classic});
+    }
+  }
+};
+
+}  // namespace
+
+void consumer_group_describe(Session& session, const Call& call, ConsumerGroupDescribeRequest request) {
+  const auto work = std::make_shared<DescribeConsumersWork>(
+      DescribeConsumersWork{call, session.access().rights(), std::move(request)});
+  work->groups.resize(work->request.group_ids.size());
+  const auto one_done = [&session, work] {
+    if (--work->left == 0) respond_with(session, work->call, work->things, [work] { return work->response(); });
+  };
+  for (std::size_t i = 0; i < work->groups.size(); ++i) {
+    ++work->left;
+    session.ask_coordinator(session.access().open_group(Verb::describe, work->request.group_ids[i].view()),
+                            DescribeConsumers{}, ConsumersDescribed{}, [work, i, one_done](ConsumersDescribed group) {
+                              for (const DescribedConsumer& member : group.members)
+                                work->things += 1 + member.subscription->names->size() + member.target->size();
+                              work->groups[i] = std::move(group);
+                              one_done();
+                            });
+  }
+  one_done();
+}
+
+}  // namespace braid::kafka

@@ -1,0 +1,116 @@
+// Braid, Apache-2.0.
+//
+// The second phase of a transaction's end. The decision is durable, and its producer has been told; now each partition
+// gets a marker, for however long that takes, and after a restart once more.
+#include <algorithm>
+#include <utility>
+
+#include "actors/transactions/coordinator.hpp"
+#include "model/internal_topics.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+
+namespace {
+constexpr std::size_t kMarkersAtOnce = 100;
+constexpr std::int64_t kMarkAgainMs = 200;
+}  // namespace
+
+struct TransactionCoordinatorActor::Marking {
+  EntryRef entry;
+  std::vector<MarkerRef> left = {}, failed = {};
+  std::size_t under_way = 0;
+};
+
+void TransactionCoordinatorActor::mark_if_ready(Entry& entry) {
+  const Transaction& transaction = entry.transaction;
+  if (!transaction.ending() || entry.is_marking || entry.passed_on != 0 || !entry.held.empty() ||
+      entry.durable_version != transaction.version())
+    return;
+  entry.is_marking = true;
+  const auto marking = std::make_shared<Marking>(Marking{entry.shared_from_this()});
+  for (const auto& [name, partitions] : transaction.record().partitions)
+    if (const TopicRef topic = services_.directory.find(name))
+      for (const std::int32_t partition : partitions)
+        marking->left.push_back(std::make_shared<DueMarker>(
+            DueMarker{{transaction.record().producer, *transaction.ending(), topic, partition}, true}));
+  mark_some(marking);
+}
+
+void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& marking) {
+  const auto one_less = [this, marking] {
+    if (--marking->under_way != 0) return;
+    if (marking->left.empty()) return marked_all(marking);
+    loop().post(guard([this, marking] { mark_some(marking); }));
+  };
+  ++marking->under_way;
+  for (std::size_t i = 0; i < kMarkersAtOnce && !marking->left.empty(); ++i) {
+    const MarkerRef marker = std::move(marking->left.back());
+    marking->left.pop_back();
+    ++marking->under_way;
+    write_marker(marker, [marking, marker, one_less](Errc error) {
+      if (error != Errc::none && error != Errc::unknown_partition) {
+        BRAID_LOG_LIMITED(warning, "transactions", {{"topic", marker->topic->name}},
+                          "a marker was not written: {}; trying again", to_string(error));
+        marking->failed.push_back(marker);
+      }
+      one_less();
+    });
+  }
+  one_less();
+}
+
+void TransactionCoordinatorActor::marked_all(const std::shared_ptr<Marking>& marking) {
+  Entry& entry = *marking->entry;
+  if (!marking->failed.empty()) {
+    refuse_waiting(entry, kafka::ErrorCode::concurrent_transactions);
+    // The timer is the entry's own, and must not keep it.
+    entry.timer = after(kMarkAgainMs, [this, &entry, failed = std::move(marking->failed)] {
+      mark_some(std::make_shared<Marking>(Marking{entry.shared_from_this(), failed}));
+    });
+    return;
+  }
+  ++(entry.transaction.ending() == Marker::commit ? services_.metrics.kafka_commits : services_.metrics.kafka_aborts);
+  entry.is_marking = false;
+  entry.transaction.complete(loop().wall_clock());
+  note_change(entry);
+  run_steps(entry);
+}
+
+void TransactionCoordinatorActor::write_marker(const MarkerRef& marker, std::function<void(Errc)> marked) {
+  const Topic& topic = *marker->topic;
+  const PartitionPlacement* partition = topic.partition(PartitionIndex{marker->partition});
+  if (!partition) return marked(Errc::unknown_partition);
+  if (topic.name == kOffsetsTopic)
+    return ask(
+        this, groups_.at(services_.loop_of(partition->shard)),
+        EndPendingOffsets{PartitionIndex{marker->partition}, marker->producer.id, marker->marker},
+        [marked](const GroupError& ended) {
+          marked(ended.error == kafka::ErrorCode::none ? Errc::none : Errc::overloaded);
+        },
+        [marked](const caf::error&) { marked(Errc::shutting_down); });
+  if (marker->marker == Marker::abort || services_.interested_loops(topic).empty()) marker->unpublished = Offset{-1};
+  publish_committed(marker, partition->id, [this, marker, id = partition->id, marked](Errc error) {
+    if (error != Errc::none) return marked(error);
+    AppendBatch append;
+    append.batch = encode_marker(marker->producer, marker->marker, services_.start_epoch.value, loop().wall_clock());
+    append.internal = true;
+    append.trusted = marker->is_decided;
+    append.durability = durability_in(*marker->topic);
+    services_.partitions.request(this, id, std::move(append),
+                                 [marked](const Appended& appended) { marked(appended.error); });
+  });
+}
+
+void TransactionCoordinatorActor::publish_committed(const MarkerRef& marker, PartitionId partition,
+                                                    std::function<void(Errc)> published) {
+  if (marker->unpublished.value < 0) return published(Errc::none);
+  services_.partitions.request(this, partition, PublishCommitted{marker->producer.id, marker->unpublished},
+                               [this, marker, partition, published](const Appended& part) {
+                                 if (part.error != Errc::none) return published(part.error);
+                                 marker->unpublished = part.base_offset;
+                                 publish_committed(marker, partition, published);
+                               });
+}
+
+}  // namespace braid

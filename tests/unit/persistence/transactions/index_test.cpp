@@ -1,0 +1,116 @@
+// Braid, Apache-2.0.
+//
+// What a journal knows of a log's transactions is what the log's batches say: behind failed writes, footers that were
+// built late, checkpoints and crashes.
+#include <map>
+#include <random>
+
+#include "model/batch_builder.hpp"
+#include "support/seed.hpp"
+#include "unit/persistence/journal_fixture.hpp"
+
+namespace braid {
+
+namespace {
+
+TransactionIndex::Contents from_batches(const std::vector<std::string>& batches) {
+  TransactionIndex::Contents contents;
+  std::map<ProducerId, Offset> open;
+  for (const std::string& text : batches) {
+    const Bytes batch = Bytes::copy(text);
+    const BatchHeader header = *read_batch_header(batch);
+    if (!header.is_control()) {
+      open.emplace(header.producer_id, header.base_offset);
+      continue;
+    }
+    const auto ended = open.extract(header.producer_id);
+    if (ended && decode_marker(batch) == Marker::abort)
+      contents.aborted.push_back({header.producer_id, ended.mapped(), header.base_offset});
+  }
+  std::ranges::stable_sort(contents.aborted, {}, &AbortedTransaction::producer);
+  contents.open.assign(open.begin(), open.end());
+  return contents;
+}
+
+/// As a partition does it.
+void submit_transactional(JournalFixture& fixture, ProducerId producer, std::optional<Marker> marker) {
+  BatchBuilder builder;
+  builder.add(Timestamp{1}, "key", std::string(200, 'x'));
+  Bytes batch = marker ? encode_marker({producer, ProducerEpoch{0}}, *marker, 0, Timestamp{1})
+                       : builder.finish(Compression::none, {producer, ProducerEpoch{0}, 0, true});
+  const Offset base = fixture.journal->state(kFirst).end;
+  stamp_batch(batch, base, LeaderEpoch{0});
+  const auto settle = [&fixture, base](Errc error) {
+    if (error == Errc::none) fixture.journal->transactions(kFirst)->settle(Offset(base.value + 1));
+  };
+  if (fixture.submit(kFirst, batch, 1, settle) == Errc::none)
+    fixture.journal->producers(kFirst).appended(*read_batch_header(batch), batch, base, Timestamp{1});
+}
+
+void check_against_log(JournalFixture& fixture) {
+  const TransactionIndex::Contents expected = from_batches(fixture.read_all(kFirst));
+  const TransactionIndex& index = fixture.journal->producers(kFirst).transactions();
+  const TransactionIndex::Contents found = index.as_of(Offset(INT64_MAX));
+  REQUIRE(found.open == expected.open);
+  REQUIRE(found.aborted == expected.aborted);
+  std::optional<Offset> first;
+  for (const auto& [producer, from] : expected.open) first = std::min(first.value_or(from), from);
+  REQUIRE(index.first_unstable() == first);
+}
+
+}  // namespace
+
+TEST_CASE("open and aborted transactions are those that the log has, whatever has happened to the journal") {
+  const std::uint64_t first = test_seed();
+  std::size_t aborted = 0;
+  for (std::uint64_t seed = first; seed < first + 60; ++seed) {
+    INFO("seed " << seed);
+    std::mt19937_64 random(seed);
+    JournalFixture fixture(seed, {.file_bytes = 4096});
+    fixture.open();
+    fixture.journal->create(kFirst, ShardId(1));
+    for (int round = 0; round < 40; ++round) {
+      if (random() % 6 == 0) fixture.disk.fail_any(1 + random() % 5);
+      for (std::uint64_t left = 1 + random() % 12; left > 0; --left) {
+        const std::uint64_t kind = random() % 5;
+        submit_transactional(fixture, ProducerId(static_cast<std::int64_t>(random() % 4)),
+                             kind < 2 ? std::optional(static_cast<Marker>(kind)) : std::nullopt);
+        if (random() % 16 == 0) fixture.journal->checkpoint([](Errc) {});
+      }
+      const std::uint64_t then = random() % 8;
+      if (then != 0) fixture.loop.run();
+      fixture.disk.heal();
+      if (then < 3) {
+        fixture.crash();
+        // Footers alone have to tell it, too.
+        if (then == 2)
+          for (const std::string& path : fixture.disk.paths())
+            if (journal::parse_checkpoint_name(path.substr(path.rfind('/') + 1))) fixture.disk.erase(path);
+        fixture.open();
+        fixture.journal->create(kFirst, ShardId(1));
+      }
+      fixture.loop.run();
+      check_against_log(fixture);
+    }
+    aborted += fixture.journal->transactions(kFirst)->aborted_count();
+  }
+  CHECK(aborted > 600);
+}
+
+TEST_CASE("a transaction holds readers back until its marker is settled, and is forgotten behind its marker") {
+  TransactionIndex index;
+  const ProducerId a(1), b(2);
+  index.note_batch(a, Offset(0));
+  index.note_batch(b, Offset(1));
+  index.note_marker(a, Offset(2), Marker::abort);
+  index.settle(Offset(2));
+  CHECK(index.first_unstable() == Offset(0));
+  index.settle(Offset(3));
+  CHECK(index.first_unstable() == Offset(1));
+  index.forget_before(Offset(1));
+  CHECK((index.aborted_count() == 1 && index.forgettings() == 0));
+  index.forget_before(Offset(2));
+  CHECK((index.aborted_count() == 0 && index.forgettings() == 1));
+}
+
+}  // namespace braid
