@@ -44,6 +44,11 @@ std::string whole_client_id(std::string_view tenant, std::string_view said) {
   return tenant.empty() ? std::string(said) : std::string(tenant).append(1, '\0').append(said);
 }
 
+std::string_view tenant_of_client(std::string_view whole_id) {
+  const std::size_t end = whole_id.find('\0');
+  return end == std::string_view::npos ? std::string_view() : whole_id.substr(0, end);
+}
+
 std::uint32_t tenant_number_of_client(std::string_view whole_id) {
   return number_before('\0', whole_id);
 }

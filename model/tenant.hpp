@@ -25,6 +25,7 @@ std::optional<std::string_view> name_within(std::string_view tenant, std::string
 std::string whole_mqtt_name(std::string_view tenant, std::string_view said);
 std::optional<std::string> mqtt_name_within(std::string_view tenant, std::string_view whole);
 std::string whole_client_id(std::string_view tenant, std::string_view said);
+std::string_view tenant_of_client(std::string_view whole_id);
 
 /// No filter says "any first level that begins with dev.", so a tenant's `#` is everybody's `#`, and routers leave out
 /// what has another number. 0: no tenant. Two may share a number; the door compares the names.

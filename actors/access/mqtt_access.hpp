@@ -44,7 +44,7 @@ class Access final : public ConnectionAccess {
   bool publish(std::string_view name, const Publish& message, Acknowledger& acknowledger, Acknowledger::Receipt receipt,
                Timestamp now, const PublishOnce& once) {
     if (!is_unlimited() && !allow_publish(name)) return false;
-    if (!publisher_) publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_));
+    if (!publisher_) publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_), tenant());
     publisher_->add(name, message, acknowledger, receipt, now, once);
     return true;
   }

@@ -22,6 +22,7 @@ namespace braid {
 struct PublishFlags {
   static constexpr std::uint8_t qos_mask = 0x03;
   static constexpr std::uint8_t retain = 0x04;
+  static constexpr std::uint8_t key_within_tenant = 0x08;  ///< see whole_name_of_key
 };
 
 /// To who published: a router has more of it than it can do in a turn, or has done it. Meanwhile nothing more is taken

@@ -24,6 +24,12 @@ bool RouteTable::belongs(std::string_view name, const Topic& topic) const {
   return topic.name == (route ? std::string_view(route->topic) : mqtt::first_level(name));
 }
 
+bool RouteTable::belongs_within(std::string_view said, const Topic& topic) const {
+  const std::size_t dot = topic.name.find('.');
+  return dot != std::string::npos && is_valid_tenant(std::string_view(topic.name).substr(0, dot)) &&
+         !said.starts_with('$') && belongs(whole_name_of_key(said, topic).view(), topic);
+}
+
 void RouteTable::first_levels(const Topic& topic, std::vector<std::string_view>& levels, bool& wildcard) const {
   levels.push_back(topic.name);
   for (const auto& route : routes_) {

@@ -11,8 +11,14 @@
 
 #include "cluster/directory.hpp"
 #include "config/settings.hpp"
+#include "model/tenant.hpp"
 
 namespace braid {
+
+/// The MQTT name of a record whose key is one within its topic's tenant.
+inline Bytes whole_name_of_key(std::string_view key, const Topic& topic) {
+  return Bytes::copy(whole_name(std::string_view(topic.name).substr(0, topic.name.find('.')), key));
+}
 
 class RouteTable {
  public:
@@ -21,9 +27,11 @@ class RouteTable {
 
   /// The topic that stores `name`, or null. Internal topics are never published to.
   TopicRef topic_for(std::string_view name, const Directory& directory) const;
-  /// The MQTT name that a record with this key has for subscribers: the key, when it is a valid topic name that
-  /// belongs to `topic`; the topic's own name otherwise.
+  /// Whether `topic` stores the name. A record has its key for a name then; otherwise that of `belongs_within`, or else
+  /// the topic's own.
   bool belongs(std::string_view name, const Topic& topic) const;
+  /// The same of a name as the topic's tenant says it: `orders/7` in `dev.orders` (model/tenant.hpp).
+  bool belongs_within(std::string_view said, const Topic& topic) const;
   /// First levels that names stored in `topic` may begin with. `wildcard` is set when a route's filter begins with a
   /// wildcard, so that any level may.
   void first_levels(const Topic& topic, std::vector<std::string_view>& levels, bool& wildcard) const;

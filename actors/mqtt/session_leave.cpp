@@ -183,7 +183,7 @@ void Session::settle_will() {
   // Of a connection that was never accepted there is none, and that of the one before it still counts.
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
-    send(access_.registry_of_loop(), PublishWill{std::move(will_)});
+    send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
   } else {
     will_waits_ = !taken_over_;
   }
@@ -221,7 +221,7 @@ void Session::forget_subscriptions() {
 void Session::on_exit() {
   // An actor that failed takes a session that does not last with it.
   if (phase_ != Phase::ended) {
-    if (will_) send(access_.registry_of_loop(), PublishWill{std::move(will_)});
+    if (will_) send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
     if (!lasting_) forget_subscriptions();
   }
   phase_ = Phase::ended;

@@ -125,11 +125,13 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
     if (published.topic) keeping.loops = services_.interested_loops(*published.topic);
   }
   for (RecordView record; walker->next(record);) {
-    const Bytes topic = walker->share(*record.key);
-    if (!published.topic) keeping.loops |= services_.interest.loops(mqtt::first_level(topic.view()));
     const std::size_t i = keeping.records++;
-    if (i < published.publish_flags.size() && published.publish_flags[i] & PublishFlags::retain)
-      keep(topic, *walker, record, published.publish_flags[i], keeping.unstored);
+    const std::uint8_t flags = i < published.publish_flags.size() ? published.publish_flags[i] : 0;
+    if (!published.topic) keeping.loops |= services_.interest.loops(mqtt::first_level(*record.key));
+    if (flags & PublishFlags::retain)
+      keep(flags & PublishFlags::key_within_tenant ? whole_name_of_key(*record.key, *published.topic)
+                                                   : walker->share(*record.key),
+           *walker, record, flags, keeping.unstored);
     gate_.spend(kStepsPerMessage + record.value.value_or("").size() / kCopiedBytesPerStep);
     if (gate_.steps_left() > 0) continue;
     store(std::exchange(keeping.unstored, {}), keeping.receipt);

@@ -204,6 +204,7 @@ class Router : public Pinned<RouterActor::base> {
   std::vector<std::pair<ShardId, std::uint64_t>> names_;  ///< to be noted behind what is pending and gathered
   std::vector<std::uint64_t> named_;                      ///< by shard: the record that was named there last
   std::uint64_t record_number_ = 0;
+  Bytes whole_name_;                         ///< of the last record whose key was within a tenant
   routing::SubscriptionIndex::Match match_;  ///< of that record
   std::size_t steps_ = steps_per_turn;       ///< left in this turn
   std::list<Waiting> queue_;

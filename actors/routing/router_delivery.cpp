@@ -134,11 +134,17 @@ bool Router::next_record(Routing& routing) {
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
+    const bool within_tenant = named ? routing.flags & PublishFlags::key_within_tenant
+                                     : record.key && mqtt::valid_topic_name(*record.key) &&
+                                           services_.routes.belongs_within(*record.key, *batch.topic);
+    if (within_tenant) whole_name_ = whole_name_of_key(*record.key, *batch.topic);
     // What one read brought mostly has one name.
-    const std::string_view name = named ? *record.key : std::string_view(batch.topic->name);
+    const std::string_view name = within_tenant ? whole_name_.view()
+                                  : named       ? *record.key
+                                                : std::string_view(batch.topic->name);
     const bool again = routing.number == record_number_ && routing.topic.view() == name && index_.begin_again(match_);
     if (!again) {
-      routing.topic = named ? routing.walker->share(name) : Bytes::copy(name);
+      routing.topic = within_tenant ? whole_name_ : named ? routing.walker->share(name) : Bytes::copy(name);
       index_.begin(match_, routing.topic.view());
     }
     routing.matching = true;

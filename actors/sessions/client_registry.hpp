@@ -121,7 +121,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void let_in();
   void grant(Entry& entry, Claim claim);
   void refuse(const Entry& entry, Claim& claim);
-  void publish(const WillMessage& will);
+  void publish(const WillMessage& will, std::string_view client_id);
   /// Of a session that ended with its connection: what others may get.
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);

@@ -41,7 +41,7 @@ Registry::behavior_type Registry::make_behavior() {
       [=](const ChangeSubscriptions& request) { return answer_later(request, &Registry::change); },
       [this](const RetainedSent& told) { retained_sent(told); },
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
-      [this](const PublishWill& request) { publish(*request.will); },
+      [this](const PublishWill& request) { publish(*request.will, request.client_id); },
       [this](const SessionsRestored& told) { restored(told); },
       [this](const MessagesStored& message) { publisher_.stored(message, [](const auto&, ReasonCode) {}); },
       [this](const Deliver& message) {
@@ -172,7 +172,7 @@ void Registry::release(const ReleaseClient& told) {
 
 // -- what ends with a connection --------------------------------------------------------------------------------------
 
-void Registry::publish(const WillMessage& will) {
+void Registry::publish(const WillMessage& will, std::string_view client_id) {
   Publish publish;
   publish.payload = will.payload.view();
   publish.qos = will.qos;
@@ -180,7 +180,7 @@ void Registry::publish(const WillMessage& will) {
   if (parse_properties(will.properties.view(), PropertyPlace::will, Sender::client, UINT16_MAX, publish.properties))
     return;
   Acknowledger nobody;
-  publisher_.speak_for(will.publisher);
+  publisher_.speak_for(will.publisher, tenant_of_client(client_id));
   publisher_.add(will.topic.view(), publish, nobody, Acknowledger::none, loop().wall_clock());
   publisher_.flush(this, [](const auto&, ReasonCode) {});
 }

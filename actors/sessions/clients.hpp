@@ -124,6 +124,7 @@ struct IdsNoted {
 /// A will to be published [MQTT-3.1.2-8].
 struct PublishWill {
   std::shared_ptr<const WillMessage> will;
+  std::string client_id;  ///< whole, with its tenant
 };
 /// Among registries, when they start: the sessions of one of them are in force again.
 struct SessionsRestored {

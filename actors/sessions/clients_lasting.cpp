@@ -294,7 +294,7 @@ void Registry::end(Entry& entry) {
   if (session->is_away) count_away(-1);
   --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
-  if (session->will && session->is_away) publish(*session->will);
+  if (session->will && session->is_away) publish(*session->will, entry.first);
   session->kept.set(this, 0, [] {});
   StateChange change{encode_session_key({'S', session->number}), std::nullopt};
   // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
@@ -463,7 +463,7 @@ void Registry::fire() {
       go_on(entry);
       continue;
     }
-    publish(*session.will);
+    publish(*session.will, entry.first);
     session.will.reset();
     store(entry, [](bool) {});
     schedule(entry);

@@ -19,8 +19,12 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
   way_is_known_ = true;
   way_.name = name;
   way_.topic = services_.routes.topic_for(name, services_.directory);
+  way_.key_from = 0;
   if (way_.topic) {
-    const auto index = partition_for_key(name, static_cast<std::int32_t>(way_.topic->partitions.size()));
+    if (!tenant_.empty() && name_within(tenant_, name) && name_within(tenant_, way_.topic->name))
+      way_.key_from = tenant_.size() + 1;
+    const auto index =
+        partition_for_key(name.substr(way_.key_from), static_cast<std::int32_t>(way_.topic->partitions.size()));
     way_.partition = way_.topic->partition(PartitionIndex{index})->id;
   } else {
     way_.partition = PartitionId{};
@@ -31,8 +35,8 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
 
 void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger& acknowledger, Receipt receipt,
                     Timestamp now, const PublishOnce& once) {
-  const auto flags = static_cast<std::uint8_t>(static_cast<unsigned>(publish.qos) |
-                                               (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
+  auto flags = static_cast<std::uint8_t>(static_cast<unsigned>(publish.qos) |
+                                         (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
   acknowledger.expect(receipt);
   const Way& way = way_of(topic);
   if (!way.topic) {
@@ -42,7 +46,12 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
     ++services_.metrics.mqtt_dropped;
     return;
   }
-  if (put(group_for(way.topic, way.partition), now, topic, publish, flags, receipt, once)) {
+  std::string_view key = topic;
+  if (way.key_from != 0) {
+    key.remove_prefix(way.key_from);
+    flags |= PublishFlags::key_within_tenant;
+  }
+  if (put(group_for(way.topic, way.partition), now, key, publish, flags, receipt, once)) {
     if (publish.retain) acknowledger.expect(receipt);
     return;
   }

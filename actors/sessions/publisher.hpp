@@ -31,11 +31,17 @@ struct PublishOnce {
 class Publisher {
  public:
   using Receipt = Acknowledger::Receipt;
-  /// `publisher` is the client's number, for No Local; 0 for none.
-  Publisher(RoutingServices& services, std::uint64_t publisher) : services_(services), publisher_(publisher) {}
+  /// `publisher` is the client's number, for No Local; 0 for none. Keys in the topics of its `tenant` are names as it
+  /// says them, and so the same that its Kafka clients say.
+  Publisher(RoutingServices& services, std::uint64_t publisher, std::string_view tenant = {})
+      : services_(services), publisher_(publisher), tenant_(tenant) {}
 
   /// For whom the next messages are published.
-  void speak_for(std::uint64_t publisher) { publisher_ = publisher; }
+  void speak_for(std::uint64_t publisher, std::string_view tenant) {
+    publisher_ = publisher;
+    tenant_ = tenant;
+    way_is_known_ = false;
+  }
   /// All that was flushed has been given to the routers that it concerns, and is stored where it is to be.
   bool idle() const { return storing_.empty() && in_flight_bytes_ == 0; }
 
@@ -90,7 +96,8 @@ class Publisher {
     std::string name;
     TopicRef topic;  ///< null for live traffic
     PartitionId partition;
-    LoopSet loops;  ///< with subscribers near the name of live traffic
+    LoopSet loops;             ///< with subscribers near the name of live traffic
+    std::size_t key_from = 0;  ///< behind the tenant
   };
   const Way& way_of(std::string_view name);
   Group& group_for(const TopicRef& topic, PartitionId partition);
@@ -106,6 +113,7 @@ class Publisher {
 
   RoutingServices& services_;
   std::uint64_t publisher_;
+  std::string tenant_;
   RecordEncoder encoder_;
   Way way_;                    ///< of the last message; mostly the next one of the read has the same name
   bool way_is_known_ = false;  ///< in the current read

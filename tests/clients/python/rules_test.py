@@ -178,6 +178,39 @@ class RulesTest(SecuredCase):
             self.assertTrue(client.messages.empty())
         self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "dev", vhost="ops")
 
+    def test_a_key_is_the_name_as_its_tenant_says_it(self):
+        self.user("dev", tenant="dev", roles=["administrator"])
+        self.admin("POST", "/api/v1/topics", {"name": "dev.orders", "partitions": 16})
+        subscriber, kafka = self.paho("dev"), self.librdkafka("dev") | {"partitioner": "murmur2"}
+        subscriber.subscribe("orders/3")
+        self.assertEqual(self.kcat(kafka, "-P", "-t", "orders", "-k", "orders/3", input="kafka").returncode, 0)
+        self.paho("dev").publish("orders/3", "mqtt", retain=True)
+        self.assertEqual([subscriber.next(), subscriber.next()], [("orders/3", "kafka"), ("orders/3", "mqtt")])
+        self.paho("dev", client_id="pump", will="orders/3")
+        self.paho("dev", client_id="pump")
+        self.assertEqual(subscriber.next()[0], "orders/3")
+        read = self.kcat(kafka | {"fetch.wait.max.ms": 10}, "-C", "-e", "-q", "-t", "orders", "-f", "%k %p\n").stdout.splitlines()
+        self.assertEqual((len(read), len(set(read)), read[0].split()[0]), (3, 1, "orders/3"))
+        self.broker.kill()
+        self.broker.start()
+        later = self.paho("dev")
+        later.subscribe("orders/+")
+        self.assertEqual(later.next(), ("orders/3", "mqtt"))
+
+    def test_two_tenants_have_a_transactional_id_each_of_one_name(self):
+        producers = []
+        for tenant in ("dev", "ops"):
+            self.user(tenant, tenant=tenant, roles=["administrator"])
+            producers.append(confluent_kafka.Producer(self.librdkafka(tenant) | {"transactional.id": "same"}))
+            producers[-1].init_transactions(PATIENCE_S)
+            producers[-1].begin_transaction()
+            producers[-1].list_topics("orders", PATIENCE_S)
+            producers[-1].produce("orders", tenant)
+        for producer in producers:
+            producer.commit_transaction(PATIENCE_S)
+        for user, names in (("dev", ["same"]), ("admin", ["dev.same", "ops.same"])):
+            self.assertCountEqual(kafka_requests.found(kafka_requests.ask(self.kafka(user), "ListTransactions", 0), "transactional_id"), names)
+
     def test_a_users_quota_holds_over_mqtt_and_amqp(self):
         for user in ("producer", "consumer"):
             self.user(user, roles=["administrator"])
