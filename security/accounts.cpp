@@ -33,6 +33,14 @@ const User* Accounts::find_user(std::string_view name) const {
   return account && account->user ? &*account->user : nullptr;
 }
 
+const ScramKeys* Accounts::some_keys(Hash hash, std::uint32_t dice) const {
+  for (std::size_t i = 0; i < buckets_.size(); ++i)
+    if (const auto& bucket = buckets_[(dice + i) % buckets_.size()])
+      for (const auto& [subject, account] : *bucket)
+        if (account->user && account->user->password.keys_for(hash)) return &*account->user->password.keys_for(hash);
+  return nullptr;
+}
+
 bool Accounts::has_administrator() const {
   const auto administers = [](const auto& entry) {
     return entry.second->user && entry.second->user->administers_all();

@@ -59,6 +59,8 @@ class Accounts {
   /// Null when there is nothing.
   std::shared_ptr<const Account> find(std::string_view subject) const;
   const User* find_user(std::string_view name) const;
+  /// Of any user that has some, the same for the same `dice`; null when none has.
+  const ScramKeys* some_keys(Hash hash, std::uint32_t dice) const;
   bool has_administrator() const;
   bool ever_had_users() const { return !secret.empty(); }
   /// These two in the order of names. With many users they are not for a loop.

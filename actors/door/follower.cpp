@@ -13,14 +13,15 @@ namespace {
 
 class AccountFollower : public Pinned<DirectoryActor::base> {
  public:
-  AccountFollower(caf::actor_config& config, Loop& loop, std::vector<Door*> doors)
-      : Pinned(config, loop), doors_(std::move(doors)) {}
+  AccountFollower(caf::actor_config& config, Loop& loop, std::vector<Door*> doors, std::function<void()> before_change)
+      : Pinned(config, loop), doors_(std::move(doors)), before_change_(std::move(before_change)) {}
   const char* name() const override { return "account-follower"; }
 
  protected:
   behavior_type make_behavior() override {
     return {[this](const CatalogChanged& message) -> caf::result<CatalogChangeSeen> {
       if (message.change->accounts.empty()) return CatalogChangeSeen{};
+      before_change_();
       news_.push_back({message.change, Promise<CatalogChangeSeen>(this)});
       if (news_.size() == 1) read_next();
       return news_.back().seen.later();
@@ -65,6 +66,7 @@ class AccountFollower : public Pinned<DirectoryActor::base> {
   }
 
   const std::vector<Door*> doors_;
+  const std::function<void()> before_change_;
   std::deque<News> news_;
   security::AccountsRef former_;
   std::size_t doors_missing_ = 0;
@@ -76,9 +78,9 @@ DefinitionEdit account_edit(std::string_view key, const std::optional<std::strin
 
 }  // namespace
 
-DirectoryActor spawn_account_follower(std::vector<Door*> doors) {
+DirectoryActor spawn_account_follower(std::vector<Door*> doors, std::function<void()> before_change) {
   Loop& loop = doors.front()->services().loop;
-  return spawn_on<AccountFollower>(loop, std::move(doors));
+  return spawn_on<AccountFollower>(loop, std::move(doors), std::move(before_change));
 }
 
 Outcome<std::string> follow_accounts(security::Accounts& accounts, const CatalogChange& change) try {

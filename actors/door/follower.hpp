@@ -13,7 +13,8 @@ namespace braid {
 class Door;
 
 /// `doors`: of all loops; it lives with the first. It fails at what it cannot read, which may be a deny.
-DirectoryActor spawn_account_follower(std::vector<Door*> doors);
+/// `before_change` is called there whenever users or rules are about to change.
+DirectoryActor spawn_account_follower(std::vector<Door*> doors, std::function<void()> before_change);
 
 /// The error is a sentence.
 Outcome<std::string> follow_accounts(security::Accounts& accounts, const CatalogChange& change);

@@ -6,6 +6,7 @@
 #include "actors/node/broker.hpp"
 
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <condition_variable>
@@ -130,7 +131,10 @@ class Broker {
   }
 
   void keep_secrets() const {
-    if (!settings_.security.core_dumps) ::prctl(PR_SET_DUMPABLE, 0);
+    if (settings_.security.core_dumps) return;
+    const ::rlimit none{0, 0};
+    ::setrlimit(RLIMIT_CORE, &none);
+    ::prctl(PR_SET_DUMPABLE, 0);  // which also holds where dumps go to a program
   }
 
   bool open_directory(Disk& disk) {
@@ -164,6 +168,7 @@ class Broker {
     running_->link = link_;
     Node& node = *running_->node;
     node.on_broken([](const std::string&) { std::_Exit(1); });
+    node.on_secrets([this] { keep_secrets(); });
     if (auto opened = node.open(); !opened) return fail("start", opened.error());
     if (needs_login(node.services(0).settings) || settings_.tls.is_set() || !settings_.security.admin_password.empty())
       keep_secrets();

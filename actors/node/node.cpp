@@ -185,7 +185,8 @@ void Node::guard_against_failure(std::string name, const Handle& actor) {
 void Node::spawn_actors() {
   std::vector<Door*> doors;
   for (auto& door : doors_) doors.push_back(door.get());
-  const auto accounts = spawn_account_follower(std::move(doors));
+  if (doors.front()->accounts()->ever_had_users()) has_secrets_();
+  const auto accounts = spawn_account_follower(std::move(doors), has_secrets_);
   const auto catalog = spawn_catalog(accounts);
   if (has_data()) spawn_residents();
   HealthWatchActor health;

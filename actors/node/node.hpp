@@ -64,6 +64,8 @@ class Node {
   /// Called, on any thread, when an actor that the node cannot do without has failed: what it knew is gone, and only a
   /// restart brings it back from the log. The process should end; what was acknowledged is safe.
   void on_broken(std::function<void(const std::string&)> broken) { broken_ = std::move(broken); }
+  /// Before `open`. Called, on any thread and perhaps often, when the node has users.
+  void on_secrets(std::function<void()> has_secrets) { has_secrets_ = std::move(has_secrets); }
 
   /// Of the administrator that `open` has made, if nobody chose it; else empty.
   std::string take_first_password() { return std::exchange(first_password_, {}); }
@@ -132,6 +134,7 @@ class Node {
   bool first_start_ = false;
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
+  std::function<void()> has_secrets_ = [] {};
 };
 
 }  // namespace braid

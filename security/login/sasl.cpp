@@ -59,6 +59,22 @@ Claim read_plain(std::string_view message) {
   return {Claim::By::password, std::string(user), std::string(message)};
 }
 
+/// Keys that no password fits. Users differ in their iterations, and Kafka's tools choose salts of letters and digits:
+/// so they take after those of some user.
+static ScramKeys made_up_keys(Hash hash, const Accounts& accounts, const std::string& name, std::uint32_t iterations) {
+  constexpr std::string_view letters = "0123456789abcdefghijklmnopqrstuvwxyz";
+  std::string salt = hmac_of(hash, accounts.secret, name);
+  const ScramKeys* model =
+      accounts.some_keys(hash, static_cast<std::uint8_t>(hmac_of(hash, accounts.secret, salt).back()));
+  const std::size_t bytes = model ? model->salt.size() : kSaltBytes;
+  while (salt.size() < bytes) salt += hmac_of(hash, accounts.secret, '+' + salt);
+  salt.resize(bytes);
+  if (model && model->salt.find_first_not_of(letters) == std::string::npos)
+    for (char& each : salt) each = letters[static_cast<std::uint8_t>(each) % letters.size()];
+  const std::string unguessable = random_bytes(digest_bytes(hash));
+  return {model ? model->iterations : iterations, std::move(salt), unguessable, unguessable};
+}
+
 SaslExchange::Step SaslExchange::step(std::string_view message, const Accounts& accounts) {
   if (message.size() > kLoginFrameBytes) return {Claim{}};
   if (mechanism_ == Mechanism::plain) return {read_plain(message)};
@@ -76,8 +92,7 @@ SaslExchange::Step SaslExchange::scram_first(std::string_view message, const Acc
   if (!as || user_.empty() || their_nonce.empty() || (!as->empty() && *as != user_)) return {Claim{}};
 
   // Who does not exist has a salt too, always the same one, and fails where a wrong password does.
-  const std::string unguessable = random_bytes(digest_bytes(hash()));
-  keys_ = {iterations_, hmac_of(hash(), accounts.secret, user_).substr(0, kSaltBytes), unguessable, unguessable};
+  keys_ = made_up_keys(hash(), accounts, user_, iterations_);
   if (const User* user = accounts.find_user(user_); user && user->password.keys_for(hash())) {
     keys_ = *user->password.keys_for(hash());
     stamp_ = user->password.stamp();

@@ -7,6 +7,7 @@ import hashlib
 import os
 import pathlib
 import re
+import resource
 import socket
 import struct
 import sys
@@ -234,8 +235,21 @@ class LoginTest(SecuredCase):
         before = salt("eve")
         self.broker.kill()
         self.broker.start()
+        self.assertEqual(self.braid("settings", "set", "security.scram_iterations=8192").returncode, 0)
+        self.assertEqual({mqtt_scram.log_in(self.tls(), user, "wrong")[1].split(",")[2] for user in ("ada", "eve")}, {"i=4096"})
         self.assertEqual(salt("eve"), before)
         self.assertNotEqual(salt("bob"), before)
+
+    def test_a_broker_leaves_no_core_dump_once_it_has_a_user(self):
+        self.broker.settings, self.broker.tls_ports = [], {}  # the key of TLS would be a secret
+        self.broker.start()
+        most = lambda: resource.prlimit(self.broker.process.pid, resource.RLIMIT_CORE)[1]
+        self.assertEqual(most(), resource.getrlimit(resource.RLIMIT_CORE)[1])
+        self.assertLess(self.http("POST", "/api/v1/users", {"name": "ada", "password": PASSWORD}, headers={})[0], 300)
+        self.assertEqual(most(), 0)
+        self.broker.kill()
+        self.broker.start()
+        self.assertEqual(most(), 0)
 
     def test_many_connections_guess_no_faster_than_one_and_lock_nobody_out(self):
         self.start()
