@@ -127,6 +127,7 @@ class GreedyClients(unittest.TestCase):
             self.assertLess(peak, BUDGET_MIB + ROOM_MIB)
         if OPTIMIZED and LONG:
             self.assertEqual(long_handlers(), [])
+            self.assertLess(max(statistics.median(client.took_ms) for client in ordinary), 100)
         for connection in held:
             connection.close()
 

@@ -81,6 +81,16 @@ TEST_CASE("on a full disk records can be deleted, and make room") {
   CHECK(takes_records_again(world, "logs"));
 }
 
+TEST_CASE("on a full disk retention makes room") {
+  KafkaWorld world(small_volume, test_seed());
+  world.machine().disk().limit_bytes(kVolumeBytes);
+  world.create_topic("logs", 1, {{"retention.ms", "60000"}});
+  const std::int64_t acknowledged = fill(world, "logs");
+  CHECK(takes_records_again(world, "logs"));
+  CHECK(list_one(world.client(), "logs", -1).offset == acknowledged + 1);
+  CHECK(list_one(world.client(), "logs", -2).offset > 0);
+}
+
 TEST_CASE("a node starts on a disk without a byte of room, and goes on when there is some") {
   KafkaWorld world(small_volume, test_seed());
   world.machine().disk().limit_bytes(kVolumeBytes);
