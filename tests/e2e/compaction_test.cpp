@@ -189,6 +189,8 @@ TEST_CASE("a log of very many keys, each written twice, is compacted in little m
   const std::size_t peak = peak_resident_mib(broker.pid());
   std::printf("%d keys: written twice in %.0f s, compacted %.0f s later; at most %zu MiB resident\n", keys, written_s,
               compacted_s - written_s, peak);
+#ifndef __SANITIZE_ADDRESS__  // whose own memory would be measured
   CHECK(peak < 256 + 100);
+#endif
   CHECK(long_handlers(broker) == "");
 }

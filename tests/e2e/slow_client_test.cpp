@@ -141,6 +141,7 @@ TEST_CASE("subscribers that read or acknowledge nothing do not take more memory 
   canary.check();
 }
 
+#ifndef __SANITIZE_ADDRESS__  // which has taken its address space before any limit is set
 TEST_CASE("when the system has no more memory connections end, not the broker") {
   Broker broker({"limits.memory_budget_bytes=4GiB"});
   Canary canary(broker);
@@ -159,3 +160,4 @@ TEST_CASE("when the system has no more memory connections end, not the broker") 
   CHECK(broker.logs("memory was short"));
   CHECK(broker.running());
 }
+#endif

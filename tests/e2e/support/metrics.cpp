@@ -22,11 +22,11 @@ double metric(const Broker& broker, const std::string& sample) {
 }
 
 std::string long_handlers(const Broker& broker) {
-  constexpr double kMostSeconds = 0.010;
   const std::string text = scrape(broker);
   const std::regex line(R"re(braid_loop_handler_longest_seconds\{clock="cpu",handler="([^"]*)"\} (\S+))re");
   std::string found;
 #ifdef BRAID_RELEASE
+  constexpr double kMostSeconds = 0.010;
   for (std::sregex_iterator at(text.begin(), text.end(), line), end; at != end; ++at)
     if (const double seconds = std::stod((*at)[2]); seconds > kMostSeconds)
       found += (*at)[1].str() + ": " + std::to_string(static_cast<int>(seconds * 1000)) + " ms\n";

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <memory>
 #include <stdexcept>
 
 namespace braid::e2e {
@@ -89,6 +90,7 @@ MqttClient::MqttClient(std::uint16_t port, MqttOptions options) : version_(optio
   if (options.client_id.empty() && !options.clean) throw std::runtime_error("a session needs a client identifier");
   handle_ = mosquitto_new(options.client_id.empty() ? nullptr : options.client_id.c_str(), options.clean, this);
   if (!handle_) throw std::runtime_error("mosquitto_new failed");
+  std::unique_ptr<mosquitto, void (*)(mosquitto*)> unless_connected(handle_, mosquitto_destroy);
   mosquitto_int_option(handle_, MOSQ_OPT_PROTOCOL_VERSION, options.version);
   mosquitto_int_option(handle_, MOSQ_OPT_SEND_MAXIMUM, static_cast<int>(options.max_inflight));
   mosquitto_connect_v5_callback_set(handle_, &MqttClient::on_connect);
@@ -118,9 +120,9 @@ MqttClient::MqttClient(std::uint16_t port, MqttOptions options) : version_(optio
   const bool answered = wait(10000, [this] { return connack_.has_value(); });
   if (!answered || *connack_ != 0) {
     mosquitto_loop_stop(handle_, true);
-    mosquitto_destroy(handle_);
     throw std::runtime_error("no good CONNACK: " + (connack_ ? std::to_string(*connack_) : std::string("none")));
   }
+  (void)unless_connected.release();
 }
 
 MqttClient::~MqttClient() {
