@@ -116,7 +116,12 @@ class ConsumerStorm {
     if (!chance(3)) own(member, member.told);
     const ConsumerTold told = group_->heartbeat(heartbeat_of(member), {}, now_ms_);
     member.says_all = true;
-    if (chance(10)) return;
+    if (chance(10)) {
+      // The answer is lost. What it has just said that it does not have may be another's now, so it does not take that
+      // up any more: no broker could keep two from one partition otherwise.
+      member.told = without(member.told, without(member.told, member.owned));
+      return;
+    }
     if (told.error != ErrorCode::none) {
       REQUIRE((told.error == ErrorCode::fenced_member_epoch || told.error == ErrorCode::unknown_member_id));
       member.owned = member.told = {};
