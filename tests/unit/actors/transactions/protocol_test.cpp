@@ -217,6 +217,19 @@ TEST_CASE("of offsets that count the one that was asked for last stands, wheneve
   CHECK(fetched.committed_offset == stands);
 }
 
+TEST_CASE("no more than sixteen transactions at once have an offset of one partition") {
+  KafkaWorld world;
+  world.create_topic("t");
+  std::vector<TransactionalClient> producers;
+  for (int i = 0; i <= 16; ++i) producers.emplace_back(world, std::to_string(i), true);
+  const auto offer = [&](std::size_t i) { return producers[i].commit_offset(producers[i].offsets_request("g", 1)); };
+  for (std::size_t i = 0; i < 16; ++i) REQUIRE(offer(i) == ErrorCode::none);
+  CHECK(offer(16) == ErrorCode::invalid_commit_offset_size);
+  CHECK(offer(0) == ErrorCode::none);
+  producers[0].finish(Marker::abort);
+  CHECK(offer(16) == ErrorCode::none);
+}
+
 TEST_CASE("compaction stops at an open transaction, takes aborted records for nothing, and later their markers") {
   KafkaWorld world(small_files);
   world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0"}});
