@@ -37,6 +37,9 @@ void fill(ClusterSettingsApplied&, ApplyResult) {}
 void fill(ClientQuotasAltered& reply, ApplyResult result) {
   reply.changes = std::move(result.changes);
 }
+void fill(ResourceConfigsAltered& reply, ApplyResult result) {
+  reply.changes = std::move(result.changes);
+}
 void fill(DefinitionsAltered&, ApplyResult) {}
 void fill(ProducerIdsAllocated& reply, ApplyResult result) {
   reply.first = result.first_producer_id;
@@ -87,6 +90,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
         [this](const AllocateProducerIds& request) { return submit<ProducerIdsAllocated>(request); },
         [this](const AlterClientQuotas& request) { return submit<ClientQuotasAltered>(request); },
         [this](const AlterDefinitions& request) { return submit<DefinitionsAltered>(request); },
+        [this](const AlterResourceConfigs& request) { return submit<ResourceConfigsAltered>(request); },
         [this](const DescribeCluster&) { return describe_cluster(); },
         [this](const CloseCatalog&) { return close(); },
     };

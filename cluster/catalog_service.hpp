@@ -39,6 +39,12 @@ struct ClientQuotasAltered {
   std::string reason;
   std::vector<ChangeOutcome> changes;  ///< in the request's order; empty when the whole request failed
 };
+/// Answer to AlterResourceConfigs.
+struct ResourceConfigsAltered {
+  Errc error = Errc::none;  ///< of the whole request
+  std::string reason;
+  std::vector<ChangeOutcome> changes;  ///< likewise
+};
 /// Answer to AlterDefinitions. Of AMQP's the directories hear nothing: their keeper tells who needs to know.
 struct DefinitionsAltered {
   Errc error = Errc::none;
@@ -70,7 +76,8 @@ using CatalogActor =
               Answers<CreatePartitions, TopicsApplied>, Answers<AlterTopicConfig, TopicsApplied>,
               Answers<SetClusterSettings, ClusterSettingsApplied>, Answers<AllocateProducerIds, ProducerIdsAllocated>,
               Answers<AlterClientQuotas, ClientQuotasAltered>, Answers<AlterDefinitions, DefinitionsAltered>,
-              Answers<DescribeCluster, ClusterDescription>, Answers<CloseCatalog, CatalogClosed>>;
+              Answers<AlterResourceConfigs, ResourceConfigsAltered>, Answers<DescribeCluster, ClusterDescription>,
+              Answers<CloseCatalog, CatalogClosed>>;
 
 struct CatalogServiceOptions {
   /// Waiting requests past which more are refused with `overloaded`, by number and by the bytes of their commands.
@@ -94,6 +101,8 @@ BRAID_MESSAGE(braid::SetClusterSettings)
 BRAID_MESSAGE(braid::AllocateProducerIds)
 BRAID_MESSAGE(braid::AlterClientQuotas)
 BRAID_MESSAGE(braid::ClientQuotasAltered)
+BRAID_MESSAGE(braid::AlterResourceConfigs)
+BRAID_MESSAGE(braid::ResourceConfigsAltered)
 BRAID_MESSAGE(braid::AlterDefinitions)
 BRAID_MESSAGE(braid::DefinitionsAltered)
 BRAID_MESSAGE(braid::TopicsApplied)

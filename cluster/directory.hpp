@@ -50,6 +50,11 @@ class Directory {
   /// As of the last change; never null, and immutable: what is held stays as it was.
   const std::shared_ptr<const ClusterSettings>& settings() const { return settings_; }
   const ClientQuotasRef& quotas() const { return quotas_; }
+  const ResourceConfigsRef& resources() const { return resources_; }
+  /// What the group of this whole name has set for itself.
+  GroupSettings group_settings(std::string_view group) const {
+    return parse_group_settings(resources_->find(ResourceKind::group, group));
+  }
   /// Commands that the catalog had applied when the last change was made.
   std::uint64_t version() const { return version_; }
 
@@ -86,6 +91,7 @@ class Directory {
   bool runs_sorted_ = true;
   std::shared_ptr<const ClusterSettings> settings_ = std::make_shared<const ClusterSettings>();
   ClientQuotasRef quotas_ = std::make_shared<const ClientQuotas>();
+  ResourceConfigsRef resources_ = std::make_shared<const ResourceConfigs>();
   std::uint64_t version_ = 0;
   std::deque<Listener> listeners_;  ///< a listener may add others while it is called
 };

@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "config/broker_config.hpp"
+#include "config/resource_config.hpp"
 #include "config/topic_config_plain.hpp"
 
 namespace braid {
@@ -36,6 +37,17 @@ std::string in_backticks(std::string_view text) {
   return text.empty() ? std::string() : '`' + std::string(text) + '`';
 }
 
+std::string resource_reference(std::string_view of_what, ResourceKind kind) {
+  std::string page = "\n### Of " + std::string(of_what) + "\n\n" + row({"name", "type", "default", "takes", ""}) +
+                     "|---|---|---|---|---|\n";
+  for (const ResourceConfigInfo& info : resource_config_table(kind)) {
+    const std::string range = std::to_string(info.usual.lowest) + " to " + std::to_string(info.usual.highest);
+    page += row({in_backticks(info.name), std::string(type_name(info.type)), in_backticks(info.built_in),
+                 info.takes.empty() ? range : std::string(info.takes), std::string(info.text)});
+  }
+  return page;
+}
+
 }  // namespace
 
 std::string kafka_config_reference() {
@@ -60,7 +72,8 @@ std::string kafka_config_reference() {
   for (const BrokerConfigInfo& info : broker_config_table())
     page += row({in_backticks(info.name), std::string(type_name(info.type)), in_backticks(info.value(Settings{})),
                  info.setting.empty() ? std::string(info.text) : in_backticks(info.setting)});
-  return page;
+  return page + resource_reference("a group", ResourceKind::group) +
+         resource_reference("a subscription to client metrics", ResourceKind::client_metrics);
 }
 
 }  // namespace braid

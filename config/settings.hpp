@@ -39,6 +39,12 @@ struct KafkaSettings {
   std::int32_t group_max_size = 10000;
   std::int64_t group_consumer_session_timeout_ms = 45000;  ///< these two of groups of KIP-848
   std::int64_t group_consumer_heartbeat_interval_ms = 5000;
+  std::int64_t group_share_session_timeout_ms = 45000;  ///< these five of share groups (KIP-932)
+  std::int64_t group_share_heartbeat_interval_ms = 5000;
+  std::int64_t share_record_lock_duration_ms = 30000;
+  std::int32_t share_delivery_count_limit = 5;
+  std::int32_t share_max_record_locks = 2000;  ///< of one group in one partition
+  bool group_settings_bounded = true;          ///< what a group sets for itself stays in Kafka's usual range
   std::int64_t transaction_max_timeout_ms = 900000;
   std::int64_t transactional_id_expiration_ms = 7ll * 24 * 3600 * 1000;
   DiskDurability transaction_durability = DiskDurability::sync;

@@ -369,6 +369,21 @@ void add_kafka(std::vector<Setting>& t) {
                        BRAID_FIELD(kafka_protocol.group_consumer_heartbeat_interval_ms), 10, hour,
                        "How often such a member is told to ask for its partitions; three times in a session at "
                        "least."));
+  t.push_back(duration("kafka.group_share_session_timeout", BRAID_FIELD(kafka_protocol.group_share_session_timeout_ms),
+                       100, day, "A member of a share group that says nothing for so long is out of it."));
+  t.push_back(duration("kafka.group_share_heartbeat_interval",
+                       BRAID_FIELD(kafka_protocol.group_share_heartbeat_interval_ms), 10, hour,
+                       "How often such a member is told to ask for its partitions."));
+  t.push_back(duration("kafka.share_record_lock_duration", BRAID_FIELD(kafka_protocol.share_record_lock_duration_ms),
+                       10, day,
+                       "How long a member of a share group has a record to itself before another may get it."));
+  t.push_back(integer("kafka.share_delivery_count_limit", BRAID_FIELD(kafka_protocol.share_delivery_count_limit), 1,
+                      1000, "How often a share group is given a record that nobody accepts."));
+  t.push_back(integer("kafka.share_max_record_locks", BRAID_FIELD(kafka_protocol.share_max_record_locks), 1, 100000,
+                      "Records of one partition that a share group may have in flight."));
+  t.push_back(boolean("kafka.group_settings_bounded", BRAID_FIELD(kafka_protocol.group_settings_bounded),
+                      "Whether the times and counts that a group sets for itself have to be in the range that Kafka "
+                      "allows by default; else they may be whatever the settings here may be."));
   t.push_back(duration("kafka.transaction_max_timeout", BRAID_FIELD(kafka_protocol.transaction_max_timeout_ms), 1,
                        24 * day, "The longest `transaction.timeout.ms` that a producer may ask for."));
   t.push_back(duration("kafka.transactional_id_expiration", BRAID_FIELD(kafka_protocol.transactional_id_expiration_ms),
@@ -557,6 +572,7 @@ bool must_not_differ(std::string_view name) {
                                              "kafka.group_",
                                              "kafka.offset_metadata_max_bytes",
                                              "kafka.offsets_retention",
+                                             "kafka.share_",
                                              "kafka.transaction",
                                              "mqtt.max_subscriptions",
                                              "mqtt.max_queued_",

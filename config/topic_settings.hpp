@@ -38,7 +38,9 @@ enum class ConfigSource : std::int8_t {
   cluster = 3,  ///< set for all brokers, in the catalog
   node = 4,     ///< the node's own settings
   built_in = 5,
-  logger = 6
+  logger = 6,
+  client_metrics = 7,
+  group = 8
 };
 
 /// What becomes of old records. Two words have an order: tools compare what they are told with what they set.

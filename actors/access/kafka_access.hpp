@@ -156,6 +156,8 @@ class Access final : public ConnectionAccess {
   ClientQuotasRef read_quotas() {
     return allow(Verb::describe_configs, kCluster) ? services_.directory.quotas() : nullptr;
   }
+  /// Whole names. Of whatever is taken from it the client has to be allowed to describe the settings.
+  const ResourceConfigsRef& resource_configs() const { return services_.directory.resources(); }
   /// By loop; none when the cluster may not be described.
   std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> measure_logs();
   /// False, and `done` is not called, for who may write nowhere (KIP-679).

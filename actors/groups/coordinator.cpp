@@ -25,15 +25,17 @@ constexpr std::size_t kFetchedAtOnce = 1000, kEndedAtOnce = 250;
 /// Of offsets that are pending, while offsets take too much memory.
 constexpr std::uint64_t kFewPendingBytes = 1u << 20;
 
-GroupLimits group_limits(const KafkaSettings& settings) {
+GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own) {
   GroupLimits limits;
   limits.initial_rebalance_delay_ms = settings.group_initial_rebalance_delay_ms;
   limits.min_session_timeout_ms = settings.group_min_session_timeout_ms;
   limits.max_session_timeout_ms = settings.group_max_session_timeout_ms;
   limits.max_members = static_cast<std::size_t>(std::max(settings.group_max_size, 1));
-  limits.consumer_session_timeout_ms = settings.group_consumer_session_timeout_ms;
+  limits.consumer_session_timeout_ms =
+      own.consumer_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms);
   limits.consumer_heartbeat_interval_ms =
-      std::min(settings.group_consumer_heartbeat_interval_ms, settings.group_consumer_session_timeout_ms / 3);
+      std::min(own.consumer_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms),
+               limits.consumer_session_timeout_ms / 3);
   return limits;
 }
 
@@ -140,7 +142,9 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     entry.is.occupied = kept->has_members;
     entry.is.is_classic = kept->consumers.empty();
   }
-  const auto limits = [&settings = services_.settings.kafka_protocol] { return group_limits(settings); };
+  const auto limits = [&services = services_, group] {
+    return group_limits(services.settings.kafka_protocol, services.directory.group_settings(group));
+  };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
                                      std::move(restored), kept->consumers);
   monitor(entry.actor);

@@ -86,6 +86,8 @@ void Applier::prepare(sqlite::Database& database) {
   delete_setting_.prepare(database, "DELETE FROM settings WHERE key = ?1");
   write_quota_.prepare(database, "INSERT OR REPLACE INTO client_quotas (entity, key, value) VALUES (?1, ?2, ?3)");
   delete_quota_.prepare(database, "DELETE FROM client_quotas WHERE entity = ?1 AND key = ?2");
+  write_resource_.prepare(database, "INSERT INTO resource_configs (kind, name, key, value) VALUES (?1, ?2, ?3, ?4)");
+  delete_resource_.prepare(database, "DELETE FROM resource_configs WHERE kind = ?1 AND name = ?2");
   read_definition_.prepare(database, "SELECT value FROM definitions WHERE kind = ?1 AND key = ?2");
   // One that is there keeps its place in the order.
   write_definition_.prepare(database,
@@ -121,6 +123,8 @@ Applier::Verdict Applier::apply(const catalog_wire::Command& command, ApplyResul
       return apply(*command.payload_as_AlterClientQuotas(), result);
     case Payload::AlterDefinitions:
       return apply(*command.payload_as_AlterDefinitions(), result);
+    case Payload::AlterResourceConfigs:
+      return apply(*command.payload_as_AlterResourceConfigs(), result);
     case Payload::NONE:
       break;
   }

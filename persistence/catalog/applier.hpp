@@ -28,13 +28,20 @@ struct InitializeCatalog;
 struct AlterClientQuotas;
 struct AlterDefinitions;
 struct QuotaChange;
+struct AlterResourceConfigs;
+struct ResourceConfigChange;
 }  // namespace catalog_wire
 
 class Applier {
  public:
-  Applier(CatalogState& state, ClusterSettings& settings, ClientQuotasRef& quotas, TopicTable& topics,
-          const TopicDefaults& defaults)
-      : state_(state), settings_(settings), quotas_(quotas), topics_(topics), defaults_(defaults) {}
+  Applier(CatalogState& state, ClusterSettings& settings, ClientQuotasRef& quotas, ResourceConfigsRef& resources,
+          TopicTable& topics, const TopicDefaults& defaults)
+      : state_(state),
+        settings_(settings),
+        quotas_(quotas),
+        resources_(resources),
+        topics_(topics),
+        defaults_(defaults) {}
   void prepare(sqlite::Database& database);
 
   enum class Verdict {
@@ -55,11 +62,13 @@ class Applier {
   Verdict apply(const catalog_wire::InitializeCatalog& command, ApplyResult& result);
   Verdict apply(const catalog_wire::AlterClientQuotas& command, ApplyResult& result);
   Verdict apply(const catalog_wire::AlterDefinitions& command, ApplyResult& result);
+  Verdict apply(const catalog_wire::AlterResourceConfigs& command, ApplyResult& result);
   TopicOutcome create(const catalog_wire::NewTopic& wanted);
   TopicOutcome remove(const catalog_wire::TopicKey& key);
   TopicOutcome grow(const catalog_wire::MorePartitions& wanted);
   TopicOutcome alter(const catalog_wire::TopicConfigChange& change);
   ChangeOutcome alter(const catalog_wire::QuotaChange& change, ClientQuotas& quotas);
+  ChangeOutcome alter(const catalog_wire::ResourceConfigChange& change, ResourceConfigs& resources);
   std::optional<std::string> store_setting(std::string_view key, std::optional<std::string_view> value);
   void topic_defaults_changed(const ClusterSettings& before, ApplyResult& result);
   bool is_as_expected(const catalog_wire::AlterDefinitions& command);
@@ -69,10 +78,11 @@ class Applier {
   CatalogState& state_;
   ClusterSettings& settings_;
   ClientQuotasRef& quotas_;
+  ResourceConfigsRef& resources_;
   TopicTable& topics_;
   const TopicDefaults& defaults_;
   sqlite::Statement write_setting_, read_setting_, delete_setting_, write_quota_, delete_quota_;
-  sqlite::Statement read_definition_, write_definition_, delete_definition_;
+  sqlite::Statement read_definition_, write_definition_, delete_definition_, write_resource_, delete_resource_;
 };
 
 }  // namespace braid

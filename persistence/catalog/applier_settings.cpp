@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The commands that change no topic: settings of the cluster, quotas of clients, definitions of protocols.
+// The commands that change no topic: settings of the cluster and of groups, quotas of clients, definitions of
+// protocols.
 #include <algorithm>
 
 #include "persistence/catalog/applier.hpp"
@@ -14,6 +15,9 @@ namespace {
 using flatbuffers::GetStringView;
 
 constexpr std::size_t max_quota_edits = 16;
+constexpr std::size_t max_resource_edits = 64, max_resource_name_bytes = 1024;
+/// Every client that asks is held against each of them.
+constexpr std::size_t max_subscriptions = 32;
 constexpr std::size_t max_definition_bytes = 4u << 20;
 
 std::span<const std::uint8_t> span(const flatbuffers::Vector<std::uint8_t>& bytes) {
@@ -112,6 +116,50 @@ ChangeOutcome Applier::alter(const catalog_wire::QuotaChange& change, ClientQuot
     state_.digest += digest_of_quota(stored, key, value);
     set_quota(quotas, *entity, key, edit->value());
   }
+  return {};
+}
+
+Applier::Verdict Applier::apply(const catalog_wire::AlterResourceConfigs& command, ApplyResult& result) {
+  auto resources = std::make_shared<ResourceConfigs>(*resources_);
+  for (const auto* change : *command.changes()) result.changes.push_back(alter(*change, *resources));
+  resources_ = std::move(resources);
+  return command.validate_only() ? Verdict::undo : Verdict::keep;
+}
+
+ChangeOutcome Applier::alter(const catalog_wire::ResourceConfigChange& change, ResourceConfigs& resources) {
+  const ResourceKind kind{change.kind()};
+  const std::string name = change.name()->str();
+  if (resource_config_table(kind).empty()) return refused("there is no such kind of resource");
+  if (name.empty() || name.size() > max_resource_name_bytes)
+    return refused("what has settings has a name of 1 to " + std::to_string(max_resource_name_bytes) + " bytes");
+  if (change.edits()->size() > max_resource_edits) return refused("too many settings at once");
+  const ResourceConfig& before = resources.find(kind, name);
+  ResourceConfig after = change.replace() ? ResourceConfig() : before;
+  for (const auto* edit : *change.edits()) {
+    after.erase(edit->key()->str());
+    if (!edit->value()) continue;
+    auto value = normalize_resource_config(kind, GetStringView(edit->key()), GetStringView(edit->value()));
+    if (!value) return refused(value.error());
+    after.emplace(edit->key()->str(), *std::move(value));
+  }
+  ResourceConfigs::ByName& all = resources.of(kind);
+  const bool of_group = kind == ResourceKind::group;
+  const std::size_t most = of_group ? static_cast<std::size_t>(settings_.max_configured_groups) : max_subscriptions;
+  if (before.empty() && !after.empty() && all.size() >= most)
+    return refused("the cluster may have at most " + std::to_string(most) +
+                   (of_group ? " groups with settings (catalog.max_configured_groups)" : " subscriptions"));
+
+  const std::int64_t number = change.kind();
+  delete_resource_.bind(1, number).bind(2, name).run();
+  for (const auto& [key, value] : before) state_.digest -= digest_of_resource(number, name, key, value);
+  for (const auto& [key, value] : after) {
+    write_resource_.bind(1, number).bind(2, name).bind(3, key).bind(4, value).run();
+    state_.digest += digest_of_resource(number, name, key, value);
+  }
+  if (after.empty())
+    all.erase(name);
+  else
+    all[name] = std::make_shared<const ResourceConfig>(std::move(after));
   return {};
 }
 

@@ -18,6 +18,8 @@ constexpr std::array cluster_settings{
                        "partitions of one topic"},
     ClusterSettingInfo{"catalog.max_client_quotas", &ClusterSettings::max_client_quotas, 1, 1'000'000,
                        "quotas of Kafka clients"},
+    ClusterSettingInfo{"catalog.max_configured_groups", &ClusterSettings::max_configured_groups, 1, 100'000,
+                       "groups of Kafka with settings of their own"},
 };
 
 Outcome<std::string> set_shared(SharedSettings& shared, const std::string& name, std::optional<std::string_view> text) {

@@ -23,6 +23,7 @@ struct ClusterSettings {
   std::int64_t max_partitions = 1'000'000;
   std::int64_t max_partitions_per_topic = 100'000;
   std::int64_t max_client_quotas = 10'000;
+  std::int64_t max_configured_groups = 10'000;
   /// What holds for topics that do not say themselves, under the names of a topic's settings; before the node's.
   TopicConfig topic_defaults;
   SharedSettings shared{};  ///< under the names of a node's settings

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "config/resource_config.hpp"
 #include "config/topic_settings.hpp"
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
@@ -89,6 +90,18 @@ struct AlterClientQuotas {
   bool validate_only = false;
 };
 
+/// All edits of a group or a subscription take effect, or none of them; they succeed and fail one by one.
+struct ResourceConfigChange {
+  ResourceKind kind = ResourceKind::group;
+  std::string name;
+  std::vector<ConfigEdit> edits;
+  bool replace = false;  ///< as of a topic
+};
+struct AlterResourceConfigs {
+  std::vector<ResourceConfigChange> changes;
+  bool validate_only = false;
+};
+
 /// All edits take effect, or none of them; in their order.
 struct AlterDefinitions {
   std::vector<DefinitionEdit> edits;
@@ -116,5 +129,6 @@ Bytes encode(const AllocateProducerIds&);
 Bytes encode(const InitializeCatalog&);
 Bytes encode(const AlterClientQuotas&);
 Bytes encode(const AlterDefinitions&);
+Bytes encode(const AlterResourceConfigs&);
 
 }  // namespace braid

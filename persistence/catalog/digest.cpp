@@ -76,6 +76,11 @@ std::uint64_t digest_of_quota(std::string_view entity, std::string_view key, std
   return mix(~std::uint64_t{crc32c(std::string_view(all))});
 }
 
+std::uint64_t digest_of_resource(std::int64_t kind, std::string_view name, std::string_view key,
+                                 std::string_view value) {
+  return mix(digest_of_quota(name, key, value) + static_cast<std::uint64_t>(kind));
+}
+
 std::uint64_t digest_of_definition(std::uint8_t kind, std::span<const std::uint8_t> key,
                                    std::span<const std::uint8_t> value) {
   // Two sums that share no input, so that bytes that moved from one to the other would show.

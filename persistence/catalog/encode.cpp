@@ -127,6 +127,20 @@ Bytes encode(const AlterClientQuotas& command) {
                 catalog_wire::CreateAlterClientQuotas(builder, list, command.validate_only));
 }
 
+Bytes encode(const AlterResourceConfigs& command) {
+  FlatBufferBuilder builder;
+  Offsets<catalog_wire::ResourceConfigChange> changes;
+  for (const auto& change : command.changes) {
+    const auto name = text(builder, change.name);
+    const auto list = edits(builder, change.edits);
+    changes.push_back(catalog_wire::CreateResourceConfigChange(builder, static_cast<std::uint8_t>(change.kind), name,
+                                                               list, change.replace));
+  }
+  const auto list = builder.CreateVector(changes);
+  return finish(builder, catalog_wire::Payload::AlterResourceConfigs,
+                catalog_wire::CreateAlterResourceConfigs(builder, list, command.validate_only));
+}
+
 Bytes encode(const AlterDefinitions& command) {
   FlatBufferBuilder builder;
   const auto list_of = [&](const std::vector<DefinitionEdit>& all) {

@@ -13,6 +13,7 @@
 #include "persistence/catalog/client_quotas.hpp"
 #include "persistence/catalog/cluster_settings.hpp"
 #include "persistence/catalog/definitions.hpp"
+#include "persistence/catalog/resource_configs.hpp"
 #include "persistence/catalog/topic.hpp"
 
 namespace braid {
@@ -38,7 +39,7 @@ struct ApplyResult {
   Errc error = Errc::none;  ///< of the command as a whole; then nothing of it took effect
   std::string reason;
   std::vector<TopicOutcome> topics;    ///< in the command's order
-  std::vector<ChangeOutcome> changes;  ///< of client quotas, in the command's order
+  std::vector<ChangeOutcome> changes;  ///< of quotas or of resources, in the command's order
   ProducerId first_producer_id{-1};
   std::int32_t producer_ids = 0;
   std::vector<DefinitionChange> accounts{}, facts{};  ///< until they are moved into the `CatalogChange`
@@ -58,9 +59,11 @@ struct CatalogChange {
   std::uint64_t version = 0;                        ///< commands applied so far
   /// Definitions that every node follows, in their order. AMQP's have one keeper, who needs no telling.
   std::vector<DefinitionChange> accounts{}, facts{};
-  bool is_whole = false;  ///< it has all that there is: definitions that it does not name are gone
+  bool is_whole = false;           ///< it has all that there is: definitions that it does not name are gone
+  ResourceConfigsRef resources{};  ///< null: as they were
   bool empty() const {
-    return upserts.empty() && removed.empty() && !settings && !quotas && accounts.empty() && facts.empty();
+    return upserts.empty() && removed.empty() && !settings && !quotas && !resources && accounts.empty() &&
+           facts.empty();
   }
 };
 

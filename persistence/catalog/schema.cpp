@@ -50,6 +50,11 @@ constexpr std::array<const char*, kCatalogSchemaVersion> migrations{R"sql(
 )sql",
                                                                     R"sql(
   -- Settings and definitions of a cluster: an older program would call them damage, or go on without the other nodes.
+)sql",
+                                                                    R"sql(
+  CREATE TABLE resource_configs (
+    kind INTEGER NOT NULL, name TEXT NOT NULL, key TEXT NOT NULL, value TEXT NOT NULL,
+    PRIMARY KEY (kind, name, key)) STRICT, WITHOUT ROWID;
 )sql"};
 
 // The first access fixes the locking mode, so it comes first; with it the write-ahead log needs no shared memory file.

@@ -80,7 +80,7 @@ Bytes aligned(const Bytes& command) {
 CatalogStore::CatalogStore(CatalogOptions options)
     : options_(std::move(options)),
       topics_(state_, settings_, options_.defaults),
-      applier_(state_, settings_, quotas_, topics_, options_.defaults) {}
+      applier_(state_, settings_, quotas_, resources_, topics_, options_.defaults) {}
 
 Result<std::unique_ptr<CatalogStore>, CatalogError> CatalogStore::open(CatalogOptions options) {
   std::unique_ptr<CatalogStore> store(new CatalogStore(std::move(options)));
@@ -90,6 +90,7 @@ Result<std::unique_ptr<CatalogStore>, CatalogError> CatalogStore::open(CatalogOp
   store->read_state();
   store->read_settings();
   store->read_quotas();
+  store->read_resources();
   if (store->database_.failed()) return Unexpected{catalog_error(store->database_.error(), path)};
   return store;
 }
@@ -118,7 +119,7 @@ void CatalogStore::read_state() {
     sqlite::Statement rest(database_,
                            "SELECT (SELECT count(*) FROM topics) + (SELECT count(*) FROM partitions) +"
                            " (SELECT count(*) FROM settings) + (SELECT count(*) FROM client_quotas) +"
-                           " (SELECT count(*) FROM definitions)");
+                           " (SELECT count(*) FROM definitions) + (SELECT count(*) FROM resource_configs)");
     if (rest.step() && rest.integer(0) != 0) database_.fail(SQLITE_CORRUPT, "its state is missing");
     rest.reset();
     return;
@@ -157,6 +158,20 @@ void CatalogStore::read_quotas() {
   quotas_ = std::move(quotas);
 }
 
+void CatalogStore::read_resources() {
+  sqlite::Statement rows(database_, "SELECT kind, name, key, value FROM resource_configs");
+  auto resources = std::make_shared<ResourceConfigs>();
+  while (rows.step()) {
+    const auto kind = static_cast<ResourceKind>(rows.integer(0));
+    if (const auto value = normalize_resource_config(kind, rows.text(2), rows.text(3)); !value)
+      database_.fail(SQLITE_CORRUPT, value.error());
+    auto config = std::make_shared<ResourceConfig>(resources->find(kind, rows.text(1)));
+    config->emplace(rows.text(2), rows.text(3));
+    resources->of(kind)[std::string(rows.text(1))] = std::move(config);
+  }
+  resources_ = std::move(resources);
+}
+
 void CatalogStore::write_state() {
   const auto signed_of = [](std::uint64_t value) { return static_cast<std::int64_t>(value); };
   write_state_.bind(1, signed_of(state_.applied_index)).bind(2, state_.cluster_id).bind(3, std::int64_t{state_.shards});
@@ -177,6 +192,7 @@ bool CatalogStore::apply_one(const Bytes& command, ApplyResult& result) {
   const CatalogState state_before = state_;
   const ClusterSettings settings_before = settings_;
   const ClientQuotasRef quotas_before = quotas_;
+  const ResourceConfigsRef resources_before = resources_;
   savepoint_.run();
   const auto verdict = applier_.apply(*catalog_wire::GetCommand(buffer.data()), result);
   if (verdict == Applier::Verdict::unknown) {
@@ -186,6 +202,7 @@ bool CatalogStore::apply_one(const Bytes& command, ApplyResult& result) {
     state_ = state_before;
     settings_ = settings_before;
     quotas_ = quotas_before;
+    resources_ = resources_before;
     for (auto& outcome : result.topics) outcome.event = TopicEvent::none;
     result.accounts.clear();
     result.facts.clear();
@@ -200,6 +217,7 @@ Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes>
   const CatalogState state_before = state_;
   const ClusterSettings settings_before = settings_;
   const ClientQuotasRef quotas_before = quotas_;
+  const ResourceConfigsRef resources_before = resources_;
   begin_.run();
   for (const auto& command : commands) {
     if (!apply_one(command, applied.results.emplace_back())) break;
@@ -212,12 +230,14 @@ Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes>
     state_ = state_before;
     settings_ = settings_before;
     quotas_ = quotas_before;
+    resources_ = resources_before;
     return Unexpected{undo(whole)};
   }
   database_.release_memory();
   applied.change = change.finish(state_.applied_index);
   if (settings_ != settings_before) applied.change.settings = std::make_shared<const ClusterSettings>(settings_);
   if (quotas_ != quotas_before) applied.change.quotas = quotas_;
+  if (resources_ != resources_before) applied.change.resources = resources_;
   return applied;
 }
 
@@ -253,6 +273,7 @@ Result<CatalogChange, CatalogError> CatalogStore::load_whole() {
   CatalogChange whole{
       std::move(*topics), {}, std::make_shared<const ClusterSettings>(settings_), quotas_, state_.applied_index};
   whole.is_whole = true;
+  whole.resources = resources_;
   for (auto& [kind, key, value] : *definitions)
     (kind == DefinitionKind::account ? whole.accounts : whole.facts).push_back({std::move(key), std::move(value)});
   return whole;

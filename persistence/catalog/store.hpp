@@ -55,6 +55,7 @@ class CatalogStore {
   const CatalogState& state() const { return state_; }
   const ClusterSettings& settings() const { return settings_; }
   const ClientQuotasRef& quotas() const { return quotas_; }
+  const ResourceConfigsRef& resources() const { return resources_; }
 
  private:
   explicit CatalogStore(CatalogOptions options);
@@ -62,6 +63,7 @@ class CatalogStore {
   void read_state();
   void read_settings();
   void read_quotas();
+  void read_resources();
   void write_state();
   bool apply_one(const Bytes& command, ApplyResult& result);
   CatalogError undo(bool failed_in_commit);
@@ -70,6 +72,7 @@ class CatalogStore {
   CatalogState state_;
   ClusterSettings settings_;
   ClientQuotasRef quotas_ = std::make_shared<const ClientQuotas>();
+  ResourceConfigsRef resources_ = std::make_shared<const ResourceConfigs>();
   sqlite::Database database_;
   TopicTable topics_;
   Applier applier_;

@@ -140,6 +140,9 @@ std::vector<TopicRef> TopicTable::load_all() {
   while (settings.step()) digest += digest_of_setting(settings.text(0), settings.text(1));
   sqlite::Statement quotas(*database_, "SELECT entity, key, value FROM client_quotas");
   while (quotas.step()) digest += digest_of_quota(quotas.text(0), quotas.text(1), quotas.text(2));
+  sqlite::Statement resources(*database_, "SELECT kind, name, key, value FROM resource_configs");
+  while (resources.step())
+    digest += digest_of_resource(resources.integer(0), resources.text(1), resources.text(2), resources.text(3));
   sqlite::Statement definitions(*database_, "SELECT kind, key, value FROM definitions");
   while (definitions.step())
     digest += digest_of_definition(static_cast<std::uint8_t>(definitions.integer(0)), definitions.blob(1),

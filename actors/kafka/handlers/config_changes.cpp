@@ -14,7 +14,6 @@ namespace {
 struct ChangeWork {
   std::vector<ConfigRefusal> refusals;
   ConfigsChanged done;
-  std::vector<std::size_t> topic_places;
   std::size_t left = 1;  ///< commands under way, and the caller itself
 
   void one_done() {
@@ -51,8 +50,49 @@ ConfigRefusal translate(const ConfigChange& change, const TopicConfig& present, 
   return {};
 }
 
+/// What the catalog cannot know, since it goes by the node's settings.
+ConfigRefusal check_resource(Session& session, const OpenResource& open, const ConfigChange& change) {
+  const bool of_group = open.kind == ResourceKind::group;
+  ResourceConfig changed, after;
+  if (!change.replace) after = session.access().resource_configs()->find(*open.kind, open.whole_name);
+  for (const ConfigEdit& edit : change.edits) {
+    after.erase(edit.key);
+    if (!edit.value) continue;
+    const auto value = normalize_resource_config(*open.kind, edit.key, *edit.value);
+    if (!value) return {of_group ? ErrorCode::invalid_config : ErrorCode::invalid_request, value.error()};
+    after[edit.key] = changed[edit.key] = *value;
+  }
+  if (!of_group) return {ErrorCode::invalid_request, "the metrics of clients are not collected"};
+  std::string problem = group_config_conflict(after, changed, session.settings());
+  return {problem.empty() ? ErrorCode::none : ErrorCode::invalid_config, std::move(problem)};
+}
+
 ConfigRefusal refusal_of(Errc error, const std::string& reason) {
   return {to_error_code(error), reason};
+}
+
+/// One command for several resources, whose refusals are at `places`; `outcomes` is the answer's list of them.
+template <auto outcomes, class Reply, class Command>
+void change_together(Session& session, const CatalogActor& catalog, Command command, std::vector<std::size_t> places,
+                     const std::shared_ptr<ChangeWork>& work) {
+  ++work->left;
+  ask(
+      &session, catalog, std::move(command),
+      [work, places](const Reply& applied) {
+        const auto& each = applied.*outcomes;
+        for (std::size_t i = 0; i < places.size(); ++i) {
+          if (applied.error != Errc::none)
+            work->refusals[places[i]] = refusal_of(applied.error, applied.reason);
+          else if (i < each.size() && each[i].error != Errc::none)
+            work->refusals[places[i]] = refusal_of(each[i].error, each[i].reason);
+        }
+        work->one_done();
+      },
+      [work, places](const caf::error&) {
+        for (const std::size_t place : places)
+          work->refusals[place] = {ErrorCode::request_timed_out, "the catalog did not answer"};
+        work->one_done();
+      });
 }
 
 }  // namespace
@@ -76,7 +116,9 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
   work->refusals.resize(changes.size());
   const CatalogActor* catalog = nullptr;
   AlterTopicConfig topics;
-  topics.validate_only = validate_only;
+  AlterResourceConfigs resources;
+  topics.validate_only = resources.validate_only = validate_only;
+  std::vector<std::size_t> topic_places, resource_places;
   for (std::size_t i = 0; i < changes.size(); ++i) {
     ConfigChange& change = changes[i];
     ConfigRefusal& refusal = work->refusals[i];
@@ -87,7 +129,14 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
     catalog = open.catalog;
     if (change.resource_type == static_cast<std::int8_t>(ConfigResource::topic)) {
       topics.topics.push_back({open.topic->name, std::move(change.edits), change.replace});
-      work->topic_places.push_back(i);
+      topic_places.push_back(i);
+      continue;
+    }
+    if (open.kind) {
+      refusal = check_resource(session, open, change);
+      if (refusal) continue;
+      resources.changes.push_back({*open.kind, open.whole_name, std::move(change.edits), change.replace});
+      resource_places.push_back(i);
       continue;
     }
     if (!is_whole_cluster(change.resource_type, change.resource_name)) {
@@ -115,26 +164,12 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
           work->one_done();
         });
   }
-  if (!topics.topics.empty()) {
-    ++work->left;
-    ask(
-        &session, *catalog, std::move(topics),
-        [work](const TopicsApplied& applied) {
-          for (std::size_t i = 0; i < work->topic_places.size(); ++i) {
-            ConfigRefusal& refusal = work->refusals[work->topic_places[i]];
-            if (applied.error != Errc::none)
-              refusal = refusal_of(applied.error, applied.reason);
-            else if (i < applied.topics.size() && applied.topics[i].error != Errc::none)
-              refusal = refusal_of(applied.topics[i].error, applied.topics[i].reason);
-          }
-          work->one_done();
-        },
-        [work](const caf::error&) {
-          for (const std::size_t place : work->topic_places)
-            work->refusals[place] = {ErrorCode::request_timed_out, "the catalog did not answer"};
-          work->one_done();
-        });
-  }
+  if (!topic_places.empty())
+    change_together<&TopicsApplied::topics, TopicsApplied>(session, *catalog, std::move(topics),
+                                                           std::move(topic_places), work);
+  if (!resource_places.empty())
+    change_together<&ResourceConfigsAltered::changes, ResourceConfigsAltered>(session, *catalog, std::move(resources),
+                                                                              std::move(resource_places), work);
   work->one_done();
 }
 

@@ -2,7 +2,8 @@
 //
 // AlterConfigs and IncrementalAlterConfigs say the same in two ways: which settings of which resources are to change.
 // Here is what happens then: what belongs to topics becomes one command of the catalog, what belongs to the cluster
-// another, everything else is refused. Resources succeed and fail one by one; the settings of a resource together.
+// another, what belongs to groups and subscriptions a third; everything else is refused. Resources succeed and fail one
+// by one; the settings of a resource together.
 #pragma once
 
 #include <cstdint>

@@ -47,6 +47,9 @@ OpenResource open_config_resource(Session& session, Verb verb, std::int8_t type,
   if (!catalog)
     return {{of_group ? ErrorCode::group_authorization_failed : ErrorCode::cluster_authorization_failed,
              "no rule allows that"}};
+  if (of_group) return {{}, {}, catalog, ResourceKind::group, whole_name(access.tenant(), name)};
+  if (type == static_cast<std::int8_t>(ConfigResource::client_metrics))
+    return {{}, {}, catalog, ResourceKind::client_metrics, std::string(name)};
   return {{}, {}, catalog};
 }
 

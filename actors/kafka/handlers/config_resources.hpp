@@ -2,10 +2,12 @@
 //
 // What has settings over Kafka's protocol: the kinds of resources, and what may be said about one before its settings
 // are looked at. Topics have settings; so has the cluster, as the broker without a name; a broker by its number tells
-// what its node was started with. Groups and client metrics have none here, broker loggers neither.
+// what its node was started with. Groups and subscriptions to client metrics have theirs in the catalog; broker loggers
+// have none.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +31,8 @@ struct OpenResource {
   ConfigRefusal refusal;
   OpenTopic topic = {};                   ///< if it is one
   const CatalogActor* catalog = nullptr;  ///< for Verb::alter_configs
+  std::optional<ResourceKind> kind = {};  ///< of a group or a subscription
+  std::string whole_name = {};            ///< likewise
 };
 /// May the client, and is there such a resource? The type is a peer's and may be no ConfigResource.
 OpenResource open_config_resource(Session&, Verb, std::int8_t type, std::string_view name);

@@ -22,6 +22,7 @@ class Describer {
   Describer(Session& session, DescribeConfigsRequest request)
       : settings_(session.services().settings),
         cluster_(session.access().cluster_settings()),
+        resources_(session.access().resource_configs()),
         request_(std::move(request)) {
     for (const DescribeConfigsRequest::Resource& wanted : request_.resources)
       found_.push_back(
@@ -52,6 +53,8 @@ class Describer {
       add_topic_defaults(result, true);
     else if (type == ConfigResource::broker)
       add_broker(result);
+    else if (found.kind)
+      add_resource(result, *found.kind, resources_->find(*found.kind, found.whole_name));
     // Kafka takes an empty list for "all" too.
     if (wanted.configuration_keys && !wanted.configuration_keys->empty())
       std::erase_if(result.configs, [&](const DescribedConfigs::Config& config) {
@@ -108,9 +111,22 @@ class Describer {
     }
     add_topic_defaults(result, false);
   }
+  void add_resource(DescribedConfigs::Result& result, ResourceKind kind, const ResourceConfig& config) const {
+    for (const ResourceConfigInfo& info : resource_config_table(kind)) {
+      std::vector<Origin> origins;
+      if (const auto set = config.find(info.name); set != config.end())
+        origins.push_back(
+            {info.name, set->second, kind == ResourceKind::group ? ConfigSource::group : ConfigSource::client_metrics});
+      if (const std::string value = info.default_text(settings_.kafka_protocol); value != info.built_in)
+        origins.push_back({info.name, value, ConfigSource::node});
+      origins.push_back({info.name, std::string(info.built_in), ConfigSource::built_in});
+      result.configs.push_back(describe(info.name, info.type, false, origins, info.text));
+    }
+  }
 
   const Settings& settings_;
   std::shared_ptr<const ClusterSettings> cluster_;
+  ResourceConfigsRef resources_;
   DescribeConfigsRequest request_;
   std::vector<OpenResource> found_;  ///< by resource
 };

@@ -142,7 +142,7 @@ TEST_CASE("what cannot be described has its code and leaves the others alone") {
   for (const std::int8_t type : {kClientMetrics, kGroup}) {
     CHECK(describe(client, type, "").error_code == ErrorCode::invalid_request);
     CHECK(describe(client, type, "any").error_code == ErrorCode::none);
-    CHECK(describe(client, type, "any").configs.empty());
+    CHECK(describe(client, type, "any").configs.size() == (type == kGroup ? 17 : 3));
   }
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("changes that make no sense are refused and change nothing") {
   CHECK(error(client, kTopic, "t", {{"retention.ms", "1"}, {"retention.ms", "2"}}) == ErrorCode::invalid_request);
   CHECK(error(client, kTopic, "t", {{"retention.ms", "1"}, {"max.message.bytes", "-5"}}) == ErrorCode::invalid_config);
   CHECK(error(client, kTopic, "__consumer_offsets", {{"retention.ms", "1"}}) == ErrorCode::invalid_config);
-  CHECK(error(client, kGroup, "g", {{"consumer.session.timeout.ms", "1"}}) == ErrorCode::invalid_request);
+  CHECK(error(client, kGroup, "g", {{"consumer.session.timeout.ms", "1"}}) == ErrorCode::invalid_config);
   CHECK(error(client, kClientMetrics, "m", {{"interval.ms", "1"}}) == ErrorCode::invalid_request);
   CHECK(shown(client, kTopic, "t", "retention.ms").substr(0, 11) == "604800000/5");
   CHECK(edit(client, kTopic, "t", {{"retention.ms", "5"}}, true).error_code == ErrorCode::none);
