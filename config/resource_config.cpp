@@ -60,7 +60,7 @@ constexpr std::array group_rows{
                 ConfigType::int32,
                 "2000",
                 "Records of one partition that a share group may have in flight.",
-                {1, 100000},
+                {1, 10000},
                 {100, 4000},
                 broker_value<&KafkaSettings::share_max_record_locks>},
     ResourceRow{"share.record.lock.duration.ms",

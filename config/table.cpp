@@ -379,7 +379,7 @@ void add_kafka(std::vector<Setting>& t) {
                        "How long a member of a share group has a record to itself before another may get it."));
   t.push_back(integer("kafka.share_delivery_count_limit", BRAID_FIELD(kafka_protocol.share_delivery_count_limit), 1,
                       1000, "How often a share group is given a record that nobody accepts."));
-  t.push_back(integer("kafka.share_max_record_locks", BRAID_FIELD(kafka_protocol.share_max_record_locks), 1, 100000,
+  t.push_back(integer("kafka.share_max_record_locks", BRAID_FIELD(kafka_protocol.share_max_record_locks), 1, 10000,
                       "Records of one partition that a share group may have in flight."));
   t.push_back(boolean("kafka.group_settings_bounded", BRAID_FIELD(kafka_protocol.group_settings_bounded),
                       "Whether the times and counts that a group sets for itself have to be in the range that Kafka "

@@ -58,6 +58,14 @@ std::function<bool(std::string_view)> Access::topic_filter() const {
   return [own = rights()](std::string_view said) { return own.decide(Verb::describe, {Kind::topic, said}).allowed; };
 }
 
+std::function<bool(std::string_view)> Access::read_filter() const {
+  if (is_unlimited()) return nullptr;
+  return [own = rights()](std::string_view whole) {
+    const auto said = name_within(own.principal().tenant, whole);
+    return said && own.decide(Verb::read, {Kind::topic, *said});
+  };
+}
+
 OpenTransaction Access::open_transaction(Verb verb, std::string_view id) {
   if (!allow(verb, {Kind::transactional_id, id})) return {{}, {}, ErrorCode::transactional_id_authorization_failed};
   std::string whole = whole_name(tenant(), id);

@@ -118,6 +118,9 @@ class Access final : public ConnectionAccess {
   /// Whether a topic, as the client says it, is one that it may describe. Any thread may ask.
   std::function<bool(std::string_view)> topic_filter() const;
 
+  /// Whether it may read a topic, by its whole name. Null when it may read all.
+  std::function<bool(std::string_view)> read_filter() const;
+
   OpenTransaction open_transaction(Verb verb, std::string_view id);
   /// For a producer that begins: `done(OpenTransaction)`, when the coordinators' topic is there.
   template <class Self, class Done>

@@ -36,6 +36,14 @@ class Assignment {
     }
   }
 
+  void simply() {
+    for (std::uint32_t t = 0; t < topics_.size(); ++t) {
+      const std::size_t members = subscribers_[t].size(), partitions = topics_[t]->partitions.size();
+      for (std::size_t i = 0; members > 0 && i < std::max(members, partitions); ++i)
+        owned_[subscribers_[t][(i + t) % members]].push_back({static_cast<std::int32_t>(i % partitions), t});
+    }
+  }
+
   void uniformly() {
     std::vector<std::vector<bool>> taken = keep_targets();
     // Topics that few can read go first, while those few have room.
@@ -198,7 +206,9 @@ class Assignment {
 
 TargetAssignment assign_partitions(const AssignmentInput& input) {
   Assignment assignment(input);
-  input.assignor == Assignor::range ? assignment.by_ranges() : assignment.uniformly();
+  if (input.assignor == Assignor::uniform) assignment.uniformly();
+  if (input.assignor == Assignor::range) assignment.by_ranges();
+  if (input.assignor == Assignor::simple) assignment.simply();
   return assignment.result();
 }
 

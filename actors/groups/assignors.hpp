@@ -6,6 +6,8 @@
 //   uniform   all have as many as their subscriptions allow, and as few partitions as possible change hands
 //   range     each topic is cut into ranges, in the same order of members: who has partition 3 of one topic has it of
 //             all that are as large and have the same subscribers
+//   simple    for share groups (KIP-932): each subscriber has some of each topic, and partitions are shared only where
+//             there are fewer of them than subscribers
 #pragma once
 
 #include <vector>

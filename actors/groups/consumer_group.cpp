@@ -21,8 +21,9 @@ constexpr std::size_t kConsumerBytes = 1024, kNameBytes = 96, kPartitionOfMember
 }  // namespace
 
 // Never 0, which a member says in order to join: the first may be answered before there is a target.
-ConsumerGroup::ConsumerGroup(const Directory& directory, GroupLimits limits, std::int32_t epoch)
+ConsumerGroup::ConsumerGroup(const Directory& directory, GroupLimits limits, std::int32_t epoch, GroupKind kind)
     : directory_(directory),
+      kind_(kind),
       limits_(limits),
       epoch_(std::max(epoch, 1)),
       assignment_epoch_(epoch_),
@@ -37,9 +38,10 @@ ConsumerTold ConsumerGroup::heartbeat(const ConsumerHeartbeat& request, const st
   if (error != ErrorCode::none) return {error};
   if (request.epoch < 0) return leave(member, request.epoch);
   Member& state = member->second;
+  const bool shares = kind_ == GroupKind::share;
   // The answer with its epoch may have been lost.
-  const bool is_behind = request.epoch == state.previous_epoch && state.epoch > 0 && request.owned &&
-                         without(*request.owned, *state.assigned).empty();
+  const bool is_behind = request.epoch == state.previous_epoch && state.epoch > 0 &&
+                         (shares || (request.owned && without(*request.owned, *state.assigned).empty()));
   if (!joins && request.epoch != state.epoch && !is_behind)
     return {ErrorCode::fenced_member_epoch, "the member has to give up its partitions and join again"};
 
@@ -50,7 +52,8 @@ ConsumerTold ConsumerGroup::heartbeat(const ConsumerHeartbeat& request, const st
   ConsumerTold told{
       .member = member->first, .epoch = state.epoch, .interval_ms = limits_.consumer_heartbeat_interval_ms};
   // A member says everything when it does not know what has come of its last heartbeat.
-  const bool says_all = request.rebalance_timeout_ms && (request.names || request.pattern) && request.owned;
+  const bool says_all = shares ? request.names || is_behind
+                               : request.rebalance_timeout_ms && (request.names || request.pattern) && request.owned;
   if (joins || says_all || state.assigned != had) told.assignment = state.assigned;
   if (state.settled_at != epoch_ || is_assigning_ || is_stale())
     told.interval_ms = std::min(told.interval_ms, kWaitingIntervalMs);
@@ -313,6 +316,7 @@ std::optional<ConsumerChanges> ConsumerGroup::take_changes() {
 
 GroupState ConsumerGroup::state() const {
   if (members_.empty()) return GroupState::empty;
+  if (kind_ == GroupKind::share) return GroupState::stable;
   if (assignment_epoch_ < epoch_) return GroupState::assigning;
   return settled_count_ < members_.size() ? GroupState::reconciling : GroupState::stable;
 }

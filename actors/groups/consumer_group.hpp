@@ -10,6 +10,9 @@
 // So no partition is ever with two members, and those that stay where they are are read on all the time.
 //
 // Classic consumers can be members too (consumer_group_classic.cpp): so a group changes its protocol while it runs.
+//
+// The members of a share group (KIP-932) are the same without anything to give up: they may read one partition
+// together.
 #pragma once
 
 #include <unordered_map>
@@ -27,7 +30,8 @@ using ConsumerChanges = std::map<std::string, std::optional<Bytes>>;
 class ConsumerGroup {
  public:
   /// `epoch`: the last one of this group, or its last generation. Times and ids are as for Group.
-  ConsumerGroup(const Directory& directory, GroupLimits limits, std::int32_t epoch);
+  ConsumerGroup(const Directory& directory, GroupLimits limits, std::int32_t epoch,
+                GroupKind kind = GroupKind::consumer);
   void set_limits(GroupLimits limits) { limits_ = limits; }
 
   ConsumerTold heartbeat(const ConsumerHeartbeat&, const std::string& fresh_member, std::int64_t now_ms);
@@ -60,6 +64,7 @@ class ConsumerGroup {
   /// The way back, once there are only classic members and each has its target.
   std::optional<GroupSnapshot> as_classic() const;
 
+  GroupKind kind() const { return kind_; }
   GroupState state() const;
   std::int32_t epoch() const { return epoch_; }
   std::size_t members() const { return members_.size(); }
@@ -120,6 +125,7 @@ class ConsumerGroup {
   Bytes classic_assignment(const Member& member) const;
 
   const Directory& directory_;
+  const GroupKind kind_;
   GroupLimits limits_;
   std::int32_t epoch_, assignment_epoch_;
   Members members_;
@@ -135,7 +141,8 @@ class ConsumerGroup {
     std::vector<std::uint32_t> of_partition;
     std::size_t all = 0;
   };
-  /// How many members have a partition assigned, or are revoking it: one or none, but for what a classic assignor did.
+  /// How many members have a partition assigned, or are revoking it: one or none, but for what a classic assignor did,
+  /// and in a share group.
   std::unordered_map<TopicId, Holders> holders_;
   Deadlines sessions_, rebalances_;
   bool stale_ = false, is_assigning_ = false;

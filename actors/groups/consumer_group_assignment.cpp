@@ -68,6 +68,7 @@ AssignmentInput ConsumerGroup::input_with(std::vector<TopicRef> topics) {
 
 /// The one that most members ask for.
 Assignor ConsumerGroup::chosen_assignor() const {
+  if (kind_ == GroupKind::share) return Assignor::simple;
   std::array<std::size_t, std::size(kAssignorNames)> votes{};
   for (const auto& [id, member] : members_)
     if (member.assignor) ++votes[static_cast<std::size_t>(*member.assignor)];
@@ -104,6 +105,11 @@ void ConsumerGroup::reconcile(Members::iterator member, const PartitionSet* owne
   assign_if_small();
   Member& state = member->second;
   if (state.settled_at == assignment_epoch_) return;
+  if (kind_ == GroupKind::share && state.assigned != state.target) {
+    hold(*state.assigned, -1);
+    hold(*(state.assigned = state.target), 1);
+    note_change(member);
+  }
   if (state.revoking->empty())
     if (PartitionSet surplus = without(*state.assigned, *state.target); !surplus.empty()) {
       state.assigned = share(without(*state.assigned, surplus));

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// What a group of KIP-848 is asked and what it answers, beside what it has in common with classic ones (messages.hpp).
-// The broker assigns here, so subscriptions and assignments are no opaque bytes. What may be large is shared and
-// immutable.
+// What a group of KIP-848 or KIP-932 is asked and what it answers, beside what it has in common with classic ones
+// (messages.hpp). The broker assigns here, so subscriptions and assignments are no opaque bytes. What may be large is
+// shared and immutable.
 #pragma once
 
 #include <functional>
@@ -22,7 +22,8 @@ using NameSetRef = std::shared_ptr<const std::set<std::string>>;
 /// Whole names.
 using NamesOfTopics = std::map<TopicId, std::string>;
 
-enum class Assignor : std::uint8_t { uniform, range };
+enum class Assignor : std::uint8_t { uniform, range, simple };
+/// Those that a member may ask for; `simple` is the one of share groups.
 inline constexpr std::string_view kAssignorNames[] = {"uniform", "range"};
 
 /// Topics as a member names them.
@@ -48,6 +49,7 @@ struct ConsumerHeartbeat {
   std::optional<std::optional<NamePattern>> pattern;
   std::function<bool(std::string_view)> may_describe;
   PartitionSetRef owned;
+  GroupKind kind = GroupKind::consumer;
 };
 struct ConsumerTold {
   kafka::ErrorCode error = kafka::ErrorCode::none;
@@ -60,6 +62,7 @@ struct ConsumerTold {
 
 struct DescribeConsumers {
   std::string group;
+  GroupKind kind = GroupKind::consumer;
 };
 struct DescribedConsumer {
   std::string member, client_id, client_host;
@@ -69,7 +72,7 @@ struct DescribedConsumer {
   std::shared_ptr<const ConsumerSubscription> subscription;
   PartitionSetRef assigned, target;
 };
-/// group_id_not_found also when it is a classic one.
+/// group_id_not_found also when it is of another kind.
 struct ConsumersDescribed {
   kafka::ErrorCode error = kafka::ErrorCode::none;
   GroupState state = GroupState::empty;

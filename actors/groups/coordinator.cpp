@@ -25,16 +25,19 @@ constexpr std::size_t kFetchedAtOnce = 1000, kEndedAtOnce = 250;
 /// Of offsets that are pending, while offsets take too much memory.
 constexpr std::uint64_t kFewPendingBytes = 1u << 20;
 
-GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own) {
+GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own, GroupKind kind) {
   GroupLimits limits;
   limits.initial_rebalance_delay_ms = settings.group_initial_rebalance_delay_ms;
   limits.min_session_timeout_ms = settings.group_min_session_timeout_ms;
   limits.max_session_timeout_ms = settings.group_max_session_timeout_ms;
   limits.max_members = static_cast<std::size_t>(std::max(settings.group_max_size, 1));
+  const bool shares = kind == GroupKind::share;
   limits.consumer_session_timeout_ms =
-      own.consumer_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms);
+      shares ? own.share_session_timeout_ms.value_or(settings.group_share_session_timeout_ms)
+             : own.consumer_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms);
   limits.consumer_heartbeat_interval_ms =
-      std::min(own.consumer_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms),
+      std::min(shares ? own.share_heartbeat_interval_ms.value_or(settings.group_share_heartbeat_interval_ms)
+                      : own.consumer_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms),
                limits.consumer_session_timeout_ms / 3);
   return limits;
 }
@@ -98,6 +101,9 @@ GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
       [this](const ConsumerHeartbeat& request) { return heartbeat(request); },
       [this](const DescribeConsumers& request) { return describe(request); },
       [this](const KeepConsumers& request) { return keep(request); },
+      [this](const ShareRecords& request) { return share_records(request); },
+      [this](const KeepShares& request) { return keep(request); },
+      [this](const DeleteShareOffsets& request) { return remove_offsets(request); },
   };
 }
 
@@ -115,6 +121,14 @@ GroupCoordinatorActor::Shard* GroupCoordinatorActor::shard_of(const std::string&
   }
   error = found->second.state == Shard::State::loading ? ErrorCode::coordinator_load_in_progress
                                                        : ErrorCode::coordinator_not_available;
+  return nullptr;
+}
+
+GroupCoordinatorActor::Shard* GroupCoordinatorActor::shard_of_unshared(const std::string& group, ErrorCode& error,
+                                                                       ErrorCode otherwise) {
+  Shard* shard = shard_of(group, error);
+  if (!shard || !shard->table.is_share_group(group)) return shard;
+  error = otherwise;
   return nullptr;
 }
 
@@ -140,10 +154,10 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     entry.is.protocol_type = kept->protocol_type;
     entry.is.state = kept->has_members ? GroupState::stable : GroupState::empty;
     entry.is.occupied = kept->has_members;
-    entry.is.is_classic = kept->consumers.empty();
+    entry.is.kind = kept->kind();
   }
-  const auto limits = [&services = services_, group] {
-    return group_limits(services.settings.kafka_protocol, services.directory.group_settings(group));
+  const auto limits = [&services = services_, group, kind = kept->kind()] {
+    return group_limits(services.settings.kafka_protocol, services.directory.group_settings(group), kind);
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
                                      std::move(restored), kept->consumers);
@@ -165,7 +179,7 @@ void GroupCoordinatorActor::let_go(const std::string& group) {
 caf::result<JoinedGroup> GroupCoordinatorActor::join(const JoinGroup& request) {
   JoinedGroup refused;
   refused.member = request.member;
-  Shard* shard = shard_of(request.group, refused.error);
+  Shard* shard = shard_of_unshared(request.group, refused.error, ErrorCode::inconsistent_group_protocol);
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
   if (!entry && !request.member.empty()) {
@@ -179,7 +193,7 @@ caf::result<JoinedGroup> GroupCoordinatorActor::join(const JoinGroup& request) {
 
 caf::result<SyncedGroup> GroupCoordinatorActor::sync(const SyncGroup& request) {
   SyncedGroup refused;
-  Shard* shard = shard_of(request.group, refused.error);
+  Shard* shard = shard_of_unshared(request.group, refused.error, ErrorCode::unknown_member_id);
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
   refused.error = ErrorCode::unknown_member_id;
@@ -190,7 +204,7 @@ caf::result<SyncedGroup> GroupCoordinatorActor::sync(const SyncGroup& request) {
 
 caf::result<GroupError> GroupCoordinatorActor::heartbeat(const GroupHeartbeat& request) {
   GroupError refused;
-  Shard* shard = shard_of(request.group, refused.error);
+  Shard* shard = shard_of_unshared(request.group, refused.error, ErrorCode::unknown_member_id);
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
   refused.error = ErrorCode::unknown_member_id;
@@ -201,10 +215,14 @@ caf::result<GroupError> GroupCoordinatorActor::heartbeat(const GroupHeartbeat& r
 
 caf::result<ConsumerTold> GroupCoordinatorActor::heartbeat(const ConsumerHeartbeat& request) {
   ConsumerTold refused;
-  Shard* shard = shard_of(request.group, refused.error);
+  const bool joins = request.epoch == ConsumerHeartbeat::kJoins;
+  Shard* shard = request.kind == GroupKind::share
+                     ? shard_of_share_group(request.group, refused.error, joins)
+                     : shard_of_unshared(request.group, refused.error, ErrorCode::group_id_not_found);
+  if (refused.error == ErrorCode::group_id_not_found)
+    refused.reason = "there is no group of that name and kind, and the name may be that of another kind";
   if (!shard) return refused;
-  Entry* entry =
-      request.epoch == ConsumerHeartbeat::kJoins ? &open(request.group, *shard) : occupied(request.group, *shard);
+  Entry* entry = joins ? &open(request.group, *shard) : occupied(request.group, *shard);
   if (!entry) return ConsumerTold{ErrorCode::unknown_member_id};
   ++entry->sent;
   return delegate(entry->actor, request);
@@ -212,7 +230,7 @@ caf::result<ConsumerTold> GroupCoordinatorActor::heartbeat(const ConsumerHeartbe
 
 caf::result<LeftGroup> GroupCoordinatorActor::leave(const LeaveGroup& request) {
   LeftGroup refused;
-  Shard* shard = shard_of(request.group, refused.error);
+  Shard* shard = shard_of_unshared(request.group, refused.error, ErrorCode::unknown_member_id);
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
   refused.member_errors.assign(request.members.size(), ErrorCode::unknown_member_id);
@@ -224,9 +242,10 @@ caf::result<LeftGroup> GroupCoordinatorActor::leave(const LeaveGroup& request) {
 // -- offsets ----------------------------------------------------------------------------------------------------------
 
 caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets& request) {
+  if (request.of_share_group) return alter_share_offsets(request);
   OffsetsCommitted refused;
   ErrorCode error = ErrorCode::none;
-  Shard* shard = shard_of(request.group, error);
+  Shard* shard = shard_of_unshared(request.group, error, ErrorCode::group_id_not_found);
   Entry* entry = shard ? occupied(request.group, *shard) : nullptr;
   // A generation of a group that nobody is in: its members are from before a restart.
   if (shard && !entry && request.generation >= 0) error = ErrorCode::illegal_generation;
@@ -235,11 +254,7 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets&
     return refused;
   }
 
-  auto commit = std::make_shared<Commit>();
-  commit->request = request;
-  commit->errors.assign(request.offsets.size(), ErrorCode::none);
-  commit->taken_back.assign(request.offsets.size(), false);
-  commit->promise = Promise<OffsetsCommitted>(this);
+  auto commit = begin_commit(request);
   auto later = commit->promise.later();
   if (!entry) {
     store(*shard, std::move(commit));
@@ -254,6 +269,15 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets&
       },
       [commit](const caf::error&) { commit->fail(ErrorCode::coordinator_not_available); });
   return later;
+}
+
+std::shared_ptr<GroupCoordinatorActor::Commit> GroupCoordinatorActor::begin_commit(const CommitOffsets& request) {
+  auto commit = std::make_shared<Commit>();
+  commit->request = request;
+  commit->errors.assign(request.offsets.size(), ErrorCode::none);
+  commit->taken_back.assign(request.offsets.size(), false);
+  commit->promise = Promise<OffsetsCommitted>(this);
+  return commit;
 }
 
 void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit) {
@@ -376,7 +400,8 @@ caf::result<OffsetsFetched> GroupCoordinatorActor::fetch(const FetchOffsets& req
   OffsetsFetched fetched;
   const Shard* shard = shard_of(request.group, fetched.error);
   if (!shard) return fetched;
-  if (request.all) {
+  const bool is_of_that_kind = shard->table.is_share_group(request.group) == request.of_share_group;
+  if (request.all && is_of_that_kind) {
     const auto fetching = std::make_shared<Fetching>(this, request.group);
     fetching->stable_only = request.stable_only;
     auto later = fetching->promise.later();
@@ -385,7 +410,8 @@ caf::result<OffsetsFetched> GroupCoordinatorActor::fetch(const FetchOffsets& req
   }
   fetched.offsets.reserve(request.keys.size());
   for (const OffsetKey& key : request.keys) {
-    const CommittedOffset* committed = shard->table.find(request.group, key.topic, key.partition);
+    const CommittedOffset* committed =
+        is_of_that_kind ? shard->table.find(request.group, key.topic, key.partition) : nullptr;
     fetched.offsets.emplace_back(key, as_fetched(*shard, request.group, key, committed, request.stable_only));
   }
   return fetched;

@@ -20,6 +20,7 @@
 
 #include "actors/groups/group_actor.hpp"
 #include "actors/groups/offset_table.hpp"
+#include "actors/groups/shares/share_actor.hpp"
 #include "actors/log/services.hpp"
 #include "actors/log/state_log.hpp"
 #include "runtime/pinned.hpp"
@@ -28,7 +29,7 @@ namespace braid {
 
 using GroupCoordinatorBase =
     GroupCoordinator::extend<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>,
-                             Answers<KeepConsumers, GroupError>>;
+                             Answers<KeepConsumers, GroupError>, Answers<KeepShares, OffsetsCommitted>>;
 
 class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
  public:
@@ -37,6 +38,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   /// Its groups have a handle of this actor: none of them would ever be destroyed.
   void on_exit() override {
     groups_.clear();
+    shares_.clear();
     by_actor_.clear();
     Pinned::on_exit();
   }
@@ -77,6 +79,8 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   void tell_whether_read();
   /// Of this group; or why there is none to talk to.
   Shard* shard_of(const std::string& group, kafka::ErrorCode& error);
+  /// The same for a request that is not for share groups, to which one says `otherwise`.
+  Shard* shard_of_unshared(const std::string& group, kafka::ErrorCode& error, kafka::ErrorCode otherwise);
   Entry& open(const std::string& group, Shard& shard);
   Entry* known(const std::string& group);
   /// Of a group with members, also when they are from before a restart and nobody has asked for it yet.
@@ -101,6 +105,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
 
   caf::result<GroupError> keep(const KeepGroup& request);
   caf::result<GroupError> keep(const KeepConsumers& request);
+  std::vector<StateChange> note_consumers(Shard& shard, const KeepConsumers& request);
   /// Answered when the changes are durable.
   caf::result<GroupError> write(Shard& shard, std::vector<StateChange> changes);
   caf::result<GroupDescription> describe(const DescribeGroup& request);
@@ -114,6 +119,18 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
                                         const std::function<bool(const std::string& topic, std::int32_t partition)>&);
   void delete_group(Shard& shard, const std::string& group, Promise<GroupError> promise);
 
+  // coordinator_shares.cpp
+  /// group_id_not_found when the name is of another kind of group, or of none and `makes` is false.
+  Shard* shard_of_share_group(const std::string& group, kafka::ErrorCode& error, bool makes);
+  caf::result<RecordsShared> share_records(const ShareRecords& request);
+  caf::result<OffsetsCommitted> keep(const KeepShares& request);
+  caf::result<OffsetsCommitted> alter_share_offsets(const CommitOffsets& request);
+  caf::result<OffsetsDeleted> remove_offsets(const DeleteShareOffsets& request);
+  void end_shares(const std::string& group);
+
+  std::shared_ptr<Commit> begin_commit(const CommitOffsets& request);
+  /// Answered when the tombstones are durable.
+  caf::result<OffsetsDeleted> write_removals(Shard& shard, std::vector<StateChange> tombstones, OffsetsDeleted answer);
   void store(Shard& shard, std::shared_ptr<Commit> commit);
   void put(Shard& shard, std::vector<StateChange> changes);
   void snapshot(Shard& shard);
@@ -136,7 +153,8 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   DefinedMemory memory_;                  ///< of the tables
   bool has_read_ = false;                 ///< every shard, once
   std::unordered_map<std::string, Entry> groups_;
-  std::unordered_map<caf::actor_id, std::string> by_actor_;
+  std::unordered_map<std::string, ShareActorHandle> shares_;
+  std::unordered_map<caf::actor_id, std::string> by_actor_;  ///< of both
   Timer next_sweep_;
 };
 

@@ -35,7 +35,7 @@ caf::result<ConsumersDescribed> GroupCoordinatorActor::describe(const DescribeCo
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
   const OffsetTable::Group* group = shard->table.find(request.group);
-  if (!group || group->consumers.empty()) return ConsumersDescribed{ErrorCode::group_id_not_found};
+  if (!group || group->kind() != request.kind) return ConsumersDescribed{ErrorCode::group_id_not_found};
   Entry& entry = open(request.group, *shard);
   ++entry.sent;
   return delegate(entry.actor, request);
@@ -73,11 +73,10 @@ void GroupCoordinatorActor::go_on_listing(const std::shared_ptr<Listing>& listin
       const auto& [name, kept] = *group;
       if (left == 0) return loop().post(guard([this, listing] { go_on_listing(listing); }));
       if (const auto entry = groups_.find(name); entry != groups_.end())
-        listed.groups.push_back(
-            {name, entry->second.is.protocol_type, entry->second.is.state, entry->second.is.is_classic});
+        listed.groups.push_back({name, entry->second.is.protocol_type, entry->second.is.state, entry->second.is.kind});
       else
-        listed.groups.push_back({name, kept.protocol_type, kept.has_members ? GroupState::stable : GroupState::empty,
-                                 kept.consumers.empty()});
+        listed.groups.push_back(
+            {name, kept.protocol_type, kept.has_members ? GroupState::stable : GroupState::empty, kept.kind()});
       listing->after = name;
     }
   }
@@ -138,6 +137,7 @@ caf::result<GroupError> GroupCoordinatorActor::remove(const DeleteGroup& request
 }
 
 void GroupCoordinatorActor::delete_group(Shard& shard, const std::string& group, Promise<GroupError> promise) {
+  end_shares(group);
   auto tombstones = take_offsets(shard, group, [](const std::string&, std::int32_t) { return true; });
   if (const OffsetTable::Group* kept = shard.table.find(group); kept && !kept->record.empty())
     tombstones.push_back(group_tombstone(group));
@@ -151,7 +151,7 @@ void GroupCoordinatorActor::delete_group(Shard& shard, const std::string& group,
 
 caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOffsets& request) {
   OffsetsDeleted answer;
-  Shard* shard = shard_of(request.group, answer.error);
+  Shard* shard = shard_of_unshared(request.group, answer.error, ErrorCode::group_id_not_found);
   if (!shard) return answer;
   const Entry* entry = occupied(request.group, *shard);
   if (!entry && !shard->table.find(request.group)) answer.error = ErrorCode::group_id_not_found;
@@ -170,10 +170,15 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   auto tombstones = take_offsets(*shard, request.group, [&](const std::string& topic, std::int32_t partition) {
     return wanted.count(OffsetKey{topic, partition}) > 0;
   });
+  return write_removals(*shard, std::move(tombstones), std::move(answer));
+}
+
+caf::result<OffsetsDeleted> GroupCoordinatorActor::write_removals(Shard& shard, std::vector<StateChange> tombstones,
+                                                                  OffsetsDeleted answer) {
   if (tombstones.empty()) return answer;
   auto promise = std::make_shared<Promise<OffsetsDeleted>>(this);
   auto later = promise->later();
-  shard->log->put(this, std::move(tombstones), loop().wall_clock(), [promise, answer](Errc result) mutable {
+  shard.log->put(this, std::move(tombstones), loop().wall_clock(), [promise, answer](Errc result) mutable {
     if (result != Errc::none) answer.error = ErrorCode::coordinator_not_available;
     promise->deliver(std::move(answer));
   });

@@ -132,20 +132,24 @@ caf::result<GroupError> GroupCoordinatorActor::keep(const KeepConsumers& request
   GroupError refused;
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
+  return write(*shard, note_consumers(*shard, request));
+}
+
+std::vector<StateChange> GroupCoordinatorActor::note_consumers(Shard& shard, const KeepConsumers& request) {
   Generation generation;
   generation.generation = request.epoch;
-  generation.protocol_type = kConsumerProtocol;
+  generation.protocol_type = to_string(request.kind);
   generation.since = loop().wall_clock();
   const Bytes record = encode_group(generation);
-  shard->table.keep_group(request.group, generation, record);
+  shard.table.keep_group(request.group, generation, record);
   std::vector<StateChange> changes{group_record(request.group, record)};
   const auto add = [&](const std::string& member, const std::optional<Bytes>& encoded) {
-    shard->table.keep_consumer(request.group, member, encoded);
+    shard.table.keep_consumer(request.group, member, encoded);
     changes.push_back(member_record(request.group, member, encoded));
   };
   add({}, Bytes());
   for (const auto& [member, encoded] : request.members) add(member, encoded);
-  return write(*shard, std::move(changes));
+  return changes;
 }
 
 caf::result<GroupError> GroupCoordinatorActor::write(Shard& shard, std::vector<StateChange> changes) {
@@ -180,11 +184,19 @@ void GroupCoordinatorActor::ended(const caf::down_msg& down) {
   if (which == by_actor_.end()) return;
   const std::string group = which->second;
   by_actor_.erase(which);
+  if (const auto shares = shares_.find(group); shares != shares_.end() && shares->second.id() == down.source.id())
+    return void(shares_.erase(shares));
   log::error("group", {{"group", group}}, "the group failed: {}; its members join again", braid::describe(down.reason));
   groups_.erase(group);
   kafka::ErrorCode error = kafka::ErrorCode::none;
   Shard* shard = shard_of(group, error);
   if (!shard || !shard->table.has_members(group)) return;
+  if (const OffsetTable::Group& kept = *shard->table.find(group); kept.kind() == GroupKind::share) {
+    KeepConsumers nobody{group, 0, {}, GroupKind::share};
+    for (const auto& [member, record] : kept.consumers)
+      if (!member.empty()) nobody.members[member];
+    return put(*shard, note_consumers(*shard, nobody));
+  }
   Generation last = decode_group(shard->table.find(group)->record).value_or(Generation{});
   last.members.clear();
   last.since = loop().wall_clock();
@@ -225,7 +237,7 @@ void GroupCoordinatorActor::go_on_sweeping(Shard& shard) {
              return !has_topic(topic, committed) ||
                     has_expired(group, committed, use_of(name, group.has_members, topic), now, retention_ms);
            },
-       .is_in_use = [&](const std::string& name) { return known(name) != nullptr; }},
+       .is_in_use = [&](const std::string& name) { return known(name) || shares_.contains(name); }},
       tombstones);
   put(shard, std::move(tombstones));
   if (more) return loop().post(guard([this, &shard] { go_on_sweeping(shard); }));

@@ -273,7 +273,9 @@ void GroupActor::give_up_memory() {
 void GroupActor::tell_owner() {
   const bool occupied = group_.members() > 0;
   const bool new_generation = group_.generation() != told_generation_;
-  if (occupied == told_.occupied && group_.state() == told_.state && !new_generation && told_.is_classic) return;
+  if (occupied == told_.occupied && group_.state() == told_.state && !new_generation &&
+      told_.kind == GroupKind::classic)
+    return;
   if (occupied != told_.occupied)
     log::debug("group", {{"group", id_}, {"generation", group_.generation()}}, "{}",
                occupied ? "the first member has come" : "the last member has gone");
@@ -281,7 +283,7 @@ void GroupActor::tell_owner() {
   told_.state = group_.state();
   told_.protocol_type = group_.protocol_type().value_or("");
   told_.occupied = occupied;
-  told_.is_classic = true;
+  told_.kind = GroupKind::classic;
   if (new_generation) {
     told_.subscribed_topics = group_.subscribed_topics();
     told_generation_ = group_.generation();

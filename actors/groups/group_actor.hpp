@@ -4,7 +4,8 @@
 // wait. It holds nothing that must survive: offsets are the coordinator's, and so is the generation that has begun,
 // which is kept before anybody learns its assignment. So it ends when nobody has been here for a while.
 //
-// A group is a classic one (group.hpp) or one of KIP-848 (consumer_group.hpp), and changes as its members do.
+// A group is a classic one (group.hpp) or one of KIP-848 (consumer_group.hpp), and changes as its members do; or it is
+// a share group from its first day, which its coordinator knows.
 //
 // Ending takes two: the actor says how many messages it has had, and the coordinator lets it go only if it sent no more
 // than that, so that no request falls between the two.
@@ -56,7 +57,7 @@ struct GroupChanged {
   GroupState state = GroupState::empty;
   std::string protocol_type;
   bool occupied = false;  ///< has members
-  bool is_classic = true;
+  GroupKind kind = GroupKind::classic;
   /// What they subscribe to; null when that is not known.
   std::shared_ptr<const TopicNames> subscribed_topics;
 };
@@ -66,11 +67,12 @@ struct KeepGroup {
   Generation generation;  ///< of its members one, or none
   Bytes record;           ///< all of it
 };
-/// The same of a group of KIP-848, for the members that have changed.
+/// The same of a group that is no classic one, for the members that have changed.
 struct KeepConsumers {
   std::string group;
   std::int32_t epoch = 0;
   ConsumerChanges members;
+  GroupKind kind = GroupKind::consumer;
 };
 using GroupOwner = Interface<Takes<GroupIdle>, Takes<GroupChanged>, Answers<KeepGroup, GroupError>,
                              Answers<KeepConsumers, GroupError>>;

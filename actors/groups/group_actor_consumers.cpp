@@ -18,7 +18,9 @@ constexpr std::size_t kMostTakenOverBytes = 2u << 20;
 }  // namespace
 
 void GroupActor::restore_consumers() {
-  consumers_ = std::make_unique<ConsumerGroup>(directory_, limits_(), restored_ ? restored_->generation : 0);
+  const bool shares = restored_ && restored_->protocol_type == to_string(GroupKind::share);
+  consumers_ = std::make_unique<ConsumerGroup>(directory_, limits_(), restored_ ? restored_->generation : 0,
+                                               shares ? GroupKind::share : GroupKind::consumer);
   restored_.reset();
   const OffsetTable::Consumers records = std::exchange(restored_consumers_, {});
   KnownSubscriptions known;
@@ -87,9 +89,10 @@ void GroupActor::settle_consumers() {
   }
   kept_memory_.set(this, kBytes + consumers_->bytes(), [this] { give_up_memory(); });
   const GroupState state = consumers_->state();
-  if (told_.is_classic || told_.state != state || told_.subscribed_topics != consumers_->subscribed_topics()) {
+  const GroupKind kind = consumers_->kind();
+  if (told_.kind != kind || told_.state != state || told_.subscribed_topics != consumers_->subscribed_topics()) {
     told_ = {
-        id_, state, std::string(kConsumerProtocol), consumers_->members() > 0, false, consumers_->subscribed_topics()};
+        id_, state, std::string(to_string(kind)), consumers_->members() > 0, kind, consumers_->subscribed_topics()};
     told_generation_ = -1;
     tell(this, owner_, GroupChanged(told_));
   }
@@ -113,7 +116,7 @@ void GroupActor::keep_consumers() {
     for (const auto& answer : std::exchange(after_next_keep_, {})) answer(ErrorCode::coordinator_not_available);
   };
   ask(
-      this, owner_, KeepConsumers{id_, consumers_->epoch(), *changes},
+      this, owner_, KeepConsumers{id_, consumers_->epoch(), *changes, consumers_->kind()},
       [kept](const GroupError& result) { kept(result.error); },
       [kept](const caf::error&) { kept(ErrorCode::coordinator_not_available); });
 }

@@ -6,6 +6,7 @@
 
 #include "actors/groups/consumer_messages.hpp"
 #include "actors/groups/messages.hpp"
+#include "actors/groups/shares/messages.hpp"
 #include "runtime/spelling.hpp"
 
 namespace braid {
@@ -16,7 +17,8 @@ using GroupCoordinator =
               Answers<FetchOffsets, OffsetsFetched>, Answers<DescribeGroup, GroupDescription>,
               Answers<ListGroups, GroupsListed>, Answers<DeleteGroup, GroupError>,
               Answers<DeleteOffsets, OffsetsDeleted>, Answers<EndPendingOffsets, GroupError>,
-              Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>>;
+              Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>,
+              Answers<ShareRecords, RecordsShared>, Answers<DeleteShareOffsets, OffsetsDeleted>>;
 
 }  // namespace braid
 
@@ -44,3 +46,6 @@ BRAID_MESSAGE(braid::ConsumerHeartbeat)
 BRAID_MESSAGE(braid::ConsumerTold)
 BRAID_MESSAGE(braid::DescribeConsumers)
 BRAID_MESSAGE(braid::ConsumersDescribed)
+BRAID_MESSAGE(braid::ShareRecords)
+BRAID_MESSAGE(braid::RecordsShared)
+BRAID_MESSAGE(braid::DeleteShareOffsets)

@@ -33,6 +33,14 @@ enum class GroupState : std::uint8_t {
 /// Kafka's name of the state: "PreparingRebalance".
 std::string_view to_string(GroupState);
 
+/// A classic group may become a consumer group (KIP-848) and a classic one again. A share group (KIP-932) stays one.
+enum class GroupKind : std::uint8_t { classic, consumer, share };
+/// Kafka's names, and but for the first the protocol types too.
+inline constexpr std::string_view kGroupKindNames[] = {"classic", "consumer", "share"};
+constexpr std::string_view to_string(GroupKind kind) {
+  return kGroupKindNames[static_cast<std::size_t>(kind)];
+}
+
 struct GroupProtocol {
   std::string name;
   Bytes metadata;
@@ -100,6 +108,7 @@ struct CommittedOffset {
   Timestamp expires{-1};     ///< asked for by the client (OffsetCommit v2 to v4); -1: by the broker's rule
   TopicId topic_id;          ///< of the topic that the offset was committed for; another one of that name has none
   bool is_unstable = false;  ///< in an answer, in the place of an offset: a transaction is about to change it
+  Bytes window = {};         ///< of a share group: what it knows of the records behind `offset`
 };
 struct CommitOffsets {
   std::string group, member;
@@ -108,6 +117,7 @@ struct CommitOffsets {
   std::vector<std::pair<OffsetKey, CommittedOffset>> offsets;
   bool knows_member_epochs = true;  ///< `generation` may be one (OffsetCommit v9)
   ProducerId producer{-1};          ///< whose transaction they are part of: they are pending until it ends
+  bool of_share_group = false;      ///< by an administrator; it has no members, and is made if there is none
 };
 /// The producer's transaction has ended, for the groups of this partition of `__consumer_offsets`.
 struct EndPendingOffsets {
@@ -123,6 +133,7 @@ struct FetchOffsets {
   bool all = false;
   std::vector<OffsetKey> keys;
   bool stable_only = false;
+  bool of_share_group = false;  ///< to who asks for the one kind the other has no offsets
 };
 struct OffsetsFetched {
   kafka::ErrorCode error = kafka::ErrorCode::none;
@@ -168,7 +179,7 @@ struct ListGroups {};
 struct ListedGroup {
   std::string group, protocol_type;
   GroupState state = GroupState::empty;
-  bool is_classic = true;
+  GroupKind kind = GroupKind::classic;
 };
 struct GroupsListed {
   kafka::ErrorCode error = kafka::ErrorCode::none;
@@ -182,6 +193,11 @@ struct DeleteGroup {
 struct DeleteOffsets {
   std::string group;
   std::vector<OffsetKey> keys;
+};
+/// Of a share group without members. A topic of which it knows nothing is an unknown one.
+struct DeleteShareOffsets {
+  std::string group;
+  std::vector<std::string> topics;
 };
 struct OffsetsDeleted {
   kafka::ErrorCode error = kafka::ErrorCode::none;  ///< of the group as a whole

@@ -104,6 +104,11 @@ bool OffsetTable::has_members(std::string_view group) const {
   return found && found->has_members;
 }
 
+bool OffsetTable::is_share_group(std::string_view group) const {
+  const Group* found = find(group);
+  return found && found->kind() == GroupKind::share;
+}
+
 void OffsetTable::keep_group(const std::string& name, const Generation& generation, Bytes record) {
   Group& group = add(name);
   record = record.compact();
@@ -226,7 +231,7 @@ bool OffsetTable::add_live_groups(Place& place, StateSlice& slice) const {
 
 bool has_expired(const OffsetTable::Group& group, const CommittedOffset& committed, TopicUse use, Timestamp now,
                  std::int64_t retention_ms) {
-  if (use == TopicUse::read) return false;
+  if (use == TopicUse::read || group.kind() == GroupKind::share) return false;
   if (committed.expires.value >= 0) return committed.expires <= now;
   const bool left = use == TopicUse::nobody_here && !group.record.empty();
   const Timestamp begin = left ? std::max(group.since, committed.committed) : committed.committed;

@@ -26,7 +26,7 @@ class OffsetTable {
  public:
   using Offsets = std::map<std::int32_t, CommittedOffset>;  ///< by partition
   using Topics = std::map<std::string, Offsets, std::less<>>;
-  /// Of a group of KIP-848, encoded, by their ids. One without an id says that the group is of that kind.
+  /// Of a group that is no classic one, encoded, by their ids. One without an id says that the group is such a one.
   using Consumers = std::map<std::string, Bytes, std::less<>>;
   struct Group {
     Topics topics;
@@ -35,6 +35,11 @@ class OffsetTable {
     bool has_members = false;
     std::string protocol_type;
     Timestamp since{-1};  ///< of that generation; without members: nobody has been here since
+
+    GroupKind kind() const {
+      if (consumers.empty()) return GroupKind::classic;
+      return protocol_type == to_string(GroupKind::share) ? GroupKind::share : GroupKind::consumer;
+    }
   };
   /// Where a walk over the table has come to. It goes by name, so what is there all the time is met.
   struct Place {
@@ -55,6 +60,7 @@ class OffsetTable {
   const Group* find(std::string_view group) const;
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   bool has_members(std::string_view group) const;
+  bool is_share_group(std::string_view group) const;
   /// Memory that it takes, about.
   std::uint64_t bytes() const { return bytes_ + pending_.bytes(); }
   PendingOffsets& pending() { return pending_; }
@@ -89,7 +95,9 @@ class OffsetTable {
   /// Of entries of the maps, with names of a usual length.
   static constexpr std::uint64_t kGroupBytes = 384, kTopicBytes = 160, kOffsetBytes = 160;
 
-  static std::uint64_t bytes_of(const CommittedOffset& committed) { return kOffsetBytes + committed.metadata.size(); }
+  static std::uint64_t bytes_of(const CommittedOffset& committed) {
+    return kOffsetBytes + committed.metadata.size() + committed.window.pinned();
+  }
   Group& add(const std::string& group);
   Groups::iterator erase(Groups::iterator group);
   void forget_consumers(Group& group);
@@ -105,7 +113,7 @@ class OffsetTable {
 
 /// Offsets without a time of their own live for `retention_ms` after their group lost its last member, or after their
 /// commit in a group that never had one. In a group with members they live for as long after their commit, and for ever
-/// where the members read the topic (KIP-211).
+/// where the members read the topic (KIP-211). Those of a share group never expire.
 enum class TopicUse : std::uint8_t { nobody_here, not_read, read };
 bool has_expired(const OffsetTable::Group& group, const CommittedOffset& committed, TopicUse use, Timestamp now,
                  std::int64_t retention_ms);

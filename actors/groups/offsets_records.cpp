@@ -15,7 +15,7 @@ constexpr std::int16_t kOffsetKey = 1, kGroupKey = 2, kPendingKey = 1000, kMembe
 constexpr std::int16_t kOffsetValueVersion = 4, kGroupValueVersion = 3;
 /// Tagged fields of an offset: Kafka's id of the topic, and one of ours that Kafka's readers pass over. (Kafka itself
 /// writes an older version for an offset with a time of its own, and forgets the topic id.)
-constexpr std::uint32_t kTopicIdTag = 0, kExpiresTag = 1000;
+constexpr std::uint32_t kTopicIdTag = 0, kExpiresTag = 1000, kWindowTag = 1001;
 /// Three strings, two times and two byte strings take so much at least.
 constexpr std::size_t kLeastMemberBytes = 24;
 
@@ -82,7 +82,7 @@ Bytes encode_offset(const CommittedOffset& committed) {
   writer.varint(committed.metadata.size() + 1);
   writer.raw(committed.metadata);
   writer.i64(committed.committed.value);
-  writer.varint(expires ? 2 : 1);
+  writer.varint(1u + expires + !committed.window.empty());
   writer.varint(kTopicIdTag);
   writer.varint(committed.topic_id.bytes.size());
   writer.raw(committed.topic_id.bytes.data(), committed.topic_id.bytes.size());
@@ -90,6 +90,10 @@ Bytes encode_offset(const CommittedOffset& committed) {
     writer.varint(kExpiresTag);
     writer.varint(sizeof committed.expires.value);
     writer.i64(committed.expires.value);
+  }
+  if (!committed.window.empty()) {
+    writer.varint(kWindowTag);
+    writer.sized(committed.window.view());
   }
   return writer.finish();
 }
@@ -110,6 +114,7 @@ std::optional<CommittedOffset> decode_offset(const Bytes& value) {
     if (tag == kTopicIdTag)
       for (std::uint8_t& byte : committed.topic_id.bytes) byte = field.u8();
     if (tag == kExpiresTag) committed.expires = Timestamp{field.i64()};
+    if (tag == kWindowTag) committed.window = Bytes::copy(field.take_view(field.remaining()));
     if (field.failed()) return std::nullopt;
   }
   if (reader.failed() || reader.remaining() != 0) return std::nullopt;

@@ -117,6 +117,17 @@ constexpr std::array kServed = {
                                                                                                                    1),
     serve<ListConfigResourcesRequest, list_config_resources>(0, 1),
     serve<DescribeTopicPartitionsRequest, caught_up<DescribeTopicPartitionsRequest, describe_topic_partitions>>(0, 0),
+    serve<ShareGroupHeartbeatRequest, share_group_heartbeat>(1, 1),
+    serve<ShareGroupDescribeRequest,
+          in_parts<&ShareGroupDescribeRequest::group_ids, &ShareGroupDescribeResponse::groups, share_group_describe>>(
+        1, 1),
+    serve<ShareFetchRequest, share_fetch>(1, 2),
+    serve<ShareAcknowledgeRequest, share_acknowledge>(1, 2),
+    serve<DescribeShareGroupOffsetsRequest, describe_share_group_offsets>(0, 1),
+    serve<AlterShareGroupOffsetsRequest, alter_share_group_offsets>(0, 0),
+    serve<DeleteShareGroupOffsetsRequest,
+          in_parts<&DeleteShareGroupOffsetsRequest::topics, &DeleteShareGroupOffsetsResponse::responses,
+                   delete_share_group_offsets>>(0, 0),
 };
 
 static_assert(std::is_sorted(kServed.begin(), kServed.end(),

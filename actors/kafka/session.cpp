@@ -270,7 +270,7 @@ void Session::release_requests() {
 bool Session::overloaded() {
   const LimitSettings& limits = services_.settings.limits;
   budget_.set(queue_.bytes() + held_bytes_);
-  return holds_ > 0 || routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
+  return holds_ > 0 || share_fetches_ > 1 || routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
          queue_.bytes() + held_bytes_ > limits.max_inflight_bytes || budget_.should_wait() ||
          stream().unsent_bytes() > limits.max_send_buffer_bytes;
 }

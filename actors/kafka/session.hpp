@@ -163,6 +163,12 @@ class Session : public ConnectionActor<SessionActor::base> {
         [finish](const caf::error&) mutable { finish(Reply{ErrorCode::coordinator_not_available}); });
   }
 
+  /// No request is begun behind a second ShareFetch that is not answered: each may bring megabytes.
+  void begin_share_fetch() { ++share_fetches_; }
+  void end_share_fetch(std::size_t bytes) {
+    --share_fetches_;
+    charge_fetched(bytes);
+  }
   /// Fetches of a connection wait for data one after the other (fetch_work.hpp).
   void enqueue_fetch(std::shared_ptr<FetchWork> fetch);
   void fetch_finished();
@@ -189,6 +195,7 @@ class Session : public ConnectionActor<SessionActor::base> {
   }
   void charge_produce(const Call& call);
   void charge_fetch(const FetchResponse& response);
+  void charge_fetched(std::size_t bytes);
   /// Does not read the socket for as long as the client has drawn too much.
   void mute(std::int64_t pause_us);
 
@@ -236,6 +243,7 @@ class Session : public ConnectionActor<SessionActor::base> {
   std::size_t routing_delayed_ = 0;                 ///< routers that are busy with what the client produced
   std::deque<std::shared_ptr<FetchWork>> fetches_;  ///< the first one is at work when `fetching_`
   bool fetching_ = false;
+  int share_fetches_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
   bool registered_ = false;

@@ -30,7 +30,13 @@ void Session::charge_fetch(const FetchResponse& response) {
   std::size_t bytes = 0;
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) bytes += partition.records ? partition.records->size() : 0;
-  if (bytes > 0) mute(quotas->consume()->draw_us(static_cast<double>(bytes), loop().now_us()));
+  charge_fetched(bytes);
+}
+
+void Session::charge_fetched(std::size_t bytes) {
+  const SessionQuotas* quotas = access_.quotas_for(client_id_);
+  if (bytes > 0 && quotas && quotas->consume())
+    mute(quotas->consume()->draw_us(static_cast<double>(bytes), loop().now_us()));
 }
 
 bool Session::take_mutations(std::size_t partitions, bool strict) {

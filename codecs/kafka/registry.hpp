@@ -12,6 +12,7 @@
 #include "codecs/kafka/messages/add_partitions_to_txn.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/alter_configs.hpp"
+#include "codecs/kafka/messages/alter_share_group_offsets.hpp"
 #include "codecs/kafka/messages/alter_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
 #include "codecs/kafka/messages/consumer_group_describe.hpp"
@@ -22,6 +23,7 @@
 #include "codecs/kafka/messages/delete_acls.hpp"
 #include "codecs/kafka/messages/delete_groups.hpp"
 #include "codecs/kafka/messages/delete_records.hpp"
+#include "codecs/kafka/messages/delete_share_group_offsets.hpp"
 #include "codecs/kafka/messages/delete_topics.hpp"
 #include "codecs/kafka/messages/describe_acls.hpp"
 #include "codecs/kafka/messages/describe_client_quotas.hpp"
@@ -30,6 +32,7 @@
 #include "codecs/kafka/messages/describe_groups.hpp"
 #include "codecs/kafka/messages/describe_log_dirs.hpp"
 #include "codecs/kafka/messages/describe_producers.hpp"
+#include "codecs/kafka/messages/describe_share_group_offsets.hpp"
 #include "codecs/kafka/messages/describe_topic_partitions.hpp"
 #include "codecs/kafka/messages/describe_transactions.hpp"
 #include "codecs/kafka/messages/describe_user_scram_credentials.hpp"
@@ -55,7 +58,13 @@
 #include "codecs/kafka/messages/produce.hpp"
 #include "codecs/kafka/messages/sasl_authenticate.hpp"
 #include "codecs/kafka/messages/sasl_handshake.hpp"
+#include "codecs/kafka/messages/share_acknowledge.hpp"
+#include "codecs/kafka/messages/share_fetch.hpp"
+#include "codecs/kafka/messages/share_group_describe.hpp"
+#include "codecs/kafka/messages/share_group_heartbeat.hpp"
 #include "codecs/kafka/messages/sync_group.hpp"
+#include "codecs/kafka/messages/streams_group_describe.hpp"
+#include "codecs/kafka/messages/streams_group_heartbeat.hpp"
 #include "codecs/kafka/messages/txn_offset_commit.hpp"
 #include "codecs/kafka/messages/write_txn_markers.hpp"
 
@@ -140,7 +149,16 @@ using Apis = ApiList<
     Api<ApiKey::consumer_group_heartbeat, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     Api<ApiKey::consumer_group_describe, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
     Api<ApiKey::list_config_resources, ListConfigResourcesRequest, ListConfigResourcesResponse>,
-    Api<ApiKey::describe_topic_partitions, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>>;
+    Api<ApiKey::describe_topic_partitions, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>,
+    Api<ApiKey::share_group_heartbeat, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>,
+    Api<ApiKey::share_group_describe, ShareGroupDescribeRequest, ShareGroupDescribeResponse>,
+    Api<ApiKey::share_fetch, ShareFetchRequest, ShareFetchResponse>,
+    Api<ApiKey::share_acknowledge, ShareAcknowledgeRequest, ShareAcknowledgeResponse>,
+    Api<ApiKey::streams_group_heartbeat, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse>,
+    Api<ApiKey::streams_group_describe, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>,
+    Api<ApiKey::describe_share_group_offsets, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>,
+    Api<ApiKey::alter_share_group_offsets, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>,
+    Api<ApiKey::delete_share_group_offsets, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse>>;
 // clang-format on
 
 }  // namespace braid::kafka

@@ -44,7 +44,7 @@ endforeach()
 # Java is compiled at test time, against the jars of the cache. A topic that a test calls unknown stays so, and what
 # compaction takes goes at once.
 braid_client_suite(java TLS KIND java SETTINGS kafka.auto_create_topics=false storage.retention_check_interval=100ms
-  kafka.group_consumer_heartbeat_interval=200ms
+  kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms kafka.group_settings_bounded=false
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java/run.sh ${BRAID_CLIENTS_CACHE}/java --exclude-tag=framework)
 # Frameworks on top of the client, each in a process of its own that is killed on its way, as the broker is.
 braid_client_suite("java frameworks" KIND java SETTINGS storage.retention_check_interval=100ms

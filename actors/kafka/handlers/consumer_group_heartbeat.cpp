@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ConsumerGroupHeartbeat (KIP-848): what is wrong with the request itself is said here, the rest by the group.
+// ConsumerGroupHeartbeat (KIP-848) and ShareGroupHeartbeat (KIP-932), which is a part of it: what is wrong with the
+// request itself is said here, the rest by the group.
 #include <algorithm>
 
 #include "actors/groups/partition_set.hpp"
@@ -16,8 +17,9 @@ constexpr std::int16_t kFirstHeartbeatWithOwnId = 1;
 /// A group compares and writes them in one handler.
 constexpr std::size_t kMostSubscribedNames = 20'000, kMostOwnedOfTopic = 100'000;
 
-void tell_consumer(Session& session, const Call& call, const ConsumerTold& told) {
-  ConsumerGroupHeartbeatResponse response;
+template <class Response>
+void tell_member(Session& session, const Call& call, const ConsumerTold& told) {
+  Response response;
   response.error_code = told.error;
   if (!told.reason.empty()) response.error_message = Text(told.reason);
   if (told.error == ErrorCode::none) response.member_id = Text(told.member);
@@ -31,8 +33,13 @@ void tell_consumer(Session& session, const Call& call, const ConsumerTold& told)
   session.respond(call, response);
 }
 
+void tell_consumer(Session& session, const Call& call, const ConsumerTold& told) {
+  if (call.key == ApiKey::share_group_heartbeat) return tell_member<ShareGroupHeartbeatResponse>(session, call, told);
+  tell_member<ConsumerGroupHeartbeatResponse>(session, call, told);
+}
+
 /// Empty when there is none.
-std::string_view fault_of(const ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
+std::string_view fault_of(const ConsumerGroupHeartbeatRequest& request, std::int16_t version, GroupKind kind) {
   const bool joins = request.member_epoch == ConsumerHeartbeat::kJoins;
   const auto is_empty = [](const std::optional<Text>& text) { return text && text->empty(); };
   if (request.group_id.empty()) return "the group has no name";
@@ -44,6 +51,10 @@ std::string_view fault_of(const ConsumerGroupHeartbeatRequest& request, std::int
   if (request.subscribed_topic_names && request.subscribed_topic_names->size() > kMostSubscribedNames)
     return "a member names 20,000 topics at most";
   if (!joins) return {};
+  if (kind == GroupKind::share)
+    return request.subscribed_topic_names && !request.subscribed_topic_names->empty()
+               ? ""
+               : "who joins says what it subscribes to";
   if (request.rebalance_timeout_ms < 0) return "who joins says its rebalance timeout";
   if (!request.topic_partitions || !request.topic_partitions->empty())
     return "who joins says that it has no partitions";
@@ -118,14 +129,13 @@ class ConsumerHeartbeatWork {
   std::size_t next_name_ = 0, next_owned_ = 0;
 };
 
-}  // namespace
-
-void consumer_group_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRequest request) {
+void take_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRequest request, GroupKind kind) {
   OpenGroup group = session.access().open_group(Verb::read, request.group_id.view());
   if (!group.coordinator) return tell_consumer(session, call, {group.error});
-  if (const std::string_view fault = fault_of(request, call.version); !fault.empty())
+  if (const std::string_view fault = fault_of(request, call.version, kind); !fault.empty())
     return tell_consumer(session, call, {ErrorCode::invalid_request, fault});
   ConsumerHeartbeat heartbeat;
+  heartbeat.kind = kind;
   heartbeat.member = request.member_id.str();
   heartbeat.client_id = session.client_id();
   heartbeat.client_host = "/" + session.peer_ip();
@@ -143,6 +153,22 @@ void consumer_group_heartbeat(Session& session, const Call& call, ConsumerGroupH
   }
   in_slices(session, [work = ConsumerHeartbeatWork(session, call, std::move(group), std::move(heartbeat),
                                                    std::move(request))]() mutable { return work.step(); });
+}
+
+}  // namespace
+
+void consumer_group_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRequest request) {
+  take_heartbeat(session, call, std::move(request), GroupKind::consumer);
+}
+
+void share_group_heartbeat(Session& session, const Call& call, ShareGroupHeartbeatRequest request) {
+  ConsumerGroupHeartbeatRequest same;
+  same.group_id = std::move(request.group_id);
+  same.member_id = std::move(request.member_id);
+  same.member_epoch = request.member_epoch;
+  same.rack_id = std::move(request.rack_id);
+  same.subscribed_topic_names = std::move(request.subscribed_topic_names);
+  take_heartbeat(session, call, std::move(same), GroupKind::share);
 }
 
 }  // namespace braid::kafka

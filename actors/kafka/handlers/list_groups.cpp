@@ -12,8 +12,6 @@ namespace braid::kafka {
 
 namespace {
 
-constexpr std::string_view kClassic = "classic", kConsumer = "consumer";
-
 std::string lower(std::string_view text) {
   const std::size_t begin = std::min(text.find_first_not_of(" \t\r\n"), text.size());
   std::string result(text.substr(begin, text.find_last_not_of(" \t\r\n") + 1 - begin));
@@ -63,7 +61,7 @@ struct ListGroupsWork {
       at = type + group.protocol_type.size();
       const std::string_view state = to_string(group.state);
       if (!states.empty() && states.count(lower(state)) == 0) continue;
-      const std::string_view kind = group.is_classic ? kClassic : kConsumer;
+      const std::string_view kind = to_string(group.kind);
       if (!types.empty() && types.count(std::string(kind)) == 0) continue;
       response.groups.push_back({Text(names.slice(name, type - name)), Text(names.slice(type, at - type)),
                                  Text::literal(state), Text::literal(kind)});
