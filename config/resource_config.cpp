@@ -18,7 +18,6 @@ constexpr std::size_t kMostResourceValueBytes = 4096;
 constexpr ResourceRow::Range kAnyCount{0, std::numeric_limits<std::int32_t>::max()};
 constexpr ResourceRow::Range kSession{100, kDayMs}, kUsualSession{45000, 60000};
 constexpr ResourceRow::Range kHeartbeat{10, kHourMs}, kUsualHeartbeat{5000, 15000};
-constexpr std::string_view kOfStreams = "Changes nothing here: of groups of KIP-1071, which are not served.";
 constexpr std::string_view kOfAssignments =
     "Changes nothing here: partitions are assigned as soon as there is a reason.";
 
@@ -78,11 +77,20 @@ constexpr std::array group_rows{
     ResourceRow{"share.session.timeout.ms", ConfigType::int32, "45000",
                 "A member of a share group that says nothing for so long is out of it.", kSession, kUsualSession,
                 broker_value<&KafkaSettings::group_share_session_timeout_ms>},
-    ResourceRow{"streams.assignment.interval.ms", ConfigType::int32, "1000", kOfStreams, kAnyCount, {0, 15000}},
-    ResourceRow{"streams.heartbeat.interval.ms", ConfigType::int32, "5000", kOfStreams, kHeartbeat, kUsualHeartbeat},
-    ResourceRow{"streams.initial.rebalance.delay.ms", ConfigType::int32, "3000", kOfStreams, kAnyCount, kAnyCount},
-    ResourceRow{"streams.num.standby.replicas", ConfigType::int32, "0", kOfStreams, kAnyCount, {0, 2}},
-    ResourceRow{"streams.session.timeout.ms", ConfigType::int32, "45000", kOfStreams, kSession, kUsualSession},
+    ResourceRow{"streams.assignment.interval.ms", ConfigType::int32, "1000", kOfAssignments, kAnyCount, {0, 15000}},
+    ResourceRow{"streams.heartbeat.interval.ms", ConfigType::int32, "5000",
+                "How often a member of a Streams group asks for its tasks.", kHeartbeat, kUsualHeartbeat,
+                broker_value<&KafkaSettings::group_consumer_heartbeat_interval_ms>},
+    ResourceRow{"streams.initial.rebalance.delay.ms", ConfigType::int32, "3000", kOfAssignments, kAnyCount, kAnyCount},
+    ResourceRow{"streams.num.standby.replicas",
+                ConfigType::int32,
+                "0",
+                "How many other processes keep a copy of the state of each task.",
+                {0, 10},
+                {0, 2}},
+    ResourceRow{"streams.session.timeout.ms", ConfigType::int32, "45000",
+                "A member of a Streams group that says nothing for so long is out of it.", kSession, kUsualSession,
+                broker_value<&KafkaSettings::group_consumer_session_timeout_ms>},
 };
 
 constexpr std::array client_metrics_rows{
@@ -232,6 +240,9 @@ GroupSettings parse_group_settings(const ResourceConfig& config) {
     const std::int32_t number = static_cast<std::int32_t>(parse_integer(text).value_or(0));
     if (name == "consumer.heartbeat.interval.ms") settings.consumer_heartbeat_interval_ms = number;
     if (name == "consumer.session.timeout.ms") settings.consumer_session_timeout_ms = number;
+    if (name == "streams.heartbeat.interval.ms") settings.streams_heartbeat_interval_ms = number;
+    if (name == "streams.num.standby.replicas") settings.streams_standby_replicas = number;
+    if (name == "streams.session.timeout.ms") settings.streams_session_timeout_ms = number;
     if (name == "share.auto.offset.reset") settings.share_auto_offset_reset = parse_offset_reset(text);
     if (name == "share.delivery.count.limit") settings.share_delivery_count_limit = number;
     if (name == "share.heartbeat.interval.ms") settings.share_heartbeat_interval_ms = number;

@@ -67,9 +67,11 @@ struct GroupSettings {
   std::optional<std::int64_t> consumer_session_timeout_ms, consumer_heartbeat_interval_ms;
   std::optional<std::int64_t> share_session_timeout_ms, share_heartbeat_interval_ms, share_record_lock_duration_ms;
   std::optional<std::int32_t> share_delivery_count_limit, share_max_record_locks;
-  std::optional<bool> share_renew_acknowledge_enable;       ///< else true
-  std::optional<ShareOffsetReset> share_auto_offset_reset;  ///< else the latest
-  std::optional<bool> share_read_committed;                 ///< else false
+  std::optional<bool> share_renew_acknowledge_enable;                                     ///< else true
+  std::optional<ShareOffsetReset> share_auto_offset_reset;                                ///< else the latest
+  std::optional<bool> share_read_committed;                                               ///< else false
+  std::optional<std::int64_t> streams_session_timeout_ms, streams_heartbeat_interval_ms;  ///< else as for consumers
+  std::optional<std::int32_t> streams_standby_replicas;                                   ///< else none
 };
 /// Of texts that were normalized.
 GroupSettings parse_group_settings(const ResourceConfig&);

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <unordered_map>
 
+#include "actors/groups/streams/tasks.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -205,6 +206,7 @@ class Assignment {
 }  // namespace
 
 TargetAssignment assign_partitions(const AssignmentInput& input) {
+  if (input.assignor == Assignor::sticky) return assign_tasks(input);
   Assignment assignment(input);
   if (input.assignor == Assignor::uniform) assignment.uniformly();
   if (input.assignor == Assignor::range) assignment.by_ranges();

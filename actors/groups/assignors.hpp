@@ -8,6 +8,7 @@
 //             all that are as large and have the same subscribers
 //   simple    for share groups (KIP-932): each subscriber has some of each topic, and partitions are shared only where
 //             there are fewer of them than subscribers
+//   sticky    for Streams groups (streams/tasks.hpp)
 #pragma once
 
 #include <vector>
@@ -29,12 +30,15 @@ struct AssignmentInput {
   Assignor assignor = Assignor::uniform;
   std::vector<TopicRef> topics;  ///< those that anybody subscribes to are among them, each once
   std::vector<Member> members;
+  std::shared_ptr<const StreamsTopology> topology = {};  ///< these two for `sticky`
+  std::size_t standbys = 0;
 };
 
 struct TargetAssignment {
   std::vector<PartitionSetRef> targets;         ///< by member; the very same where it has not changed
   std::shared_ptr<const NamesOfTopics> topics;  ///< that somebody subscribes to
   std::shared_ptr<const TopicNames> names;      ///< the same
+  std::shared_ptr<const ResolvedTopology> resolved = {};
 };
 
 TargetAssignment assign_partitions(const AssignmentInput& input);

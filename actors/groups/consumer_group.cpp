@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "actors/groups/partition_set.hpp"
+#include "actors/groups/streams/tasks.hpp"
+#include "actors/groups/streams/topology.hpp"
 
 namespace braid {
 
@@ -79,8 +81,12 @@ void ConsumerGroup::update(Members::iterator member, const ConsumerHeartbeat& re
   const ConsumerSubscription& old = *state.subscription;
   const bool lacks_rights = old.pattern && !old.may_describe;
   if (request.names || request.pattern || lacks_rights) {
-    ConsumerSubscription wanted{
-        request.tenant, request.names ? request.names : old.names, request.pattern.value_or(old.pattern), {}};
+    ConsumerSubscription wanted{request.tenant,
+                                request.names ? request.names : old.names,
+                                request.pattern.value_or(old.pattern),
+                                {},
+                                request.process,
+                                request.about};
     if (wanted.pattern) wanted.may_describe = request.may_describe;
     stale_ = stale_ || wanted.pattern;
     if (subscribe(state, std::move(wanted))) {
@@ -103,7 +109,8 @@ bool ConsumerGroup::subscribe(Member& member, ConsumerSubscription subscription)
   pattern_count_ += subscription.pattern.has_value();
   const auto& old = member.subscription;
   const bool differs = !old || old->names != subscription.names || old->pattern != subscription.pattern ||
-                       old->tenant != subscription.tenant;
+                       old->tenant != subscription.tenant || old->process != subscription.process ||
+                       old->about != subscription.about;
   if (old) drop_names(member);
   member.subscription = std::make_shared<const ConsumerSubscription>(std::move(subscription));
   return differs;
@@ -197,6 +204,7 @@ void ConsumerGroup::erase(Members::iterator member) {
   set_settled(state, false);
   if (state.instance) static_members_.erase(*state.instance);
   bytes_ -= state.bytes;
+  ++revision_;
   changed_.insert(member->first);
   members_.erase(member);
 }
@@ -267,6 +275,19 @@ void ConsumerGroup::begin_epoch() {
   stale_ = true;
 }
 
+void ConsumerGroup::set_topology(std::shared_ptr<const StreamsTopology> topology) {
+  constexpr std::size_t decoded_times = 8;
+  bytes_ += decoded_times * (topology->encoded.size() - (topology_ ? topology_->encoded.size() : 0));
+  topology_ = std::move(topology);
+  resolved_.reset();
+  changed_.emplace();
+}
+
+const ConsumerMember* ConsumerGroup::find(const std::string& id) const {
+  const auto member = members_.find(id);
+  return member == members_.end() ? nullptr : &member->second;
+}
+
 // -- for others -------------------------------------------------------------------------------------------------------
 
 ErrorCode ConsumerGroup::check_commit(const CommitOffsets& request) const {
@@ -278,7 +299,11 @@ ErrorCode ConsumerGroup::check_commit(const CommitOffsets& request) const {
   if (!request.knows_member_epochs) return ErrorCode::unsupported_version;
   if (epoch >= member.owns_since && epoch <= member.epoch) return ErrorCode::none;
   const auto was_brought = [&](const auto& offset) {
-    return contains(*member.brought, offset.second.topic_id, offset.first.partition);
+    TopicId topic = offset.second.topic_id;
+    if (resolved_)
+      if (const auto part = resolved_->part_by_source.find(topic); part != resolved_->part_by_source.end())
+        topic = work_of(part->second);
+    return contains(*member.brought, topic, offset.first.partition);
   };
   if (epoch == member.previous_epoch && member.brought && std::ranges::all_of(request.offsets, was_brought))
     return ErrorCode::none;
@@ -286,6 +311,7 @@ ErrorCode ConsumerGroup::check_commit(const CommitOffsets& request) const {
 }
 
 void ConsumerGroup::note_change(Members::iterator member) {
+  ++revision_;
   changed_.insert(member->first);
   count_bytes(*member);
 }
@@ -294,7 +320,7 @@ void ConsumerGroup::count_bytes(Members::value_type& member) {
   Member& state = member.second;
   std::size_t bytes = kConsumerBytes + 2 * (member.first.size() + state.instance.value_or("").size()) +
                       state.client_id.size() + state.rack.value_or("").size();
-  bytes += names_.at(state.subscription->names).text_bytes;
+  bytes += names_.at(state.subscription->names).text_bytes + 2 * state.subscription->about.size();
   if (state.subscription->pattern) bytes += NamePattern::kMemoryBytes / 4;
   for (const auto& [topic, partitions] : *state.assigned)
     bytes += kTopicOfMemberBytes + kPartitionOfMemberBytes * partitions.size();
@@ -310,6 +336,7 @@ std::optional<ConsumerChanges> ConsumerGroup::take_changes() {
   for (const std::string& id : std::exchange(changed_, {})) {
     const auto member = members_.find(id);
     changes[id] = member == members_.end() ? std::nullopt : std::optional(encode_consumer(member->second));
+    if (id.empty()) changes[id] = topology_->encoded;
   }
   return changes;
 }
@@ -317,6 +344,7 @@ std::optional<ConsumerChanges> ConsumerGroup::take_changes() {
 GroupState ConsumerGroup::state() const {
   if (members_.empty()) return GroupState::empty;
   if (kind_ == GroupKind::share) return GroupState::stable;
+  if (resolved_ && resolved_->hindrance) return GroupState::not_ready;
   if (assignment_epoch_ < epoch_) return GroupState::assigning;
   return settled_count_ < members_.size() ? GroupState::reconciling : GroupState::stable;
 }
@@ -324,6 +352,7 @@ GroupState ConsumerGroup::state() const {
 ConsumersDescribed ConsumerGroup::describe() const {
   ConsumersDescribed described{ErrorCode::none,   state(),           epoch_,
                                assignment_epoch_, chosen_assignor(), assigned_topics_};
+  described.topology = topology_;
   described.members.reserve(members_.size());
   for (const auto& [id, member] : members_)
     described.members.push_back({id, member.client_id, member.client_host, member.instance, member.rack, member.epoch,

@@ -32,7 +32,8 @@ class ConsumerGroup {
   /// `epoch`: the last one of this group, or its last generation. Times and ids are as for Group.
   ConsumerGroup(const Directory& directory, GroupLimits limits, std::int32_t epoch,
                 GroupKind kind = GroupKind::consumer);
-  void set_limits(GroupLimits limits) { limits_ = limits; }
+  void set_limits(GroupLimits limits) { stale_ = std::exchange(limits_, limits).standbys != limits.standbys || stale_; }
+  const GroupLimits& limits() const { return limits_; }
 
   ConsumerTold heartbeat(const ConsumerHeartbeat&, const std::string& fresh_member, std::int64_t now_ms);
   kafka::ErrorCode check_commit(const CommitOffsets&) const;
@@ -53,6 +54,14 @@ class ConsumerGroup {
   std::optional<ConsumerChanges> take_changes();
   /// A member of an earlier life of the broker, which has its whole session to say so.
   void restore(const std::string& id, ConsumerMember member, std::int64_t now_ms);
+
+  // For a Streams group (streams/streams_group.hpp). Its topology is kept as the record of a member without an id.
+  void set_topology(std::shared_ptr<const StreamsTopology> topology);
+  const std::shared_ptr<const StreamsTopology>& topology() const { return topology_; }
+  const std::shared_ptr<const ResolvedTopology>& resolved() const { return resolved_; }
+  const ConsumerMember* find(const std::string& id) const;
+  /// Grows when a member comes or goes, or has other partitions.
+  std::uint64_t revision() const { return revision_; }
 
   // Classic members.
   JoinedGroup join(const JoinGroup&, const std::string& fresh_member, std::int64_t now_ms);
@@ -149,7 +158,10 @@ class ConsumerGroup {
   std::uint64_t seen_version_ = 0;  ///< of the directory, by the last target
   std::shared_ptr<const NamesOfTopics> assigned_topics_ = std::make_shared<const NamesOfTopics>();
   std::shared_ptr<const TopicNames> assigned_names_;
+  std::shared_ptr<const StreamsTopology> topology_;
+  std::shared_ptr<const ResolvedTopology> resolved_;
   std::set<std::string> changed_;
+  std::uint64_t revision_ = 0;
   std::int32_t taken_epoch_;  ///< with the last changes
 };
 

@@ -59,7 +59,7 @@ AssignmentInput ConsumerGroup::input_with(std::vector<TopicRef> topics) {
   stale_ = false;
   is_assigning_ = true;
   seen_version_ = directory_.version();
-  AssignmentInput input{epoch_, chosen_assignor(), std::move(topics), {}};
+  AssignmentInput input{epoch_, chosen_assignor(), std::move(topics), {}, topology_, limits_.standbys};
   input.members.reserve(members_.size());
   for (const auto& [id, member] : members_)
     input.members.push_back({id, member.instance, member.subscription, member.target});
@@ -69,6 +69,7 @@ AssignmentInput ConsumerGroup::input_with(std::vector<TopicRef> topics) {
 /// The one that most members ask for.
 Assignor ConsumerGroup::chosen_assignor() const {
   if (kind_ == GroupKind::share) return Assignor::simple;
+  if (topology_) return Assignor::sticky;
   std::array<std::size_t, std::size(kAssignorNames)> votes{};
   for (const auto& [id, member] : members_)
     if (member.assignor) ++votes[static_cast<std::size_t>(*member.assignor)];
@@ -77,8 +78,10 @@ Assignor ConsumerGroup::chosen_assignor() const {
 
 void ConsumerGroup::finish_assignment(const AssignmentInput& input, std::optional<TargetAssignment> result) {
   is_assigning_ = false;
+  if (input.topology != topology_) result.reset();
   stale_ = stale_ || !result;
   if (!result) return;
+  resolved_ = input.members.empty() ? nullptr : std::move(result->resolved);
   assigned_topics_ = std::move(result->topics);
   assigned_names_ = std::move(result->names);
   if (input.epoch == assignment_epoch_) {

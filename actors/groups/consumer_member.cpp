@@ -56,6 +56,10 @@ void put_subscription(ByteWriter& to, const ConsumerSubscription& subscription) 
   out.varint(subscription.names->size());
   for (const std::string& name : *subscription.names) out.sized(name);
   put_optional(out, subscription.pattern ? std::optional(subscription.pattern->text()) : std::nullopt);
+  if (subscription.process != 0) {
+    out.u64(subscription.process);
+    out.sized(subscription.about.view());
+  }
   to.sized(out.view());
 }
 /// Null when it is damaged.
@@ -71,6 +75,10 @@ std::shared_ptr<const ConsumerSubscription> decode_subscription(std::string_view
     const auto pattern = NamePattern::compile(*text);
     if (pattern) subscription.pattern = *pattern;
     if (!pattern) in.fail();
+  }
+  if (in.remaining() > 0) {
+    subscription.process = in.u64();
+    subscription.about = Bytes::copy(in.take_sized());
   }
   return in.failed() ? nullptr : std::make_shared<const ConsumerSubscription>(std::move(subscription));
 }

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// What a group of KIP-848 or KIP-932 is asked and what it answers, beside what it has in common with classic ones
-// (messages.hpp). The broker assigns here, so subscriptions and assignments are no opaque bytes. What may be large is
-// shared and immutable.
+// What a group of KIP-848, KIP-932 or KIP-1071 is asked and what it answers, beside what it has in common with classic
+// ones (messages.hpp). The broker assigns here, so subscriptions and assignments are no opaque bytes. What may be large
+// is shared and immutable.
 #pragma once
 
 #include <functional>
@@ -22,9 +22,15 @@ using NameSetRef = std::shared_ptr<const std::set<std::string>>;
 /// Whole names.
 using NamesOfTopics = std::map<TopicId, std::string>;
 
-enum class Assignor : std::uint8_t { uniform, range, simple };
-/// Those that a member may ask for; `simple` is the one of share groups.
+enum class Assignor : std::uint8_t { uniform, range, simple, sticky };
+/// Those that a member may ask for; `simple` is the one of share groups, `sticky` that of Streams groups.
 inline constexpr std::string_view kAssignorNames[] = {"uniform", "range"};
+
+// In streams/.
+struct StreamsTopology;
+struct ResolvedTopology;
+struct StreamsSaid;
+struct StreamsTold;
 
 /// Topics as a member names them.
 struct ConsumerSubscription {
@@ -34,6 +40,9 @@ struct ConsumerSubscription {
   /// Which of those that match the member may know of. Not kept over a restart: until its next heartbeat the pattern
   /// matches what the member has.
   std::function<bool(std::string_view)> may_describe;
+  /// Of a member of a Streams group, as in StreamsSaid.
+  std::uint64_t process = 0;
+  Bytes about = {};
 };
 
 /// What is not there is as the member said it last.
@@ -49,6 +58,9 @@ struct ConsumerHeartbeat {
   std::optional<std::optional<NamePattern>> pattern;
   std::function<bool(std::string_view)> may_describe;
   PartitionSetRef owned;
+  std::shared_ptr<const StreamsSaid> streams;  ///< StreamsGroup makes `names`, `owned` and these two of it
+  std::uint64_t process = 0;
+  Bytes about;
   GroupKind kind = GroupKind::consumer;
 };
 struct ConsumerTold {
@@ -58,6 +70,7 @@ struct ConsumerTold {
   std::int32_t epoch = 0;
   std::int64_t interval_ms = 0;
   PartitionSetRef assignment = {};  ///< null: as before
+  std::shared_ptr<const StreamsTold> streams = {};
 };
 
 struct DescribeConsumers {
@@ -80,6 +93,7 @@ struct ConsumersDescribed {
   Assignor assignor = Assignor::uniform;
   std::shared_ptr<const NamesOfTopics> topics = {};  ///< that somebody subscribes to
   std::vector<DescribedConsumer> members = {};
+  std::shared_ptr<const StreamsTopology> topology = {};
 };
 
 }  // namespace braid

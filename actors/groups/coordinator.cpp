@@ -31,14 +31,22 @@ GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own
   limits.min_session_timeout_ms = settings.group_min_session_timeout_ms;
   limits.max_session_timeout_ms = settings.group_max_session_timeout_ms;
   limits.max_members = static_cast<std::size_t>(std::max(settings.group_max_size, 1));
-  const bool shares = kind == GroupKind::share;
-  limits.consumer_session_timeout_ms =
-      shares ? own.share_session_timeout_ms.value_or(settings.group_share_session_timeout_ms)
-             : own.consumer_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms);
-  limits.consumer_heartbeat_interval_ms =
-      std::min(shares ? own.share_heartbeat_interval_ms.value_or(settings.group_share_heartbeat_interval_ms)
-                      : own.consumer_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms),
-               limits.consumer_session_timeout_ms / 3);
+  const auto set_times = [&](std::int64_t session_ms, std::int64_t heartbeat_ms) {
+    limits.consumer_session_timeout_ms = session_ms;
+    limits.consumer_heartbeat_interval_ms = std::min(heartbeat_ms, session_ms / 3);
+  };
+  if (kind == GroupKind::share) {
+    set_times(own.share_session_timeout_ms.value_or(settings.group_share_session_timeout_ms),
+              own.share_heartbeat_interval_ms.value_or(settings.group_share_heartbeat_interval_ms));
+  } else if (kind == GroupKind::streams) {
+    set_times(own.streams_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms),
+              own.streams_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms));
+    limits.max_members = std::min(limits.max_members, StreamsGroup::kMostMembers);
+    limits.standbys = static_cast<std::size_t>(own.streams_standby_replicas.value_or(0));
+  } else {
+    set_times(own.consumer_session_timeout_ms.value_or(settings.group_consumer_session_timeout_ms),
+              own.consumer_heartbeat_interval_ms.value_or(settings.group_consumer_heartbeat_interval_ms));
+  }
   return limits;
 }
 
@@ -156,7 +164,7 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     entry.is.occupied = kept->has_members;
     entry.is.kind = kept->kind();
   }
-  const auto limits = [&services = services_, group, kind = kept->kind()] {
+  const auto limits = [&services = services_, group](GroupKind kind) {
     return group_limits(services.settings.kafka_protocol, services.directory.group_settings(group), kind);
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,

@@ -157,7 +157,8 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   if (!entry && !shard->table.find(request.group)) answer.error = ErrorCode::group_id_not_found;
   // Without knowing what the members read nothing can be taken from under them.
   const bool occupied = entry && entry->is.occupied;
-  if (occupied && entry->is.protocol_type != "consumer") answer.error = ErrorCode::non_empty_group;
+  if (occupied && entry->is.kind == GroupKind::classic && entry->is.protocol_type != "consumer")
+    answer.error = ErrorCode::non_empty_group;
   if (answer.error != ErrorCode::none) return answer;
 
   std::set<OffsetKey> wanted;

@@ -147,7 +147,7 @@ std::vector<StateChange> GroupCoordinatorActor::note_consumers(Shard& shard, con
     shard.table.keep_consumer(request.group, member, encoded);
     changes.push_back(member_record(request.group, member, encoded));
   };
-  add({}, Bytes());
+  if (request.kind != GroupKind::streams) add({}, Bytes());
   for (const auto& [member, encoded] : request.members) add(member, encoded);
   return changes;
 }
@@ -191,8 +191,8 @@ void GroupCoordinatorActor::ended(const caf::down_msg& down) {
   kafka::ErrorCode error = kafka::ErrorCode::none;
   Shard* shard = shard_of(group, error);
   if (!shard || !shard->table.has_members(group)) return;
-  if (const OffsetTable::Group& kept = *shard->table.find(group); kept.kind() == GroupKind::share) {
-    KeepConsumers nobody{group, 0, {}, GroupKind::share};
+  if (const OffsetTable::Group& kept = *shard->table.find(group); kept.kind() != GroupKind::classic) {
+    KeepConsumers nobody{group, decode_group(kept.record).value_or(Generation{}).generation, {}, kept.kind()};
     for (const auto& [member, record] : kept.consumers)
       if (!member.empty()) nobody.members[member];
     return put(*shard, note_consumers(*shard, nobody));

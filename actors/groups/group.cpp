@@ -54,6 +54,8 @@ std::string_view to_string(GroupState state) {
       return "Assigning";
     case GroupState::reconciling:
       return "Reconciling";
+    case GroupState::not_ready:
+      return "NotReady";
   }
   return "Dead";
 }

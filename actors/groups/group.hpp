@@ -38,6 +38,7 @@ struct GroupLimits {
   std::int64_t max_session_timeout_ms = 1800000;
   std::size_t max_members = 10000;
   std::int64_t consumer_session_timeout_ms = 45000, consumer_heartbeat_interval_ms = 5000;  ///< of KIP-848
+  std::size_t standbys = 0;  ///< of each task of a Streams group
 };
 
 /// Names a request that waits for its answer; chosen by the caller, unique within the group.

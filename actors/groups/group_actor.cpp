@@ -56,9 +56,10 @@ GroupActor::behavior_type GroupActor::make_behavior() {
       },
       [this](const EndGroup&) { quit(); },
       [this](const ConsumerHeartbeat& request) { return heartbeat(request); },
-      [this](const DescribeConsumers&) {
+      [this](const DescribeConsumers& request) {
         ++handled_;
-        return consumers_ ? consumers_->describe() : ConsumersDescribed{ErrorCode::group_id_not_found};
+        return consumers_ && consumers_->kind() == request.kind ? consumers_->describe()
+                                                                : ConsumersDescribed{ErrorCode::group_id_not_found};
       },
   };
 }
@@ -85,14 +86,21 @@ void GroupActor::on_exit() {
 
 caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
   ++handled_;
-  group_.set_limits(limits_());
+  group_.set_limits(limits_(GroupKind::classic));
   const GroupTicket ticket = ++last_ticket_;
   std::string fresh;
   if (request.member.empty()) fresh = fresh_member_id(request.instance ? *request.instance : request.client_id);
   if (consumers_ && consumers_->members() == 0 && !is_keeping_consumers_ && !is_assigning_)
     return_to_classic({consumers_->epoch(), std::string(kConsumerProtocol), {}, {}, {}});
+  if (consumers_ && consumers_->kind() != GroupKind::consumer) {
+    JoinedGroup refused;
+    refused.member = request.member;
+    refused.error =
+        consumers_->members() > 0 ? ErrorCode::inconsistent_group_protocol : ErrorCode::coordinator_load_in_progress;
+    return refused;
+  }
   if (consumers_) {
-    consumers_->set_limits(limits_());
+    consumers_->set_limits(limits_(GroupKind::consumer));
     return answer_when_kept(consumers_->join(request, fresh, loop().now_ms()));
   }
   auto later = wait(joins_, ticket, request.member.empty() ? fresh : request.member);

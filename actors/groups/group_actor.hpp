@@ -4,8 +4,8 @@
 // wait. It holds nothing that must survive: offsets are the coordinator's, and so is the generation that has begun,
 // which is kept before anybody learns its assignment. So it ends when nobody has been here for a while.
 //
-// A group is a classic one (group.hpp) or one of KIP-848 (consumer_group.hpp), and changes as its members do; or it is
-// a share group from its first day, which its coordinator knows.
+// A group is a classic one (group.hpp) or one that the broker assigns (consumer_group.hpp), and changes as its members
+// do; or it is a share group from its first day, which its coordinator knows.
 //
 // Ending takes two: the actor says how many messages it has had, and the coordinator lets it go only if it sent no more
 // than that, so that no request falls between the two.
@@ -26,6 +26,7 @@
 #include "actors/groups/interface.hpp"
 #include "actors/groups/member_id.hpp"
 #include "actors/groups/offset_table.hpp"
+#include "actors/groups/streams/streams_group.hpp"
 #include "runtime/memory_budget.hpp"
 #include "runtime/pinned.hpp"
 
@@ -84,13 +85,13 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   static constexpr std::size_t kBytes = 2048;
 
   /// `restored`: the generation that was kept last; with `consumers` it is the epoch of those.
-  GroupActor(caf::actor_config& config, Loop& loop, std::string id, std::function<GroupLimits()> limits,
+  GroupActor(caf::actor_config& config, Loop& loop, std::string id, std::function<GroupLimits(GroupKind)> limits,
              GroupOwner owner, MemoryBudget& budget, const Directory& directory, std::optional<GroupSnapshot> restored,
              OffsetTable::Consumers consumers)
       : Pinned(config, loop),
         id_(std::move(id)),
         limits_(std::move(limits)),
-        group_(limits_()),
+        group_(limits_(GroupKind::classic)),
         owner_(std::move(owner)),
         kept_memory_(budget),
         directory_(directory),
@@ -147,7 +148,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   void restore_consumers();
   caf::result<ConsumerTold> heartbeat(const ConsumerHeartbeat& request);
   /// With an error when the classic group has to stay one.
-  ConsumerTold leave_classic(const std::string& tenant);
+  ConsumerTold leave_classic(const ConsumerHeartbeat& request);
   void return_to_classic(GroupSnapshot snapshot);
   /// What `settle` is for a classic group.
   void settle_consumers();
@@ -167,7 +168,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   }
 
   std::string id_;
-  const std::function<GroupLimits()> limits_;  ///< as they are now
+  const std::function<GroupLimits(GroupKind)> limits_;  ///< as they are now
   Group group_;
   GroupOwner owner_;
   KeptMemory kept_memory_;
@@ -175,6 +176,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   std::optional<GroupSnapshot> restored_;
   OffsetTable::Consumers restored_consumers_;
   std::unique_ptr<ConsumerGroup> consumers_;  ///< while it is there `group_` is empty, and is asked nothing
+  std::optional<StreamsGroup> streams_;
   std::optional<ConsumerChanges> unkept_;
   bool is_keeping_consumers_ = false, is_assigning_ = false;
   std::vector<std::function<void(kafka::ErrorCode)>> after_keep_, after_next_keep_;

@@ -18,15 +18,17 @@ constexpr std::size_t kMostTakenOverBytes = 2u << 20;
 }  // namespace
 
 void GroupActor::restore_consumers() {
-  const bool shares = restored_ && restored_->protocol_type == to_string(GroupKind::share);
-  consumers_ = std::make_unique<ConsumerGroup>(directory_, limits_(), restored_ ? restored_->generation : 0,
-                                               shares ? GroupKind::share : GroupKind::consumer);
+  const GroupKind kind = kind_of_type(restored_ ? restored_->protocol_type : "");
+  consumers_ = std::make_unique<ConsumerGroup>(directory_, limits_(kind), restored_ ? restored_->generation : 0, kind);
   restored_.reset();
   const OffsetTable::Consumers records = std::exchange(restored_consumers_, {});
   KnownSubscriptions known;
   for (const auto& [id, record] : records) {
+    if (id.empty() && kind == GroupKind::streams)
+      if (const auto topology = StreamsTopology::read(record)) consumers_->set_topology(*topology);
     if (id.empty()) continue;
-    if (auto member = decode_consumer(record, known)) {
+    if (auto member = decode_consumer(record, known);
+        member && (kind != GroupKind::streams || consumers_->topology())) {
       consumers_->restore(id, std::move(*member), loop().now_ms());
       continue;
     }
@@ -40,29 +42,39 @@ caf::result<ConsumerTold> GroupActor::heartbeat(const ConsumerHeartbeat& request
   ++handled_;
   if (!consumers_) {
     if (request.epoch != ConsumerHeartbeat::kJoins) return ConsumerTold{ErrorCode::unknown_member_id};
-    if (const ConsumerTold refused = leave_classic(request.tenant); refused.error != ErrorCode::none) return refused;
+    if (const ConsumerTold refused = leave_classic(request); refused.error != ErrorCode::none) return refused;
   }
-  consumers_->set_limits(limits_());
+  if (consumers_->kind() != request.kind)
+    return ConsumerTold{ErrorCode::group_id_not_found, "the group of that name is of another kind"};
+  consumers_->set_limits(limits_(request.kind));
+  if (request.streams) {
+    if (!streams_) streams_.emplace(loop().random());
+    return answer_when_kept(streams_->heartbeat(*consumers_, request, loop().now_ms()));
+  }
   const std::string fresh = request.member.empty() ? fresh_member_id(request.client_id) : std::string();
   return answer_when_kept(consumers_->heartbeat(request, fresh, loop().now_ms()));
 }
 
-ConsumerTold GroupActor::leave_classic(const std::string& tenant) {
+ConsumerTold GroupActor::leave_classic(const ConsumerHeartbeat& request) {
   if (group_.state() == GroupState::dead) return {ErrorCode::coordinator_not_available};
   if (keeping_) return {ErrorCode::coordinator_load_in_progress};
   if (group_.bytes() > kMostTakenOverBytes)
     return {ErrorCode::group_id_not_found,
             "the classic group of this name is too large to change its protocol while it runs"};
-  auto consumers = std::make_unique<ConsumerGroup>(directory_, limits_(), group_.generation());
+  if (request.streams && group_.members() > 0)
+    return {ErrorCode::group_id_not_found,
+            "the classic group of this name becomes a Streams group only while it has no members"};
+  auto consumers =
+      std::make_unique<ConsumerGroup>(directory_, limits_(request.kind), group_.generation(), request.kind);
   const bool are_others = group_.members() > 0 && group_.protocol_type() != kConsumerProtocol;
-  if (are_others || !consumers->take_over(group_.members_to_take_over(), tenant, loop().now_ms()))
+  if (are_others || !consumers->take_over(group_.members_to_take_over(), request.tenant, loop().now_ms()))
     return {ErrorCode::group_id_not_found,
             "the classic group of this name has members that are no plain consumers, and cannot change its protocol"};
   // Who waits for a rebalance asks again.
   GroupAnswers answers;
   group_.close(answers);
   deliver(answers);
-  group_ = Group(limits_());
+  group_ = Group(limits_(GroupKind::classic));
   kept_version_ = group_.kept_version();
   consumers_ = std::move(consumers);
   return {};

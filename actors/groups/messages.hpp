@@ -28,17 +28,26 @@ enum class GroupState : std::uint8_t {
   stable,
   dead,
   assigning,
-  reconciling
+  reconciling,
+  not_ready  ///< a Streams group whose topics are not as it needs them
 };
 /// Kafka's name of the state: "PreparingRebalance".
 std::string_view to_string(GroupState);
 
-/// A classic group may become a consumer group (KIP-848) and a classic one again. A share group (KIP-932) stays one.
-enum class GroupKind : std::uint8_t { classic, consumer, share };
+/// A classic group may become a consumer group (KIP-848), while it is empty a Streams group (KIP-1071) too, and a
+/// classic one again. A share group (KIP-932) stays one.
+enum class GroupKind : std::uint8_t { classic, consumer, share, streams };
 /// Kafka's names, and but for the first the protocol types too.
-inline constexpr std::string_view kGroupKindNames[] = {"classic", "consumer", "share"};
+inline constexpr std::string_view kGroupKindNames[] = {"classic", "consumer", "share", "streams"};
 constexpr std::string_view to_string(GroupKind kind) {
   return kGroupKindNames[static_cast<std::size_t>(kind)];
+}
+
+/// Of a group that is no classic one.
+constexpr GroupKind kind_of_type(std::string_view protocol_type) {
+  return protocol_type == "share"     ? GroupKind::share
+         : protocol_type == "streams" ? GroupKind::streams
+                                      : GroupKind::consumer;
 }
 
 struct GroupProtocol {

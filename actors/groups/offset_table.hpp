@@ -26,7 +26,8 @@ class OffsetTable {
  public:
   using Offsets = std::map<std::int32_t, CommittedOffset>;  ///< by partition
   using Topics = std::map<std::string, Offsets, std::less<>>;
-  /// Of a group that is no classic one, encoded, by their ids. One without an id says that the group is such a one.
+  /// Of a group that is no classic one, encoded, by their ids. One without an id says that the group is such a one, and
+  /// has the topology of a Streams group.
   using Consumers = std::map<std::string, Bytes, std::less<>>;
   struct Group {
     Topics topics;
@@ -36,10 +37,7 @@ class OffsetTable {
     std::string protocol_type;
     Timestamp since{-1};  ///< of that generation; without members: nobody has been here since
 
-    GroupKind kind() const {
-      if (consumers.empty()) return GroupKind::classic;
-      return protocol_type == to_string(GroupKind::share) ? GroupKind::share : GroupKind::consumer;
-    }
+    GroupKind kind() const { return consumers.empty() ? GroupKind::classic : kind_of_type(protocol_type); }
   };
   /// Where a walk over the table has come to. It goes by name, so what is there all the time is met.
   struct Place {

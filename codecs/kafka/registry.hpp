@@ -62,9 +62,9 @@
 #include "codecs/kafka/messages/share_fetch.hpp"
 #include "codecs/kafka/messages/share_group_describe.hpp"
 #include "codecs/kafka/messages/share_group_heartbeat.hpp"
-#include "codecs/kafka/messages/sync_group.hpp"
 #include "codecs/kafka/messages/streams_group_describe.hpp"
 #include "codecs/kafka/messages/streams_group_heartbeat.hpp"
+#include "codecs/kafka/messages/sync_group.hpp"
 #include "codecs/kafka/messages/txn_offset_commit.hpp"
 #include "codecs/kafka/messages/write_txn_markers.hpp"
 

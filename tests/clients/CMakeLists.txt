@@ -48,6 +48,7 @@ braid_client_suite(java TLS KIND java SETTINGS kafka.auto_create_topics=false st
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java/run.sh ${BRAID_CLIENTS_CACHE}/java --exclude-tag=framework)
 # Frameworks on top of the client, each in a process of its own that is killed on its way, as the broker is.
 braid_client_suite("java frameworks" KIND java SETTINGS storage.retention_check_interval=100ms
+  kafka.group_consumer_heartbeat_interval=200ms
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java/run.sh ${BRAID_CLIENTS_CACHE}/java --include-tag=framework)
 
 # Python: each client with its tests; kafka-python in Debian's version and in the current one.
@@ -66,6 +67,8 @@ set_tests_properties("clients: python paho crash" PROPERTIES LABELS "clients;lon
 braid_python_suite(librdkafka PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES librdkafka_test)
 braid_python_suite("librdkafka transactions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES transactions_test
   SETTINGS kafka.group_consumer_heartbeat_interval=200ms)
+braid_python_suite("librdkafka shares" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES shares_test
+  SETTINGS kafka.group_share_heartbeat_interval=200ms)
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)

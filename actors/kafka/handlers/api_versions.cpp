@@ -17,7 +17,7 @@ constexpr std::int16_t kFirstApiVersionsWithSoftware = 3;
 /// Clients speak the second generation of transactions (KIP-890) only to a cluster that has it in force. Neither can be
 /// turned off here, and older clients are served all the same.
 constexpr std::pair<std::string_view, std::int16_t> kFeatures[] = {
-    {"group.version", 1}, {"share.version", 1}, {"transaction.version", 2}};
+    {"group.version", 1}, {"share.version", 1}, {"streams.version", 1}, {"transaction.version", 2}};
 
 /// Letters and digits, with '-' and '.' inside: Kafka's rule for the names of client software.
 bool is_software_name(std::string_view text) {

@@ -47,6 +47,8 @@ void share_acknowledge(Session&, const Call&, ShareAcknowledgeRequest);
 void describe_share_group_offsets(Session&, const Call&, DescribeShareGroupOffsetsRequest);
 void alter_share_group_offsets(Session&, const Call&, AlterShareGroupOffsetsRequest);
 void delete_share_group_offsets(Session&, const Call&, DeleteShareGroupOffsetsRequest);
+void streams_group_heartbeat(Session&, const Call&, StreamsGroupHeartbeatRequest);
+void streams_group_describe(Session&, const Call&, StreamsGroupDescribeRequest);
 void describe_groups(Session&, const Call&, DescribeGroupsRequest);
 void list_groups(Session&, const Call&, ListGroupsRequest);
 void delete_groups(Session&, const Call&, DeleteGroupsRequest);

@@ -256,7 +256,8 @@ struct StreamsGroupHeartbeatResponse {
     v(&StreamsGroupHeartbeatResponse::standby_tasks, "standby_tasks", since(0).nullable_since(0));
     v(&StreamsGroupHeartbeatResponse::warmup_tasks, "warmup_tasks", since(0).nullable_since(0));
     v(&StreamsGroupHeartbeatResponse::endpoint_information_epoch, "endpoint_information_epoch", since(0));
-    v(&StreamsGroupHeartbeatResponse::partitions_by_user_endpoint, "partitions_by_user_endpoint", since(0).nullable_since(0));
+    v(&StreamsGroupHeartbeatResponse::partitions_by_user_endpoint, "partitions_by_user_endpoint",
+      since(0).nullable_since(0));
   }
   friend bool operator==(const StreamsGroupHeartbeatResponse&, const StreamsGroupHeartbeatResponse&) = default;
 };

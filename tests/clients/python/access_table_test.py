@@ -14,6 +14,7 @@ import confluent_kafka.admin
 import paho.mqtt.client as paho
 import pika
 
+import kafka_groups
 import kafka_requests
 import mqtt_scram
 from broker import eventually, unique
@@ -63,10 +64,11 @@ class AccessTableTest(SecuredCase):
         elif request not in MADE_BY and (protocol == "Kafka" or "topic" in request):
             self.topic(name)
             self.topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(self.admin("GET", f"/api/v1/topics/{name}")["topic"]["id"] + "=="))
-            if "Group" in request or "Offset" in request:
+            if request in kafka_groups.BEFORE:
+                before, version = kafka_groups.BEFORE[request]
+                self.assertEqual(self.by_kafka_python(before, name, "admin", False, version), DONE)
+            elif request not in kafka_groups.REQUESTS.values() and ("Group" in request or "Offset" in request):
                 self.assertEqual(self.by_kafka_python("OffsetCommit", name, "admin", False, 8), DONE)
-            if request == "ConsumerGroupDescribe":
-                self.assertEqual(self.by_kafka_python("ConsumerGroupHeartbeat", name, "admin", False, 1), DONE)
             if re.search("Txn|[Tt]ransaction", request):
                 eventually(lambda: self.by_kafka_python("InitProducerId with a transactional id", name, "admin", False, 2) == DONE)
         return name
@@ -122,8 +124,10 @@ class AccessTableTest(SecuredCase):
                 self.assertEqual(kafka_requests.log_in(connection, f"\0{user or 'admin'}\0{PASSWORD}").error_code, 0)
             if request.startswith("Sasl") and (user or request == "SaslAuthenticate"):
                 return DONE
-            if request in kafka_requests.OF_CONSUMERS.values():
-                error = kafka_requests.ask_of_consumers(connection, request, version, name)
+            if request == "ShareAcknowledge":  # of a session that is open
+                self.assertEqual(kafka_groups.ask(self.kafka("admin"), "ShareFetch", 2, name, self.topic_id), 0)
+            if request in kafka_groups.REQUESTS.values():
+                error = kafka_groups.ask(connection, request, version, name, self.topic_id)
                 return OUTSIDE if error is None else DONE if error == 0 else DENIED if error == self.code else error
             answer = kafka_requests.ask(connection, request, version, **values)
         if answer is None:
@@ -138,14 +142,14 @@ class AccessTableTest(SecuredCase):
 
     def test_every_request_of_kafka_in_its_oldest_and_newest_version(self):
         names = {each.API_KEY: name.removesuffix("Request") for name, each in kafka_requests.MESSAGES.items() if name.endswith("Request") and hasattr(each, "API_KEY")}
-        names |= kafka_requests.OF_CONSUMERS
+        names |= kafka_groups.REQUESTS
         served = {names[each.api_key]: each for each in kafka_requests.ask(self.connection("kafka", False), "ApiVersions", 0).api_keys}
         self.assertEqual(set(served), {request.split()[0] for request in table("Kafka")})
 
         def version(request, newest):
             first = {"Produce": 3, "FindCoordinator of a transactional id": 1}.get(request, 0)
             request = request.split()[0]
-            known = (0, 1) if request in kafka_requests.OF_CONSUMERS.values() else kafka_requests.MESSAGES[request + "Request"].valid_versions
+            known = (0, 2) if request in kafka_groups.REQUESTS.values() else kafka_requests.MESSAGES[request + "Request"].valid_versions
             return min(served[request].max_version, known[1]) if newest else max(served[request].min_version, known[0], first)
 
         self.walk("Kafka", lambda request, name, user, tls: self.by_kafka_python(request, name, user, tls, version(request, tls)))

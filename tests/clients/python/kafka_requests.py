@@ -54,24 +54,6 @@ def ask(connection, request, version, **values):
     return MESSAGES[request + "Response"].decode(receive(connection, struct.unpack(">i", length)[0]), version=version, header=True)
 
 
-OF_CONSUMERS = {68: "ConsumerGroupHeartbeat", 69: "ConsumerGroupDescribe"}
-
-
-def ask_of_consumers(connection, request, version, name):
-    """The two requests of KIP-848, which kafka-python lacks, about the group and topic of that name. The answer's error; None
-    when the connection ends."""
-    text = bytes([len(name) + 1]) + name.encode()
-    describes = request == "ConsumerGroupDescribe"
-    body = b"\2" + text + b"\0\0" if describes else text + text + struct.pack(">ixxi", 0, 60000) + b"\2" + text + b"\0" * version + b"\0\1\0"
-    message = struct.pack(">hhihx", 68 + describes, version, 1, -1) + body
-    try:
-        connection.sendall(struct.pack(">i", len(message)) + message)
-        length = receive(connection, 4)
-    except ConnectionError:
-        return None
-    return struct.unpack_from(">h", receive(connection, struct.unpack(">i", length)[0]), 9 + describes)[0] if length else None
-
-
 def log_in(connection, message, mechanism="PLAIN"):
     assert ask(connection, "SaslHandshake", 1, mechanism=mechanism).error_code == 0
     return ask(connection, "SaslAuthenticate", 2, auth_bytes=message.encode())

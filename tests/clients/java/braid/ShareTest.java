@@ -47,7 +47,7 @@ import org.apache.kafka.common.errors.InvalidRecordStateException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.junit.jupiter.api.Test;
 
-/** Share groups (KIP-932). All that does not kill the broker holds for Apache Kafka 4.3 too. */
+/** Share groups (KIP-932). Apache Kafka 4.3 delivers the same; its start offsets are behind. */
 class ShareTest {
   /** A consumer that says of each record what becomes of it, and notes it as "value/delivery". */
   private static final class Worker extends KafkaShareConsumer<byte[], byte[]> {
@@ -275,12 +275,12 @@ class ShareTest {
         var consumer = ConsumerProtocolTest.consumer(shared, false)) {
       worker.take(1, record -> ACCEPT);
       consumer.subscribe(List.of(topic));
-      assertThrows(GroupIdNotFoundException.class, () -> consumer.poll(Duration.ofSeconds(30)));
+      assertThrows(GroupIdNotFoundException.class, () -> await("its error", () -> consumer.poll(Duration.ofMillis(50)) == null));
       assertEquals(Optional.of(GroupIdNotFoundException.class), failure(admin.alterConsumerGroupOffsets(shared, offsets).all()));
       assertEquals(Map.of(), admin.listConsumerGroupOffsets(shared).partitionsToOffsetAndMetadata().get());
       admin.alterConsumerGroupOffsets(plain, offsets).all().get();
       try (Worker stranger = new Worker(plain, topic)) {
-        assertThrows(GroupIdNotFoundException.class, () -> stranger.poll(Duration.ofSeconds(30)));
+        assertThrows(GroupIdNotFoundException.class, stranger::hold);
       }
     }
   }

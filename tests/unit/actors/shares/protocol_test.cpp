@@ -1,0 +1,144 @@
+// Braid, Apache-2.0.
+//
+// Share groups through a whole node: what no client library sends, what takes time, and what is large.
+#include "persistence/testing/sim_disk.hpp"
+#include "unit/actors/kafka_log.hpp"
+#include "unit/actors/shares/member.hpp"
+#include "unit/actors/turns.hpp"
+
+namespace braid::test {
+
+namespace {
+
+struct ShareWorld : KafkaWorld {
+  explicit ShareWorld(std::int32_t count = 1, const std::map<std::string, std::string>& config = {}) {
+    create_topic("t", count, config);
+    admin = &client();
+    ShareMember::make_group(*this, *admin);
+  }
+  void add(std::int32_t partition, std::size_t records) {
+    const auto request = produce_to("t", partition, make_batch(std::vector<std::string>(records, "v")));
+    REQUIRE(produce_one(*admin, request).error_code == ErrorCode::none);
+  }
+  KafkaClient* admin;
+};
+
+}  // namespace
+
+TEST_CASE("a share session has its epochs, and verdicts are taken all or none") {
+  ShareWorld world;
+  world.add(0, 10);
+  ShareMember member(world, "m");
+  const auto acknowledge = [&](std::int32_t epoch, std::vector<ShareAcknowledgeRequest::AcknowledgementBatch> verdicts,
+                               bool renews = false) {
+    const ShareAcknowledgeRequest request{
+        Text("g"), Text("m"), epoch, renews, {{world.topic_id("t"), {{0, std::move(verdicts)}}}}};
+    const auto response = member.client->call<ShareAcknowledgeResponse>(request, 2);
+    return response.error_code != ErrorCode::none ? response.error_code
+                                                  : response.responses.at(0).partitions.at(0).error_code;
+  };
+  CHECK(acknowledge(1, {}) == ErrorCode::share_session_not_found);
+  member.fetch(5);
+  CHECK(member.held.size() == 5);
+  CHECK(acknowledge(0, {}) == ErrorCode::invalid_share_session_epoch);
+  CHECK(acknowledge(2, {}) == ErrorCode::invalid_share_session_epoch);
+  std::int32_t epoch = 0;
+  CHECK(acknowledge(++epoch, {{0, 1, {1}}, {1, 2, {1}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, 2, {1, 1}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, 0, {}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, 0, {4}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, 0, {5}}}, true) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{INT64_MIN, INT64_MAX, {1}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, INT64_MAX - 1, {1}}}) == ErrorCode::invalid_request);
+  CHECK(acknowledge(++epoch, {{0, 1, {1}}, {7, 7, {1}}}) == ErrorCode::invalid_record_state);
+  CHECK(acknowledge(++epoch, {{0, 2, {1, 4, 3}}}, true) == ErrorCode::none);
+  CHECK(acknowledge(-1, {{4, 4, {1}}}) == ErrorCode::none);
+  CHECK(acknowledge(++epoch, {}) == ErrorCode::share_session_not_found);
+
+  ShareMember next(world, "next");
+  next.fetch(3);
+  std::vector<std::pair<std::int64_t, int>> got;
+  for (const auto& each : next.held) got.emplace_back(each.offset, each.delivery);
+  CHECK(got == std::vector<std::pair<std::int64_t, int>>{{1, 2}, {3, 2}, {5, 1}});
+}
+
+TEST_CASE("share fetches that wait get records in turn, at once, and no partition starves") {
+  ShareWorld world(3);
+  ShareMember one(world, "one"), other(world, "other");
+  const auto first = one.client->send(one.fetch_request(1, 20000, ShareMember::accept), 2);
+  const auto second = other.client->send(other.fetch_request(1, 20000, ShareMember::accept), 2);
+  world.world().run_for(1000);
+  CHECK(!(one.client->answered(first) || other.client->answered(second)));
+  world.add(1, 2);
+  REQUIRE((one.client->wait(first, 50) && other.client->wait(second, 50)));
+  one.take(one.client->read<ShareFetchResponse>(first, 2));
+  for (std::int32_t p = 0; p < 3; ++p) world.add(p, 100);
+  std::set<std::int32_t> served;
+  for (int i = 0; i < 3; ++i) one.fetch(10), served.insert(one.held.at(0).partition);
+  CHECK(served.size() == 3);
+}
+
+TEST_CASE("a share group takes what is written in the place of records that the power took") {
+  ShareWorld world(1, {{"durability", "memory"}});
+  world.add(0, 10);
+  ShareMember before(world, "m");
+  before.fetch();
+  before.fetch(1, 0);
+  world.restart();
+  world.world().run_for(500);
+  world.admin = &world.client();
+  world.add(0, 20);
+  ShareMember after(world, "m");
+  after.fetch();
+  CHECK(after.held.size() == 20);
+}
+
+TEST_CASE("a verdict that the disk refuses is not confirmed") {
+  ShareWorld world;
+  world.add(0, 1);
+  ShareMember member(world, "m");
+  member.fetch();
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  CHECK(member.fetch().responses.at(0).partitions.at(0).acknowledge_error_code == ErrorCode::kafka_storage_error);
+}
+
+TEST_CASE("a share session outlives its topic, and goes on with one of the same name") {
+  ShareWorld world;
+  world.add(0, 1);
+  ShareMember member(world, "m");
+  member.fetch();
+  member.fetch(1, 0);
+  const auto waiting = member.client->send(member.fetch_request(1, 20000, ShareMember::accept), 2);
+  DeleteTopicsRequest remove;
+  remove.topic_names = {Text("t")};
+  world.admin->call<DeleteTopicsResponse>(remove, 5);
+  REQUIRE(member.client->wait(waiting, 100));
+  CHECK(member.client->read<ShareFetchResponse>(waiting, 2).responses.at(0).partitions.at(0).error_code !=
+        ErrorCode::none);
+  world.create_topic("t");
+  world.add(0, 1);
+  member.epoch = 0;
+  member.fetch();
+  CHECK(member.held.size() == 1);
+}
+
+TEST_CASE("no handler is long for a share session of very many partitions and records") {
+  ShareWorld world(5000);
+  for (std::int32_t p = 0; p < 500; ++p) world.add(p, 100);
+  ShareMember member(world, "m");
+  watch_turns(world.machine());
+  member.fetch();
+  world.world().run_for(5000);
+  member.fetch(INT32_MAX);
+  CHECK(member.held.size() == 20000);
+  member.fetch(INT32_MAX);
+  member.client->close();
+  world.world().run_for(100);
+  const DescribeShareGroupOffsetsRequest all{{{Text("g"), std::nullopt}}};
+  const auto described = world.admin->call<DescribeShareGroupOffsetsResponse>(all, 1);
+  CHECK(described.groups.at(0).topics.at(0).partitions.size() == 5000);
+  world.world().run_for(70000);
+  check_turns(world.machine());
+}
+
+}  // namespace braid::test
