@@ -12,6 +12,8 @@
 #include "codecs/kafka/messages/add_partitions_to_txn.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/alter_configs.hpp"
+#include "codecs/kafka/messages/alter_partition_reassignments.hpp"
+#include "codecs/kafka/messages/alter_replica_log_dirs.hpp"
 #include "codecs/kafka/messages/alter_share_group_offsets.hpp"
 #include "codecs/kafka/messages/alter_user_scram_credentials.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
@@ -32,6 +34,7 @@
 #include "codecs/kafka/messages/describe_groups.hpp"
 #include "codecs/kafka/messages/describe_log_dirs.hpp"
 #include "codecs/kafka/messages/describe_producers.hpp"
+#include "codecs/kafka/messages/describe_quorum.hpp"
 #include "codecs/kafka/messages/describe_share_group_offsets.hpp"
 #include "codecs/kafka/messages/describe_topic_partitions.hpp"
 #include "codecs/kafka/messages/describe_transactions.hpp"
@@ -40,6 +43,7 @@
 #include "codecs/kafka/messages/end_txn.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/find_coordinator.hpp"
+#include "codecs/kafka/messages/get_telemetry_subscriptions.hpp"
 #include "codecs/kafka/messages/heartbeat.hpp"
 #include "codecs/kafka/messages/incremental_alter_configs.hpp"
 #include "codecs/kafka/messages/init_producer_id.hpp"
@@ -56,6 +60,7 @@
 #include "codecs/kafka/messages/offset_fetch.hpp"
 #include "codecs/kafka/messages/offset_for_leader_epoch.hpp"
 #include "codecs/kafka/messages/produce.hpp"
+#include "codecs/kafka/messages/push_telemetry.hpp"
 #include "codecs/kafka/messages/sasl_authenticate.hpp"
 #include "codecs/kafka/messages/sasl_handshake.hpp"
 #include "codecs/kafka/messages/share_acknowledge.hpp"
@@ -66,6 +71,7 @@
 #include "codecs/kafka/messages/streams_group_heartbeat.hpp"
 #include "codecs/kafka/messages/sync_group.hpp"
 #include "codecs/kafka/messages/txn_offset_commit.hpp"
+#include "codecs/kafka/messages/update_features.hpp"
 #include "codecs/kafka/messages/write_txn_markers.hpp"
 
 namespace braid::kafka {
@@ -129,12 +135,15 @@ using Apis = ApiList<
     Api<ApiKey::delete_acls, DeleteAclsRequest, DeleteAclsResponse>,
     Api<ApiKey::describe_configs, DescribeConfigsRequest, DescribeConfigsResponse>,
     Api<ApiKey::alter_configs, AlterConfigsRequest, AlterConfigsResponse>,
+    Api<ApiKey::alter_replica_log_dirs, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse>,
     Api<ApiKey::describe_log_dirs, DescribeLogDirsRequest, DescribeLogDirsResponse>,
     Api<ApiKey::sasl_authenticate, SaslAuthenticateRequest, SaslAuthenticateResponse>,
     Api<ApiKey::create_partitions, CreatePartitionsRequest, CreatePartitionsResponse>,
     Api<ApiKey::delete_groups, DeleteGroupsRequest, DeleteGroupsResponse>,
     Api<ApiKey::elect_leaders, ElectLeadersRequest, ElectLeadersResponse>,
     Api<ApiKey::incremental_alter_configs, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>,
+    Api<ApiKey::alter_partition_reassignments, AlterPartitionReassignmentsRequest,
+        AlterPartitionReassignmentsResponse>,
     Api<ApiKey::list_partition_reassignments, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>,
     Api<ApiKey::offset_delete, OffsetDeleteRequest, OffsetDeleteResponse>,
     Api<ApiKey::describe_client_quotas, DescribeClientQuotasRequest, DescribeClientQuotasResponse>,
@@ -142,12 +151,16 @@ using Apis = ApiList<
     Api<ApiKey::describe_user_scram_credentials, DescribeUserScramCredentialsRequest,
         DescribeUserScramCredentialsResponse>,
     Api<ApiKey::alter_user_scram_credentials, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>,
+    Api<ApiKey::describe_quorum, DescribeQuorumRequest, DescribeQuorumResponse>,
+    Api<ApiKey::update_features, UpdateFeaturesRequest, UpdateFeaturesResponse>,
     Api<ApiKey::describe_cluster, DescribeClusterRequest, DescribeClusterResponse>,
     Api<ApiKey::describe_producers, DescribeProducersRequest, DescribeProducersResponse>,
     Api<ApiKey::describe_transactions, DescribeTransactionsRequest, DescribeTransactionsResponse>,
     Api<ApiKey::list_transactions, ListTransactionsRequest, ListTransactionsResponse>,
     Api<ApiKey::consumer_group_heartbeat, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,
     Api<ApiKey::consumer_group_describe, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>,
+    Api<ApiKey::get_telemetry_subscriptions, GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse>,
+    Api<ApiKey::push_telemetry, PushTelemetryRequest, PushTelemetryResponse>,
     Api<ApiKey::list_config_resources, ListConfigResourcesRequest, ListConfigResourcesResponse>,
     Api<ApiKey::describe_topic_partitions, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>,
     Api<ApiKey::share_group_heartbeat, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>,
