@@ -310,6 +310,13 @@ ErrorCode ConsumerGroup::check_commit(const CommitOffsets& request) const {
   return request.producer.value >= 0 ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
+ErrorCode ConsumerGroup::check_fetcher(const CheckFetcher& request) const {
+  const auto member = members_.find(request.member);
+  if (member == members_.end()) return ErrorCode::unknown_member_id;
+  if (request.epoch == member->second.epoch) return ErrorCode::none;
+  return member->second.classic ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
+}
+
 void ConsumerGroup::note_change(Members::iterator member) {
   ++revision_;
   changed_.insert(member->first);

@@ -37,6 +37,7 @@ class ConsumerGroup {
 
   ConsumerTold heartbeat(const ConsumerHeartbeat&, const std::string& fresh_member, std::int64_t now_ms);
   kafka::ErrorCode check_commit(const CommitOffsets&) const;
+  kafka::ErrorCode check_fetcher(const CheckFetcher&) const;
   /// Members of either protocol, by an administrator too.
   LeftGroup leave(const LeaveGroup&);
   void expire(std::int64_t now_ms);

@@ -63,6 +63,11 @@ struct ConsumerHeartbeat {
   Bytes about;
   GroupKind kind = GroupKind::consumer;
 };
+/// Whether who asks for offsets is the member that it says it is. A classic group does not mind.
+struct CheckFetcher {
+  std::string group, member;
+  std::int32_t epoch = -1;
+};
 struct ConsumerTold {
   kafka::ErrorCode error = kafka::ErrorCode::none;
   std::string_view reason = {};  ///< from a group: a literal

@@ -91,6 +91,7 @@ GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
       [this](const GroupHeartbeat& request) { return heartbeat(request); },
       [this](const LeaveGroup& request) { return leave(request); },
       [this](const CommitOffsets& request) { return commit(request); },
+      [this](const CheckFetcher& request) { return check(request); },
       [this](const FetchOffsets& request) { return fetch(request); },
       [this](const GroupIdle& idle) {
         Entry* entry = known(idle.group);
@@ -395,6 +396,15 @@ CommittedOffset GroupCoordinatorActor::as_fetched(const Shard& shard, const std:
 }
 
 /// All offsets of a group, gathered some each turn.
+caf::result<GroupError> GroupCoordinatorActor::check(const CheckFetcher& request) {
+  GroupError answer;
+  Shard* shard = shard_of(request.group, answer.error);
+  Entry* entry = shard ? occupied(request.group, *shard) : nullptr;
+  if (!entry) return answer;
+  ++entry->sent;
+  return delegate(entry->actor, request);
+}
+
 struct GroupCoordinatorActor::Fetching {
   Fetching(GroupCoordinatorActor* self, std::string of) : group(std::move(of)), promise(self) {}
   const std::string group;

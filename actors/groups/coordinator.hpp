@@ -94,6 +94,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   caf::result<GroupError> heartbeat(const GroupHeartbeat& request);
   caf::result<LeftGroup> leave(const LeaveGroup& request);
   caf::result<OffsetsCommitted> commit(const CommitOffsets& request);
+  caf::result<GroupError> check(const CheckFetcher& request);
   caf::result<OffsetsFetched> fetch(const FetchOffsets& request);
   void go_on_fetching(const std::shared_ptr<Fetching>& fetching);
   /// What a fetch is told of an offset, which may be null.

@@ -41,6 +41,10 @@ GroupActor::behavior_type GroupActor::make_behavior() {
         set_timer();
         return answer;
       },
+      [this](const CheckFetcher& check) {
+        ++handled_;
+        return GroupError{consumers_ ? consumers_->check_fetcher(check) : ErrorCode::none};
+      },
       [this](const DescribeGroup&) {
         ++handled_;
         return consumers_ ? GroupDescription{} : group_.describe();

@@ -43,7 +43,7 @@ struct EndGroup {};
 
 using GroupActorHandle =
     Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>, Answers<GroupHeartbeat, GroupError>,
-              Answers<LeaveGroup, LeftGroup>, Answers<CheckCommit, GroupError>,
+              Answers<LeaveGroup, LeftGroup>, Answers<CheckCommit, GroupError>, Answers<CheckFetcher, GroupError>,
               Answers<DescribeGroup, GroupDescription>, Answers<CloseIfEmpty, GroupError>, Takes<EndGroup>,
               Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>>;
 

@@ -11,14 +11,14 @@
 
 namespace braid {
 
-using GroupCoordinator =
-    Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>, Answers<GroupHeartbeat, GroupError>,
-              Answers<LeaveGroup, LeftGroup>, Answers<CommitOffsets, OffsetsCommitted>,
-              Answers<FetchOffsets, OffsetsFetched>, Answers<DescribeGroup, GroupDescription>,
-              Answers<ListGroups, GroupsListed>, Answers<DeleteGroup, GroupError>,
-              Answers<DeleteOffsets, OffsetsDeleted>, Answers<EndPendingOffsets, GroupError>,
-              Answers<ConsumerHeartbeat, ConsumerTold>, Answers<DescribeConsumers, ConsumersDescribed>,
-              Answers<ShareRecords, RecordsShared>, Answers<DeleteShareOffsets, OffsetsDeleted>>;
+using GroupCoordinator = Interface<Answers<JoinGroup, JoinedGroup>, Answers<SyncGroup, SyncedGroup>,
+                                   Answers<GroupHeartbeat, GroupError>, Answers<LeaveGroup, LeftGroup>,
+                                   Answers<CommitOffsets, OffsetsCommitted>, Answers<FetchOffsets, OffsetsFetched>,
+                                   Answers<DescribeGroup, GroupDescription>, Answers<ListGroups, GroupsListed>,
+                                   Answers<DeleteGroup, GroupError>, Answers<DeleteOffsets, OffsetsDeleted>,
+                                   Answers<EndPendingOffsets, GroupError>, Answers<ConsumerHeartbeat, ConsumerTold>,
+                                   Answers<DescribeConsumers, ConsumersDescribed>, Answers<ShareRecords, RecordsShared>,
+                                   Answers<DeleteShareOffsets, OffsetsDeleted>, Answers<CheckFetcher, GroupError>>;
 
 }  // namespace braid
 
@@ -42,6 +42,7 @@ BRAID_MESSAGE(braid::DeleteOffsets)
 BRAID_MESSAGE(braid::OffsetsDeleted)
 BRAID_MESSAGE(braid::GroupError)
 BRAID_MESSAGE(braid::EndPendingOffsets)
+BRAID_MESSAGE(braid::CheckFetcher)
 BRAID_MESSAGE(braid::ConsumerHeartbeat)
 BRAID_MESSAGE(braid::ConsumerTold)
 BRAID_MESSAGE(braid::DescribeConsumers)

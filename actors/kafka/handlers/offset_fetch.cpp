@@ -47,9 +47,16 @@ void ask_next(const std::shared_ptr<FetchInParts>& parts) {
                                  });
 }
 
-void ask_for(Session& session, const Text& group, FetchOffsets fetch, Fetched done) {
-  ask_next(std::make_shared<FetchInParts>(FetchInParts{
-      session, session.access().open_group(Verb::describe, group.view()), std::move(fetch), std::move(done)}));
+/// `fetcher`: nothing for who does not say that it is a member.
+void ask_for(Session& session, const Text& group, FetchOffsets fetch, std::optional<CheckFetcher> fetcher,
+             Fetched done) {
+  const auto parts = std::make_shared<FetchInParts>(FetchInParts{
+      session, session.access().open_group(Verb::describe, group.view()), std::move(fetch), std::move(done)});
+  if (!fetcher) return ask_next(parts);
+  session.ask_coordinator(parts->group, *std::move(fetcher), GroupError{}, [parts](const GroupError& checked) {
+    if (checked.error != ErrorCode::none) return parts->done({checked.error, {}});
+    ask_next(parts);
+  });
 }
 
 template <class Partition>
@@ -97,22 +104,23 @@ void fetch_one(Session& session, const Call& call, OffsetFetchRequest request) {
       for (const std::int32_t index : topic.partition_indexes)
         fetch.keys.push_back({whole_name(session.access().tenant(), topic.name.view()), index});
   const std::vector<OffsetKey> keys = fetch.keys;
-  ask_for(session, request.group_id, std::move(fetch), [&session, call, keys](const OffsetsFetched& fetched) {
-    OffsetFetchResponse response;
-    response.error_code = fetched.error;
-    if (fetched.error == ErrorCode::none) {
-      response.topics = gather<OffsetFetchResponse::Topic>(session.access(), fetched, !keys.empty());
-    } else if (call.version < kFirstOffsetFetchWithGroupError) {
-      // Version 1 has no place for the group's error but its partitions.
-      OffsetsFetched failed;
-      for (const OffsetKey& key : keys) failed.offsets.emplace_back(key, CommittedOffset{});
-      response.topics = gather<OffsetFetchResponse::Topic>(session.access(), failed, true);
-      for (OffsetFetchResponse::Topic& topic : response.topics)
-        for (OffsetFetchResponse::Partition& partition : topic.partitions) partition.error_code = fetched.error;
-    }
-    respond_with(session, call, fetched.offsets.size(),
-                 [answer = std::move(response)]() mutable { return std::move(answer); });
-  });
+  ask_for(session, request.group_id, std::move(fetch), std::nullopt,
+          [&session, call, keys](const OffsetsFetched& fetched) {
+            OffsetFetchResponse response;
+            response.error_code = fetched.error;
+            if (fetched.error == ErrorCode::none) {
+              response.topics = gather<OffsetFetchResponse::Topic>(session.access(), fetched, !keys.empty());
+            } else if (call.version < kFirstOffsetFetchWithGroupError) {
+              // Version 1 has no place for the group's error but its partitions.
+              OffsetsFetched failed;
+              for (const OffsetKey& key : keys) failed.offsets.emplace_back(key, CommittedOffset{});
+              response.topics = gather<OffsetFetchResponse::Topic>(session.access(), failed, true);
+              for (OffsetFetchResponse::Topic& topic : response.topics)
+                for (OffsetFetchResponse::Partition& partition : topic.partitions) partition.error_code = fetched.error;
+            }
+            respond_with(session, call, fetched.offsets.size(),
+                         [answer = std::move(response)]() mutable { return std::move(answer); });
+          });
 }
 
 // -- several groups, from version 8 -----------------------------------------------------------------------------------
@@ -163,8 +171,11 @@ void fetch_many(Session& session, const Call& call, OffsetFetchRequest request) 
         for (const std::int32_t index : topic.partition_indexes) fetch.keys.push_back({name, index});
       }
     }
+    std::optional<CheckFetcher> fetcher;
+    if (asked.member_id || asked.member_epoch >= 0)
+      fetcher = {{}, asked.member_id.value_or(Text()).str(), asked.member_epoch};
     ++work->left;
-    ask_for(session, asked.group_id, std::move(fetch),
+    ask_for(session, asked.group_id, std::move(fetch), std::move(fetcher),
             [work, g, by_id, named = asked.topics.has_value()](const OffsetsFetched& fetched) {
               OffsetFetchResponse::Group& answered = work->response.groups[g];
               work->offsets += fetched.offsets.size();
