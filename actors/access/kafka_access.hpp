@@ -181,6 +181,15 @@ class Access final : public ConnectionAccess {
     services_.partitions.tell(self, partition, Unpark{self->id()});
   }
   LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return services_.leader_epoch(partition); }
+  /// Null while the node is alone. These two for who may describe the cluster.
+  std::shared_ptr<const cluster::MemberStatus> member_status() const { return services_.member->status(); }
+  std::uint64_t catalog_version() const { return services_.directory.version(); }
+  /// Whoever has logged in may tell of itself.
+  const std::shared_ptr<ClientTelemetry>& telemetry() const { return services_.telemetry; }
+  /// Counts a connection from there: how long it has to wait, or nothing when that is too long for it to be taken.
+  std::optional<std::int64_t> count_connection_us(const std::string& ip) {
+    return services_.quota_buckets->count_connection_us(*services_.directory.quotas(), ip, services_.loop.now_us());
+  }
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }

@@ -53,6 +53,27 @@ std::shared_ptr<QuotaBucket> QuotaBuckets::open(const QuotaChoice& choice) {
   return bucket;
 }
 
+std::optional<std::int64_t> QuotaBuckets::count_connection_us(const ClientQuotas& quotas, const std::string& ip,
+                                                              std::int64_t now_us) {
+  if (quotas.empty()) return 0;
+  const std::string address = plain_address(ip).value_or(ip);
+  auto quota = quotas.find({{std::string(kQuotaIp), address}});
+  if (quota == quotas.end()) quota = quotas.find({{std::string(kQuotaIp), std::nullopt}});
+  if (quota == quotas.end()) return 0;
+  const double rate = quota->second.at("connection_creation_rate");
+  const std::lock_guard lock(mutex_);
+  if (addresses_.size() >= tidy_addresses_at_) {
+    std::erase_if(addresses_, [&](const auto& entry) { return entry.second.is_rested(now_us); });
+    tidy_addresses_at_ = std::max<std::size_t>(64, addresses_.size() * 2);
+  }
+  QuotaBucket& bucket = addresses_.try_emplace(address, rate, window_us_).first->second;
+  bucket.set_rate(rate);
+  const std::int64_t wait_us = bucket.wait_us(now_us);
+  if (wait_us > kLongestConnectionWaitUs) return std::nullopt;
+  bucket.draw_us(1, now_us);
+  return wait_us;
+}
+
 void SessionQuotas::update(QuotaBuckets& buckets, const ClientQuotasRef& quotas, std::string_view user,
                            std::optional<std::string_view> client_id) {
   if (quotas_ == quotas && client_id_ == client_id) return;
@@ -65,6 +86,7 @@ void SessionQuotas::update(QuotaBuckets& buckets, const ClientQuotasRef& quotas,
   produce_ = open("producer_byte_rate");
   consume_ = open("consumer_byte_rate");
   mutate_ = open("controller_mutation_rate");
+  time_ = open("request_percentage");
 }
 
 }  // namespace braid

@@ -39,6 +39,10 @@ class QuotaBucket {
   std::int64_t wait_us(std::int64_t now_us) const {
     return std::max<std::int64_t>(used_until_us_.load(std::memory_order_relaxed) - now_us, 0);
   }
+  /// It is as a new one would be.
+  bool is_rested(std::int64_t now_us) const {
+    return used_until_us_.load(std::memory_order_relaxed) <= now_us - window_us_;
+  }
 
  private:
   std::atomic<double> rate_;
@@ -63,11 +67,18 @@ class QuotaBuckets {
   /// From any loop. A bucket that is known gets the rate.
   std::shared_ptr<QuotaBucket> open(const QuotaChoice&);
 
+  static constexpr std::int64_t kLongestConnectionWaitUs = 1'000'000;
+  /// How long a new connection from that address has to wait. Nothing, and it does not count, when that is too long.
+  std::optional<std::int64_t> count_connection_us(const ClientQuotas&, const std::string& ip, std::int64_t now_us);
+
  private:
   const std::int64_t window_us_;
   std::mutex mutex_;
   std::map<std::string, std::weak_ptr<QuotaBucket>> buckets_;
   std::size_t tidy_at_ = 64;  ///< buckets at which those that are gone are dropped
+  /// These outlive connections, which is what they count: until they have rested.
+  std::map<std::string, QuotaBucket> addresses_;
+  std::size_t tidy_addresses_at_ = 64;
 };
 
 /// What one session draws from, looked up again when the quotas or the client's name change.
@@ -77,11 +88,12 @@ class SessionQuotas {
   QuotaBucket* produce() const { return produce_.get(); }
   QuotaBucket* consume() const { return consume_.get(); }
   QuotaBucket* mutate() const { return mutate_.get(); }
+  QuotaBucket* time() const { return time_.get(); }
 
  private:
   ClientQuotasRef quotas_;
   std::optional<std::string> client_id_;
-  std::shared_ptr<QuotaBucket> produce_, consume_, mutate_;
+  std::shared_ptr<QuotaBucket> produce_, consume_, mutate_, time_;
 };
 
 }  // namespace braid

@@ -12,6 +12,8 @@
 
 namespace braid {
 
+class ClientTelemetry;
+
 struct Services final : SessionServices, VhostServices {
   Services(Loop& at, std::size_t count, const Settings& given, const RouteTable& table, MemoryBudget& memory)
       : RoutingServices(at, count, given, table, memory),
@@ -21,6 +23,7 @@ struct Services final : SessionServices, VhostServices {
   std::vector<GroupCoordinator> coordinators;                    ///< by loop
   std::vector<TransactionCoordinator> transaction_coordinators;  ///< likewise
   std::shared_ptr<QuotaBuckets> quota_buckets;                   ///< of all loops
+  std::shared_ptr<ClientTelemetry> telemetry;                    ///< likewise
   cluster::Duty duty = cluster::Duty::data;  ///< with any other there are only catalog, directory and health
   std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;

@@ -83,6 +83,7 @@ Session::behavior_type Session::make_behavior() {
   enter_unnamed();
   last_active_ms_ = loop().now_ms();
   watch();
+  charge_connection();
   return {
       [this](const Wake& wake) {
         quiet_fetch_.reset();
@@ -108,6 +109,7 @@ void Session::on_exit() {
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();
+  if (time_.unpaid_us > 0) pay_time_us(access_.quotas_for(client_id_));
   access_.leave();
   ConnectionActor::on_exit();
 }
@@ -222,7 +224,8 @@ void Session::start(Bytes frame) {
   }
   call.number = queue_.open(working_bytes(call.key, bytes));
   // Before its answer: what stands behind it in the same read waits too.
-  charge_produce(call);
+  charge_request(call);
+  const Timed timed(*this);
   if (const auto started = served->handler(*this, call, std::move(request->body)); !started)
     return end_after_decode_error(call, started.error());
   first_frame_ = false;

@@ -74,6 +74,15 @@ class Session : public ConnectionActor<SessionActor::base> {
   /// The address that the client dialled, unless the settings name another.
   const Endpoint& endpoint() const { return endpoint_; }
   const std::string& peer_ip() const { return peer_ip_; }
+  std::uint16_t peer_port() { return stream().peer().port; }
+  /// What the client has said of its library, in ApiVersions.
+  void set_software(std::string_view name, std::string_view version) {
+    constexpr std::size_t most_bytes = 100;
+    software_name_ = name.substr(0, most_bytes);
+    software_version_ = version.substr(0, most_bytes);
+  }
+  const std::string& software_name() const { return software_name_; }
+  const std::string& software_version() const { return software_version_; }
   /// What the client called itself in the request that is being started.
   std::string_view client_id() const { return client_id_; }
   bool draining() const { return draining_; }
@@ -189,11 +198,37 @@ class Session : public ConnectionActor<SessionActor::base> {
   void closed(CloseReason reason) override;
 
  private:
+  /// While it lives, time counts against the client's `request_percentage`. Without one it does not look at the clock.
+  class Timed {
+   public:
+    explicit Timed(Session& session)
+        : session_(session.time_.is_limited && !session.time_.is_running ? &session : nullptr) {
+      if (!session_) return;
+      session_->time_.is_running = true;
+      began_us_ = session_->loop().now_us();
+    }
+    Timed(const Timed&) = delete;
+    ~Timed() {
+      if (!session_) return;
+      session_->time_.is_running = false;
+      session_->time_.unpaid_us += session_->loop().now_us() - began_us_;
+    }
+
+   private:
+    Session* session_;
+    std::int64_t began_us_ = 0;
+  };
+
   template <class Response>
   void encode_and_answer(const Call& call, const Response& response, std::int16_t version) {
+    const Timed timed(*this);
     respond_frame(call, encode_response(response, version, call.correlation_id));
   }
-  void charge_produce(const Call& call);
+  void charge_connection();
+  /// Its bytes if it is a Produce, and the time of those before it.
+  void charge_request(const Call& call);
+  /// How long the client has to pause for it.
+  std::int64_t pay_time_us(const SessionQuotas* quotas);
   void charge_fetch(const FetchResponse& response);
   void charge_fetched(std::size_t bytes);
   /// Does not read the socket for as long as the client has drawn too much.
@@ -235,7 +270,7 @@ class Session : public ConnectionActor<SessionActor::base> {
   FetchSessions& fetch_sessions_;
   BudgetShare budget_;
   Endpoint endpoint_;
-  std::string peer_, peer_ip_, client_id_;
+  std::string peer_, peer_ip_, client_id_, software_name_, software_version_;
   ResponseQueue queue_;
   std::map<std::uint64_t, std::shared_ptr<PartsOfRequest>> parts_;  ///< by the number of their request
   std::size_t held_bytes_ = 0;
@@ -256,6 +291,10 @@ class Session : public ConnectionActor<SessionActor::base> {
     bool is_fixed = false;  ///< it cannot become another user any more
     bool bare_frames = false;
   } login_;
+  struct {
+    std::int64_t unpaid_us = 0;
+    bool is_limited = false, is_running = false;
+  } time_;
   std::int64_t muted_until_us_ = 0;
   Timer mute_timer_;
   Timer room_timer_;  ///< runs while the next request waits for memory

@@ -12,12 +12,39 @@ namespace braid::kafka {
 namespace {
 /// Who was refused for want of room on the disk sends the same records again at once, and some clients all day long.
 constexpr std::int64_t kNoRoomPauseUs = 1'000'000;
+/// As in Kafka: heartbeats get through, and what is owed stays.
+constexpr std::int64_t kLongestTimePauseUs = 1'000'000;
 }  // namespace
 
-void Session::charge_produce(const Call& call) {
-  const SessionQuotas* quotas = call.key == ApiKey::produce ? access_.quotas_for(client_id_) : nullptr;
-  if (!quotas || !quotas->produce()) return;
-  mute(quotas->produce()->draw_us(static_cast<double>(call.request_bytes), loop().now_us()));
+/// One that is refused is kept waiting first, so that its client does not come back at once.
+void Session::charge_connection() {
+  const std::optional<std::int64_t> wait_us = access_.count_connection_us(peer_ip_);
+  if (wait_us == 0) return;
+  if (wait_us) {
+    mute(*wait_us);
+  } else {
+    hold_requests();
+    mute_timer_ = after(QuotaBuckets::kLongestConnectionWaitUs / 1000,
+                        [this] { disconnect("its address is past its connection_creation_rate"); });
+  }
+  loop().post(guard([this] {  // its stream has not begun yet
+    if (!ended_ && has_stream()) put_back_pressure();
+  }));
+}
+
+void Session::charge_request(const Call& call) {
+  if (!login_.is_fixed) return;  // quotas are looked up once, and it may yet become another user
+  const SessionQuotas* quotas = access_.quotas_for(client_id_);
+  time_.is_limited = quotas && quotas->time();
+  if (time_.is_limited) mute(std::min(pay_time_us(quotas), kLongestTimePauseUs));
+  if (quotas && quotas->produce() && call.key == ApiKey::produce)
+    mute(quotas->produce()->draw_us(static_cast<double>(call.request_bytes), loop().now_us()));
+}
+
+std::int64_t Session::pay_time_us(const SessionQuotas* quotas) {
+  constexpr double us_of_percent = 10'000;  // in a second
+  const auto percent = static_cast<double>(std::exchange(time_.unpaid_us, 0)) / us_of_percent;
+  return quotas && quotas->time() ? quotas->time()->draw_us(percent, loop().now_us()) : 0;
 }
 
 void Session::hold_back_producer() {

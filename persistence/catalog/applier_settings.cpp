@@ -87,7 +87,7 @@ ChangeOutcome Applier::alter(const catalog_wire::QuotaChange& change, ClientQuot
   if (auto problem = quota_entity_problem(*entity); !problem.empty()) return refused(std::move(problem));
   if (change.edits()->size() > max_quota_edits) return refused("too many quotas at once");
   for (const auto* edit : *change.edits())
-    if (auto problem = quota_value_problem(GetStringView(edit->key()), edit->remove() ? 1 : edit->value());
+    if (auto problem = quota_value_problem(*entity, GetStringView(edit->key()), edit->remove() ? 1 : edit->value());
         !problem.empty())
       return refused(std::move(problem));
 

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "persistence/catalog/client_quotas.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -12,9 +14,11 @@ namespace {
 constexpr std::size_t max_name_bytes = 1024;
 
 constexpr std::array quota_rows{
+    QuotaInfo{"connection_creation_rate", "connections a second", true},
     QuotaInfo{"consumer_byte_rate", "bytes a second that Fetch answers with"},
     QuotaInfo{"controller_mutation_rate", "partitions a second that are created and deleted"},
     QuotaInfo{"producer_byte_rate", "bytes a second that Produce brings"},
+    QuotaInfo{"request_percentage", "hundredths of one loop's time that requests take"},
 };
 
 bool is_plain(char c) {
@@ -63,19 +67,33 @@ std::span<const QuotaInfo> quota_table() {
 std::string quota_entity_problem(const QuotaEntity& entity) {
   if (entity.empty()) return "a quota is for somebody";
   for (const auto& [type, name] : entity) {
-    if (type != kQuotaUser && type != kQuotaClientId)
-      return "quotas for \"" + type.substr(0, 100) + "\" are not enforced; there are those of a user and a client-id";
+    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp)
+      return "there are no quotas for \"" + type.substr(0, 100) + "\", but those of a user, a client-id and an ip";
+    if (type == kQuotaIp && entity.size() > 1) return "an ip has its quota alone";
+    if (type == kQuotaIp && name && plain_address(*name) != name) return "an ip is an address in numbers";
     if (name && name->empty()) return "the name of a " + type + " is not empty";
     if (name && name->size() > max_name_bytes) return "the name of a " + type + " is too long";
   }
   return {};
 }
 
-std::string quota_value_problem(std::string_view key, double value) {
-  if (std::none_of(quota_rows.begin(), quota_rows.end(), [&](const QuotaInfo& info) { return info.key == key; }))
-    return "quota \"" + std::string(key.substr(0, 100)) + "\" is not enforced";
+std::optional<std::string> plain_address(const std::string& text) {
+  in6_addr address{};
+  std::array<char, INET6_ADDRSTRLEN> plain{};
+  for (const int family : {AF_INET, AF_INET6}) {
+    if (inet_pton(family, text.c_str(), &address) != 1) continue;
+    const bool is_mapped = family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&address);
+    return inet_ntop(is_mapped ? AF_INET : family, address.s6_addr + (is_mapped ? 12 : 0), plain.data(), plain.size());
+  }
+  return std::nullopt;
+}
+
+std::string quota_value_problem(const QuotaEntity& entity, std::string_view key, double value) {
+  const auto row = std::ranges::find(quota_rows, key, &QuotaInfo::key);
+  if (row == quota_rows.end() || row->of_address != entity.contains(kQuotaIp))
+    return "there is no quota \"" + std::string(key.substr(0, 100)) + "\" of that kind of client";
   if (!std::isfinite(value) || value <= 0) return "quota " + std::string(key) + " has to be greater than 0";
-  if (key.ends_with("_byte_rate") && value != std::floor(value))
+  if ((key.ends_with("_byte_rate") || row->of_address) && value != std::floor(value))
     return "quota " + std::string(key) + " has to be a whole number";
   return {};
 }

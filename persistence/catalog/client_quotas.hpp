@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // How much Kafka clients may ask of the cluster, by who they are: rates for a user, for a client id, for both together,
-// or for all that have no rate of their own (KIP-13, KIP-546). Kept in the catalog, held to by every node's sessions.
+// or for all that have no rate of their own (KIP-13, KIP-546); and for an address (KIP-612). Kept in the catalog, held
+// to by every node's sessions.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +17,8 @@
 
 namespace braid {
 
-/// Kafka's words for whom a quota is; an ip has none that is enforced here.
-inline constexpr std::string_view kQuotaUser = "user", kQuotaClientId = "client-id";
+/// Kafka's words for whom a quota is.
+inline constexpr std::string_view kQuotaUser = "user", kQuotaClientId = "client-id", kQuotaIp = "ip";
 
 /// Type to name; no name stands for everybody of that type who has no quota of their own.
 using QuotaEntity = std::map<std::string, std::optional<std::string>, std::less<>>;
@@ -30,12 +31,16 @@ using ClientQuotasRef = std::shared_ptr<const ClientQuotas>;
 struct QuotaInfo {
   std::string_view key;
   std::string_view text;
+  bool of_address = false;  ///< else of users and client ids
 };
 std::span<const QuotaInfo> quota_table();
 
 /// What is wrong with the entity, or with a value for it; empty when nothing is.
 std::string quota_entity_problem(const QuotaEntity& entity);
-std::string quota_value_problem(std::string_view key, double value);
+std::string quota_value_problem(const QuotaEntity& entity, std::string_view key, double value);
+
+/// The one way in which an ip is written here, as a peer's is; nothing for what is no address.
+std::optional<std::string> plain_address(const std::string& text);
 
 /// "client-id=abc,user": how an entity is stored. Bytes beyond letters, digits, '.', '_' and '-' are escaped.
 std::string encode_quota_entity(const QuotaEntity& entity);

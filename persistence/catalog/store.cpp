@@ -150,7 +150,7 @@ void CatalogStore::read_quotas() {
     const auto entity = decode_quota_entity(rows.text(0));
     const auto value = decode_quota_value(rows.text(2));
     if (!entity || !value || !quota_entity_problem(*entity).empty() ||
-        !quota_value_problem(rows.text(1), *value).empty())
+        !quota_value_problem(*entity, rows.text(1), *value).empty())
       database_.fail(SQLITE_CORRUPT, "a client quota cannot be read");
     else
       set_quota(*quotas, *entity, rows.text(1), value);

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // One queue: who gets which message next, and what becomes of it. A state machine without clock, disk or actors: events
-// go in, `pump` does what has become possible, and what somebody has to do comes out (QueueOutput). AMQP queues and MQTT
-// sessions are this class with other settings.
+// go in, `pump` does what has become possible, and what somebody has to do comes out (QueueOutput). AMQP queues and
+// MQTT sessions are this class with other settings.
 //
 // The messages lie in the log, one partition per priority. The queue knows where it stands in each (QueueCursor) and
 // asks for reads as consumers have credit, so its memory does not depend on its length. The head is the first ready

@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// AlterClientQuotas: rates of users and client ids. Entries succeed and fail one by one. What is not enforced is
-// refused: quotas of an ip, and of processor time (request_percentage).
+// AlterClientQuotas: rates of users, client ids and addresses. Entries succeed and fail one by one.
 #include <memory>
 #include <set>
 
@@ -34,6 +33,8 @@ std::string translate(const AlterClientQuotasRequest::Entry& entry, QuotaChange&
   for (const AlterClientQuotasRequest::Entity& entity : entry.entity)
     if (!change.entity.emplace(entity.entity_type.str(), string(entity.entity_name)).second)
       return "the entity names a type twice";
+  if (const auto ip = change.entity.find(kQuotaIp); ip != change.entity.end() && ip->second)
+    ip->second = plain_address(*ip->second).value_or(*ip->second);
   std::set<std::string_view> keys;
   for (const AlterClientQuotasRequest::Operation& operation : entry.ops) {
     if (!keys.insert(operation.key.view()).second) return "the entry names a quota twice";

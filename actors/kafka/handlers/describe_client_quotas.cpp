@@ -11,7 +11,6 @@ namespace braid::kafka {
 
 namespace {
 
-constexpr std::string_view kIp = "ip";
 enum class Match : std::int8_t { exact = 0, everybody = 1, any = 2 };
 using Components = std::map<std::string_view, const DescribeClientQuotasRequest::Component*>;
 
@@ -20,7 +19,7 @@ std::pair<ErrorCode, std::string_view> check(const DescribeClientQuotasRequest& 
   for (const DescribeClientQuotasRequest::Component& component : request.components) {
     const std::string_view type = component.entity_type.view();
     if (type.empty()) return {ErrorCode::invalid_request, "a component has no type"};
-    if (type != kQuotaUser && type != kQuotaClientId && type != kIp)
+    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp)
       return {ErrorCode::unsupported_version, "there is no such type of entity"};
     if (!components.emplace(type, &component).second)
       return {ErrorCode::invalid_request, "two components have the same type"};
@@ -30,7 +29,7 @@ std::pair<ErrorCode, std::string_view> check(const DescribeClientQuotasRequest& 
     if ((match == Match::exact) != component.match.has_value())
       return {ErrorCode::invalid_request, "a name is given for an exact match, and for no other"};
   }
-  if (components.count(kIp) > 0 && components.size() > 1)
+  if (components.count(kQuotaIp) > 0 && components.size() > 1)
     return {ErrorCode::invalid_request, "an ip has no user and no client id"};
   return {ErrorCode::none, {}};
 }
@@ -53,6 +52,9 @@ void describe_client_quotas(Session& session, const Call& call, DescribeClientQu
   const ClientQuotasRef quotas = session.access().read_quotas();
   if (!quotas) return refuse<DescribeClientQuotasResponse>(session, call, ErrorCode::cluster_authorization_failed);
   DescribeClientQuotasResponse response;
+  for (DescribeClientQuotasRequest::Component& component : request.components)
+    if (component.entity_type == kQuotaIp && component.match)
+      component.match = Text(plain_address(component.match->str()).value_or(component.match->str()));
   Components components;
   if (const auto [error, reason] = check(request, components); error != ErrorCode::none) {
     response.error_code = error;

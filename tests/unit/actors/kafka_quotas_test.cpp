@@ -150,7 +150,7 @@ TEST_CASE("quotas that are not enforced or make no sense are refused") {
   KafkaWorld world;
   auto& client = world.client();
   const Entity entity = {{"client-id", "c"}};
-  for (const auto& [key, value] : std::map<std::string, double>{{"request_percentage", 50},
+  for (const auto& [key, value] : std::map<std::string, double>{{"request_percentage", 0},
                                                                 {"connection_creation_rate", 5},
                                                                 {"producer_byte_rate", 0},
                                                                 {"consumer_byte_rate", 1.5},
