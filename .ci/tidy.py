@@ -77,7 +77,7 @@ def unread_settings(texts):
     header = ROOT / "config/settings.hpp"
     fields = re.findall(r"^  [\w:<>]+ (\w+)(?: = [^;]+|\{[^;]*\})?;", header.read_text(encoding="utf-8"), re.M)
     readers = "\n".join(text for path, text in texts
-                        if path.parts[0] in ROOMS[2:] or path == pathlib.Path("config/check.cpp"))
+                        if path.parts[0] in ROOMS[2:] or str(path) in ("config/check.cpp", "config/resource_config.cpp"))
     topic_settings = (ROOT / "config/topic_settings.cpp").read_text(encoding="utf-8")
     return [field for field in fields
             if not re.search(rf"(?:\.|->){field}\b", readers) and f"defaults.{field}" not in topic_settings]

@@ -11,6 +11,7 @@
 #include "actors/door/caller.hpp"
 #include "actors/log/client_topics.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "actors/metrics/client_telemetry.hpp"
 #include "actors/metrics/table.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "model/tenant.hpp"
@@ -284,8 +285,10 @@ void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
 
 void NodeAdmin::metrics(AdminReply<std::string> reply) {
   as_agent([&](AdminAgent* self) {
-    gather_metrics({all_.begin(), all_.end()}, services_.loop,
-                   self->guard([reply](const NodeFigures& node) { reply(exposition(node)); }));
+    gather_metrics({all_.begin(), all_.end()}, services_.loop, self->guard([this, reply](NodeFigures node) {
+      node.pushed = services_.telemetry->figures(services_.loop.now_ms());
+      reply(exposition(node));
+    }));
   });
 }
 

@@ -50,7 +50,6 @@ void caught_up(Session& session, const Call& call, Request request) {
 
 // Produce is advertised from version 0, as Kafka 4 does: librdkafka before 2.11 takes a broker without it for one that
 // knows no compression and sends everything uncompressed, silently (KAFKA-18659). InitProducerId 6 is not stable yet.
-// AddPartitionsToTxn from 4 on is for brokers of Kafka among themselves.
 constexpr std::array kServed = {
     serve<ProduceRequest, produce>(3, 13, 0),
     serve<FetchRequest, fetch>(4, 18),
@@ -76,7 +75,7 @@ constexpr std::array kServed = {
     serve<DeleteRecordsRequest, delete_records>(0, 2),
     serve<InitProducerIdRequest, init_producer_id>(0, 5),
     serve<OffsetForLeaderEpochRequest, offset_for_leader_epoch>(2, 4),
-    serve<AddPartitionsToTxnRequest, add_partitions_to_txn>(0, 3),
+    serve<AddPartitionsToTxnRequest, add_partitions_to_txn>(0, 5),
     serve<AddOffsetsToTxnRequest, add_offsets_to_txn>(0, 4),
     serve<EndTxnRequest, end_txn>(0, 5),
     serve<WriteTxnMarkersRequest, write_txn_markers>(1, 2),
@@ -88,6 +87,7 @@ constexpr std::array kServed = {
           in_parts<&DescribeConfigsRequest::resources, &DescribeConfigsResponse::results, describe_configs>>(1, 4),
     serve<AlterConfigsRequest,
           in_parts<&AlterConfigsRequest::resources, &AlterConfigsResponse::responses, alter_configs>>(0, 2),
+    serve<AlterReplicaLogDirsRequest, alter_replica_log_dirs>(1, 2),
     serve<DescribeLogDirsRequest, describe_log_dirs>(1, 5),
     serve<SaslAuthenticateRequest, sasl_authenticate>(0, 2),
     serve<CreatePartitionsRequest,
@@ -98,6 +98,7 @@ constexpr std::array kServed = {
     serve<IncrementalAlterConfigsRequest,
           in_parts<&IncrementalAlterConfigsRequest::resources, &IncrementalAlterConfigsResponse::responses,
                    incremental_alter_configs>>(0, 1),
+    serve<AlterPartitionReassignmentsRequest, alter_partition_reassignments>(0, 1),
     serve<ListPartitionReassignmentsRequest, list_partition_reassignments>(0, 0),
     serve<OffsetDeleteRequest, in_parts<&OffsetDeleteRequest::topics, &OffsetDeleteResponse::topics, offset_delete>>(0,
                                                                                                                      0),
@@ -105,6 +106,8 @@ constexpr std::array kServed = {
     serve<AlterClientQuotasRequest, alter_client_quotas>(0, 1),
     serve<DescribeUserScramCredentialsRequest, describe_user_scram_credentials>(0, 0),
     serve<AlterUserScramCredentialsRequest, alter_user_scram_credentials>(0, 0),
+    serve<DescribeQuorumRequest, describe_quorum>(0, 2),
+    serve<UpdateFeaturesRequest, update_features>(0, 2),
     serve<DescribeClusterRequest, describe_cluster>(0, 2),
     serve<DescribeProducersRequest, describe_producers>(0, 0),
     serve<DescribeTransactionsRequest,
@@ -115,6 +118,8 @@ constexpr std::array kServed = {
     serve<ConsumerGroupDescribeRequest, in_parts<&ConsumerGroupDescribeRequest::group_ids,
                                                  &ConsumerGroupDescribeResponse::groups, consumer_group_describe>>(0,
                                                                                                                    1),
+    serve<GetTelemetrySubscriptionsRequest, get_telemetry_subscriptions>(0, 0),
+    serve<PushTelemetryRequest, push_telemetry>(0, 0),
     serve<ListConfigResourcesRequest, list_config_resources>(0, 1),
     serve<DescribeTopicPartitionsRequest, caught_up<DescribeTopicPartitionsRequest, describe_topic_partitions>>(0, 0),
     serve<ShareGroupHeartbeatRequest, share_group_heartbeat>(1, 1),
@@ -163,7 +168,12 @@ bool needs_only_catalog(ApiKey key) {
                            alter_client_quotas,
                            describe_user_scram_credentials,
                            alter_user_scram_credentials,
+                           describe_quorum,
+                           update_features,
                            describe_cluster,
+                           get_telemetry_subscriptions,
+                           push_telemetry,
+                           list_config_resources,
                            describe_topic_partitions};
   return std::find(all.begin(), all.end(), key) != all.end();
 }

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The table of requests that this broker serves: one line each, with the versions that work. ApiVersions tells clients
-// exactly this table.
+// exactly this table, but for telemetry while nobody has subscribed to any.
 #pragma once
 
 #include <span>

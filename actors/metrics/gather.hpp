@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/core/metrics.hpp"
+#include "actors/metrics/client_figures.hpp"
 #include "persistence/journal/journal.hpp"
 #include "runtime/loop_times.hpp"
 
@@ -27,6 +28,7 @@ struct NodeFigures {
   std::uint64_t memory_used_bytes = 0, memory_budget_bytes = 0;
   std::uint64_t disk_free_bytes = 0;
   std::uint64_t topics = 0;
+  ClientFigures pushed;  ///< not gathered from the loops: who shows it fills it in
 };
 
 /// Calls `done` on the loop `home`. Never when a loop stops before it has answered.

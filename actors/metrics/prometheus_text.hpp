@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Prometheus' text format (version 0.0.4): families of samples, each with its help and its type. Names and labels are
-// ours.
+// Prometheus' text format (version 0.0.4): families of samples, each with its help and its type. Names are ours.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +21,8 @@ class PrometheusText {
   /// `labels` as they are written: `protocol="mqtt"`, with commas between several.
   void sample(std::uint64_t value, std::string_view labels = {});
   void sample_seconds(std::uint64_t ns, std::string_view labels = {});
+  /// Labels in braces, a blank and the value.
+  void written_sample(std::string_view sample) { text_.append(name_).append(sample) += '\n'; }
   void histogram(const DurationHistogram& durations, std::string_view labels = {});
 
   std::string take() { return std::move(text_); }

@@ -18,6 +18,8 @@ constexpr auto kNone = MetricUnit::none;
 constexpr auto kBytes = MetricUnit::bytes;
 constexpr auto kSeconds = MetricUnit::seconds;
 constexpr std::string_view kMqtt = "protocol=\"mqtt\"", kKafka = "protocol=\"kafka\"", kAmqp = "protocol=\"amqp\"";
+constexpr std::string_view kPushedLabels =
+    "client_id=\"billing\",client_instance_id=\"...\",name=\"org.apache.kafka...\",user=\"ann\"";
 
 /// Of all loops together: which one it was is in the log.
 std::map<std::string, LoopTimes::Handler> longest_handlers(const NodeFigures& node) {
@@ -39,6 +41,14 @@ void write_build(PrometheusText& text, const NodeFigures&) {
 void write_busy(PrometheusText& text, const NodeFigures& node) {
   for (std::size_t i = 0; i < node.loops.size(); ++i)
     text.sample_seconds(node.loops[i].times.turns_wall.sum_ns(), metric_label("loop", std::to_string(i)));
+}
+template <auto samples>
+void write_pushed(PrometheusText& text, const NodeFigures& node) {
+  for (const auto& client : node.pushed.clients)
+    for (const std::string& sample : *client.*samples) text.written_sample(sample);
+}
+void write_not_kept(PrometheusText& text, const NodeFigures& node) {
+  text.sample(node.pushed.dropped);
 }
 void write_longest(PrometheusText& text, const NodeFigures& node) {
   for (const auto& [name, handler] : longest_handlers(node)) {
@@ -156,6 +166,13 @@ const Metric kTable[] = {
     {"kafka_transactions", kNone, kCounter, "outcome=\"aborted\"", "", &LoopMetrics::kafka_aborts},
     {"kafka_transaction_timeouts", kNone, kCounter, "",
      "Transactions that the broker aborted because their time was up", &LoopMetrics::kafka_transactions_timed_out},
+    {"kafka_client_value", kNone, kGauge, kPushedLabels,
+     "What Kafka clients have pushed of their own metrics, where a subscription asks for it",
+     write_pushed<&ClientSamples::gauges>},
+    {"kafka_client_count", kNone, kCounter, kPushedLabels, "Those of them that count up from the client's start",
+     write_pushed<&ClientSamples::counters>},
+    {"kafka_client_samples_dropped", kNone, kCounter, "",
+     "Samples that Kafka clients have pushed, and for which there was no room", write_not_kept},
     {"amqp_channels", kNone, kGauge, "", "Open channels of AMQP", &LoopMetrics::amqp_channels, "amqp/channels"},
 
     {"request", kSeconds, kHistogram, "protocol=\"mqtt\",operation=\"publish\"",

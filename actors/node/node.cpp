@@ -20,6 +20,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/log/spill/partition_pool.hpp"
+#include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/mqtt/websocket_stream.hpp"
 #include "actors/queues/host.hpp"
@@ -93,6 +94,7 @@ Outcome<std::string> Node::open() {
   const auto disk_space = std::make_shared<DiskSpace>();
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
+  const auto telemetry = std::make_shared<ClientTelemetry>();
   const auto lasting_sessions = std::make_shared<LastingSessions>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
@@ -101,6 +103,7 @@ Outcome<std::string> Node::open() {
     services_.back()->member = start_.link;
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
+    services_.back()->telemetry = telemetry;
     services_.back()->disk_space = disk_space;
     services_.back()->health = health;
     services_.back()->lasting_sessions = lasting_sessions;

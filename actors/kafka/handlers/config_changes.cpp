@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 
+#include "actors/metrics/client_subscriptions.hpp"
 #include "config/broker_config.hpp"
 
 namespace braid::kafka {
@@ -50,7 +51,7 @@ ConfigRefusal translate(const ConfigChange& change, const TopicConfig& present, 
   return {};
 }
 
-/// What the catalog cannot know, since it goes by the node's settings.
+/// What the catalog cannot know, since it goes by the node's settings or takes regular expressions.
 ConfigRefusal check_resource(Session& session, const OpenResource& open, const ConfigChange& change) {
   const bool of_group = open.kind == ResourceKind::group;
   ResourceConfig changed, after;
@@ -62,7 +63,10 @@ ConfigRefusal check_resource(Session& session, const OpenResource& open, const C
     if (!value) return {of_group ? ErrorCode::invalid_config : ErrorCode::invalid_request, value.error()};
     after[edit.key] = changed[edit.key] = *value;
   }
-  if (!of_group) return {ErrorCode::invalid_request, "the metrics of clients are not collected"};
+  if (!of_group) {
+    const auto match = ClientSubscriptions::parse_match(changed["match"]);
+    return match ? ConfigRefusal{} : ConfigRefusal{ErrorCode::invalid_config, match.error()};
+  }
   std::string problem = group_config_conflict(after, changed, session.settings());
   return {problem.empty() ? ErrorCode::none : ErrorCode::invalid_config, std::move(problem)};
 }

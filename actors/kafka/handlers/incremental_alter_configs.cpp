@@ -20,13 +20,6 @@ using DefaultConfig = std::vector<TopicConfigEntry>;
 /// The present value of a list, under the name that the resource has for it; nothing when it is no list.
 std::optional<std::string> present_list(Session& session, const DefaultConfig& defaults, const ConfigChange& change,
                                         const std::string& name) {
-  if (change.resource_type == static_cast<std::int8_t>(ConfigResource::client_metrics)) {
-    const ResourceConfigInfo* info = find_resource_config(ResourceKind::client_metrics, name);
-    if (!info || info->type != ConfigType::list) return std::nullopt;
-    const ResourceConfig& set =
-        session.access().resource_configs()->find(ResourceKind::client_metrics, change.resource_name);
-    return set.contains(name) ? set.at(name) : std::string();
-  }
   const bool of_topic = change.resource_type == static_cast<std::int8_t>(ConfigResource::topic);
   const OpenTopic topic =
       of_topic ? session.access().open_topic(Verb::alter_configs, change.resource_name) : OpenTopic();

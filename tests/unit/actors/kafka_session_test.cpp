@@ -17,11 +17,16 @@ TEST_CASE("ApiVersions tells what the table of handlers serves") {
     request.client_software_version = Text("2.0.2");
     const auto response = client.call<ApiVersionsResponse>(request, version);
     CHECK(response.error_code == ErrorCode::none);
-    REQUIRE(response.api_keys.size() == served_apis().size());
+    std::vector<ServedApi> told(served_apis().begin(), served_apis().end());
+    // Nobody has subscribed to any metrics.
+    std::erase_if(told, [](const ServedApi& api) {
+      return api.key == ApiKey::get_telemetry_subscriptions || api.key == ApiKey::push_telemetry;
+    });
+    REQUIRE(response.api_keys.size() == told.size());
     for (std::size_t i = 0; i < response.api_keys.size(); ++i) {
-      CHECK(response.api_keys[i].api_key == static_cast<std::int16_t>(served_apis()[i].key));
-      CHECK(response.api_keys[i].min_version == served_apis()[i].advertised_from);
-      CHECK(response.api_keys[i].max_version == served_apis()[i].versions.last);
+      CHECK(response.api_keys[i].api_key == static_cast<std::int16_t>(told[i].key));
+      CHECK(response.api_keys[i].min_version == told[i].advertised_from);
+      CHECK(response.api_keys[i].max_version == told[i].versions.last);
     }
   }
 }
