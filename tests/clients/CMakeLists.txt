@@ -69,6 +69,10 @@ braid_python_suite("librdkafka transactions" PACKAGES ${BRAID_CLIENTS_CACHE}/pyt
   SETTINGS kafka.group_consumer_heartbeat_interval=200ms)
 braid_python_suite("librdkafka shares" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES shares_test
   SETTINGS kafka.group_share_heartbeat_interval=200ms)
+foreach(part answers operators)
+  braid_python_suite("kafka ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES kafka_${part}_test)
+endforeach()
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)

@@ -16,6 +16,7 @@ import pika
 
 import kafka_groups
 import kafka_requests
+import kafka_telemetry
 import mqtt_scram
 from broker import eventually, unique
 from secured import PASSWORD, PATIENCE_S, SecuredCase, basic, run
@@ -116,7 +117,9 @@ class AccessTableTest(SecuredCase):
                    "DescribeUserScramCredentials": dict(name="admin"),
                    "AlterUserScramCredentials": dict(deletions=[], mechanism=1, iterations=4096, salt=b"salt", salted_password=b"x" * 32),
                    "EndTxn": dict(producer_id=-5), "AddOffsetsToTxn": dict(producer_id=-5), "TxnOffsetCommit": dict(producer_id=-5),
-                   "AddPartitionsToTxn": dict(v3_and_below_producer_id=-5),
+                   "AddPartitionsToTxn": dict(v3_and_below_producer_id=-5, producer_id=-5),
+                   "AlterPartitionReassignments": dict(replicas=[1]), "AlterReplicaLogDirs": dict(path=str(self.broker.directory / "data")),
+                   "DescribeQuorum": dict(topic_name="__cluster_metadata"), "UpdateFeatures": dict(feature="group.version", max_version_level=1),
                    "DescribeClientQuotas": dict(components=[]),
                    "AlterClientQuotas": dict(entity_type="user", entity_name=name, key="producer_byte_rate", value=1e6)}.get(request, {})
         with self.connection("kafka", tls) as connection:
@@ -129,6 +132,10 @@ class AccessTableTest(SecuredCase):
             if request in kafka_groups.REQUESTS.values():
                 error = kafka_groups.ask(connection, request, version, name, self.topic_id)
                 return OUTSIDE if error is None else DONE if error == 0 else DENIED if error == self.code else error
+            if request in kafka_telemetry.REQUESTS.values():
+                wanted = kafka_telemetry.subscribe(connection if request.startswith("Get") else self.kafka("admin"))
+                error = wanted and (wanted.error if request.startswith("Get") else kafka_telemetry.push(connection, wanted, b""))
+                return OUTSIDE if error is None else DONE if error == 0 else error
             answer = kafka_requests.ask(connection, request, version, **values)
         if answer is None:
             return OUTSIDE
@@ -142,6 +149,8 @@ class AccessTableTest(SecuredCase):
 
     def test_every_request_of_kafka_in_its_oldest_and_newest_version(self):
         names = {each.API_KEY: name.removesuffix("Request") for name, each in kafka_requests.MESSAGES.items() if name.endswith("Request") and hasattr(each, "API_KEY")}
+        names |= kafka_telemetry.REQUESTS
+        kafka_requests.ask(self.kafka("admin"), "AlterConfigs", 2, resource_type=16, resource_name="all", name="metrics", value="*")
         names |= kafka_groups.REQUESTS
         served = {names[each.api_key]: each for each in kafka_requests.ask(self.connection("kafka", False), "ApiVersions", 0).api_keys}
         self.assertEqual(set(served), {request.split()[0] for request in table("Kafka")})
@@ -149,6 +158,8 @@ class AccessTableTest(SecuredCase):
         def version(request, newest):
             first = {"Produce": 3, "FindCoordinator of a transactional id": 1}.get(request, 0)
             request = request.split()[0]
+            if request in kafka_telemetry.REQUESTS.values():
+                return 0
             known = (0, 2) if request in kafka_groups.REQUESTS.values() else kafka_requests.MESSAGES[request + "Request"].valid_versions
             return min(served[request].max_version, known[1]) if newest else max(served[request].min_version, known[0], first)
 

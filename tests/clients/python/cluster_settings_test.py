@@ -5,9 +5,11 @@ import concurrent.futures
 import http.client
 import re
 import signal
+import socket
 
 from broker import HOST, eventually
 from cluster_case import ClusterCase
+from kafka_requests import ask, found
 from secured import PASSWORD, Mqtt
 from tls_case import PATIENCE_S, run
 
@@ -45,6 +47,22 @@ class SharedSettings(ClusterCase):
         self.start(one)
         one.says("kafka.default_partitions is '1' as the cluster has it, not '3'")
         self.assertEqual([settings_of(node) for node in nodes], [settings_of(one)] * 3)
+
+    def test_kafkas_tools_see_the_quorum_and_a_groups_settings_on_every_node(self):
+        one, two, three = nodes = self.formed()
+        connections = {node: self.enterContext(socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S)) for node in nodes}
+        group = dict(resource_type=32, resource_name="g", name="share.delivery.count.limit", value="7")
+        self.assertEqual(found(ask(connections[two], "IncrementalAlterConfigs", 1, **group), "error_code"), [0])
+        quorum = lambda node: ask(connections[node], "DescribeQuorum", 2, topic_name="__cluster_metadata")
+        ends = lambda node: dict(zip(found(answer := quorum(node), "replica_id"), found(answer, "log_end_offset")))
+        for node in nodes:
+            self.assertEqual(found(ask(connections[node], "DescribeConfigs", 4, **group, configuration_keys=[group["name"]]), "value"), ["7"])
+            leader = [each["id"] for each in node.braid("cluster", "status")["nodes"] if each["role"] == "leader"]
+            self.assertEqual(found(quorum(node), "leader_id"), leader)
+            self.assertEqual({each.node_id: each.listeners[0].port for each in quorum(node).nodes}, {each.id: each.ports["cluster"] for each in nodes})
+            eventually(lambda: ends(node) == dict.fromkeys((1, 2, 3), *found(quorum(node), "high_watermark")), lambda: quorum(node))
+        three.kill()
+        eventually(lambda: ends(one).get(three.id) == -1 < ends(one).get(two.id, -1), lambda: quorum(one))
 
     def test_a_node_alone_follows_its_file_but_for_what_was_set(self):
         one = self.node(1, "kafka.default_partitions=2")

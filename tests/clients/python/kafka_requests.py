@@ -41,7 +41,10 @@ def found(message, name):
 
 def ask(connection, request, version, **values):
     """The answer; None when the connection ends."""
-    message = filled(MESSAGES[request + "Request"], version, values)
+    return exchange(connection, request, version, filled(MESSAGES[request + "Request"], version, values))
+
+
+def exchange(connection, request, version, message):
     message.API_VERSION = version
     message.with_header()
     try:

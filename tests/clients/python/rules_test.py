@@ -19,11 +19,6 @@ class RulesTest(SecuredCase):
         self.start("kafka.quota_window=1s")
         self.root = self.paho("admin")
 
-    def kafka(self, user):
-        connection = self.tcp(self.broker.ports["kafka"])
-        self.assertEqual(kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code, 0)
-        return connection
-
     def assert_refused(self, connection, call):
         channel = connection.channel()
         channel.confirm_delivery()

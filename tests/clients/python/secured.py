@@ -11,6 +11,7 @@ import confluent_kafka
 import paho.mqtt.client as paho
 import pika
 
+import kafka_requests
 from broker import HOST
 from tls_case import PATIENCE_S, TlsCase, run
 
@@ -121,6 +122,11 @@ class SecuredCase(TlsCase):
             HOST, (self.ports if tls else self.broker.ports)["amqp"], vhost,
             pika.PlainCredentials(user, password) if user else pika.credentials.ExternalCredentials(),
             heartbeat=0, ssl_options=tls and pika.SSLOptions(tls, "localhost")))
+
+    def kafka(self, user):
+        connection = self.tcp(self.broker.ports["kafka"])
+        self.assertEqual(kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code, 0)
+        return connection
 
     def librdkafka(self, user, password=PASSWORD, mechanism="SCRAM-SHA-256", tls=False):
         """Settings for a client of confluent-kafka, or for kcat."""

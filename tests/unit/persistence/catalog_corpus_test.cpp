@@ -49,6 +49,10 @@ TEST_CASE("the corpus of catalog_commands_fuzz", "[.corpus]") {
       AlterDefinitions{{{DefinitionKind::amqp_exchange, Bytes::literal("x"), Bytes::literal("direct")},
                         {DefinitionKind::amqp_binding, Bytes::literal("b"), std::nullopt}}};
   write("definitions", {encode(definitions)});
+  write("resources",
+        {encode(AlterResourceConfigs{
+            {{ResourceKind::group, "g", {{"share.auto.offset.reset", "by_duration:P1DT2.5S"}}},
+             {ResourceKind::client_metrics, "m", {{"metrics", "a,b"}, {"interval.ms", std::nullopt}}, true}}})});
   write("create", {encode(placed)});
   write("create-internal", {encode(internal), encode(drop("__internal"))});
   write("create-two", {encode(both)});

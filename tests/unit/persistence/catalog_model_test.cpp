@@ -23,7 +23,7 @@ struct Reference {
   std::map<std::string, Entry> topics;
   std::int64_t next_producer = 0;
   ClientQuotas quotas;
-  std::map<std::string, std::string> definitions;
+  std::map<std::string, std::string> definitions, groups;
 
   bool create(const NewTopic& topic) {
     if (topics.contains(topic.name) || topic.partitions < 1) return false;
@@ -60,7 +60,7 @@ class Generator {
 
   Step next(Reference& reference) {
     const auto name = "topic-" + std::to_string(below(60));
-    switch (below(10)) {
+    switch (below(11)) {
       case 0:
       case 1:
       case 2: {
@@ -99,6 +99,13 @@ class Generator {
         }
         return {encode(AlterDefinitions{{edit}}), true};
       }
+      case 9: {
+        const auto value = below(3) ? std::optional(std::to_string(1 + below(1000))) : std::nullopt;
+        reference.groups.erase(name);
+        if (value) reference.groups[name] = *value;
+        return {encode(AlterResourceConfigs{{{ResourceKind::group, name, {{"share.delivery.count.limit", value}}}}}),
+                true};
+      }
       default:
         return {encode(SetClusterSettings{{{"catalog.max_topics", std::to_string(100 + below(100))}}}), true};
     }
@@ -122,6 +129,9 @@ void compare(const Reference& reference, CatalogStore& store) {
   }
   REQUIRE(store.state().next_producer_id == reference.next_producer);
   REQUIRE(*store.quotas() == reference.quotas);
+  std::map<std::string, std::string> groups;
+  for (const auto& [name, config] : store.resources()->groups) groups[name] = config->at("share.delivery.count.limit");
+  REQUIRE(groups == reference.groups);
   const auto definitions = store.load_definitions();
   REQUIRE(definitions);
   std::map<std::string, std::string> by_key;

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What belongs to no single topic: the cluster's defaults for topics, and the quotas of clients.
+// What belongs to no single topic: the cluster's defaults for topics, the quotas of clients, settings of groups.
 #include "catalog_support.hpp"
 #include "persistence/catalog/sqlite.hpp"
 
@@ -83,10 +83,10 @@ TEST_CASE("quotas are set and removed, each entity on its own, and are there aft
 TEST_CASE("quotas that nobody would enforce are refused, and there is a limit to their number") {
   auto store = initialized(":memory:");
   CHECK(outcome(*store, quota({}, "producer_byte_rate", 1)) == Errc::invalid_setting);
-  CHECK(outcome(*store, quota({{"ip", "::1"}}, "connection_creation_rate", 1)) == Errc::invalid_setting);
+  CHECK(outcome(*store, quota({{"ip", "0::1"}}, "connection_creation_rate", 1)) == Errc::invalid_setting);
   CHECK(outcome(*store, quota({{"user", ""}}, "producer_byte_rate", 1)) == Errc::invalid_setting);
   CHECK(outcome(*store, quota({{"user", std::string(5000, 'u')}}, "producer_byte_rate", 1)) == Errc::invalid_setting);
-  CHECK(outcome(*store, quota(client, "request_percentage", 1)) == Errc::invalid_setting);
+  CHECK(outcome(*store, quota(client, "connection_creation_rate", 1)) == Errc::invalid_setting);
   CHECK(outcome(*store, quota(client, "producer_byte_rate", 1.5)) == Errc::invalid_setting);
   CHECK(store->quotas()->empty());
   REQUIRE(run(*store, SetClusterSettings{{{"catalog.max_client_quotas", "1"}}}).error == Errc::none);
@@ -107,6 +107,39 @@ TEST_CASE("a quota that was changed behind the catalog's back is noticed") {
   }
   store = open_store(directory.file());
   CHECK_FALSE(store->load_topics());
+}
+
+TEST_CASE("a group's settings change together, are limited in number, and are there after a restart") {
+  TemporaryDirectory directory;
+  auto store = initialized(directory.file());
+  const std::string limit = "share.delivery.count.limit", odd("g\0\xff", 3);
+  const auto alter = [&](const std::string& group, std::vector<ConfigEdit> edits, bool only_tried = false) {
+    return run(*store, AlterResourceConfigs{{{ResourceKind::group, group, std::move(edits)}}, only_tried})
+        .changes.at(0)
+        .error;
+  };
+  REQUIRE(run(*store, SetClusterSettings{{{"catalog.max_configured_groups", "1"}}}).error == Errc::none);
+  CHECK(alter("tried", {{limit, "3"}}, true) == Errc::none);
+  CHECK(alter("", {{limit, "3"}}) == Errc::invalid_setting);
+  CHECK(alter(odd, {{limit, " 7"}, {"share.auto.offset.reset", "by_duration:P1DT2H3M4.5S"}}) == Errc::none);
+  CHECK(alter(odd, {{limit, "8"}, {"share.isolation.level", "none"}}) == Errc::invalid_setting);
+  CHECK(alter("another", {{limit, "3"}}) == Errc::invalid_setting);
+  store.reset();
+  store = open_store(directory.file());
+  const GroupSettings kept = parse_group_settings(store->load_whole()->resources->find(ResourceKind::group, odd));
+  CHECK(kept.share_delivery_count_limit == 7);
+  CHECK(kept.share_auto_offset_reset == ShareOffsetReset{ShareOffsetReset::To::by_duration, 93'784'500});
+  CHECK_FALSE(kept.share_read_committed);
+  CHECK(alter(odd, {{limit, std::nullopt}, {"share.auto.offset.reset", std::nullopt}}) == Errc::none);
+  CHECK(alter("another", {{limit, "3"}}) == Errc::none);
+  load(*store);
+  store.reset();
+  {
+    sqlite::Database database;
+    REQUIRE(database.open(directory.file()));
+    REQUIRE(database.execute("UPDATE resource_configs SET value = '4'"));
+  }
+  CHECK_FALSE(open_store(directory.file())->load_topics());
 }
 
 TEST_CASE("the settings of the broker's own topics cannot be altered") {

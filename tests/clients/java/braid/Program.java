@@ -33,6 +33,14 @@ final class Program implements AutoCloseable {
     process.destroyForcibly().waitFor();
   }
 
+  /** Of one that ends by itself, within a minute. */
+  String outputAtEnd() throws Exception {
+    try (Program self = this) {
+      process.waitFor(60, TimeUnit.SECONDS);
+      return Files.readString(output);
+    }
+  }
+
   boolean running() {
     return process.isAlive();
   }

@@ -9,12 +9,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.tools.VerifiableConsumer;
+import org.apache.kafka.tools.VerifiableProducer;
 import org.junit.jupiter.api.Test;
 
 /** The commands that operators type: Apache Kafka's own, each called as its script calls it. */
@@ -124,6 +129,80 @@ class ToolsTest {
         "no.such.setting=1").code());
   }
 
+  @Test
+  void kafkaConfigsOfGroupsAndAddresses() throws Exception {
+    String group = unique("g");
+    configs("--alter", "--entity-type", "groups", "--entity-name", group, "--add-config",
+        "consumer.session.timeout.ms=50000,share.auto.offset.reset=by_duration:PT1H").ok();
+    configs("--describe", "--entity-type", "groups").ok().says(group).says("consumer.session.timeout.ms=50000")
+        .says("DYNAMIC_GROUP_CONFIG").silentAbout("share.isolation.level");
+    configs("--describe", "--entity-type", "groups", "--entity-name", group, "--all").ok()
+        .says("share.isolation.level=read_uncommitted");
+    configs("--alter", "--entity-type", "groups", "--entity-name", group, "--delete-config", "consumer.session.timeout.ms").ok();
+    configs("--describe", "--entity-type", "groups", "--entity-name", group).ok().says("PT1H").silentAbout("50000");
+    assertEquals(1, configs("--alter", "--entity-type", "groups", "--entity-name", group, "--add-config",
+        "consumer.session.timeout.ms=1000").code());
+    configs("--alter", "--entity-type", "ips", "--entity-name", "192.0.2.1", "--add-config", "connection_creation_rate=7").ok();
+    configs("--describe", "--entity-type", "ips", "--entity-name", "192.0.2.1").ok().says("connection_creation_rate=7");
+  }
+
+  @Test
+  void kafkaClientMetricsSubscribesAndAProducerPushes() throws Exception {
+    String tool = "org.apache.kafka.tools.ClientMetricsCommand", name = unique("watched"), topic = createTopic("watched", 1);
+    run(tool, "--alter", "--name", name, "--metrics", "org.apache.kafka.producer.record.", "--interval", "100", "--match",
+        "client_id=" + name + ",client_software_name=apache-kafka-java").ok();
+    run(tool, "--list").ok().says(name);
+    run(tool, "--describe", "--name", name).ok().says("interval.ms=100");
+    try (var producer = Broker.producer("client.id", name)) {
+      for (int i = 0; i < 7; ++i) producer.send(new ProducerRecord<>(topic, Broker.bytes("x"))).get();
+      String sample = "braid_kafka_client_count_total{client_id=\"" + name + "\",client_instance_id=\""
+          + producer.clientInstanceId(Duration.ofSeconds(30)) + "\",name=\"org.apache.kafka.producer.record.send.total\"";
+      Broker.await(sample, () -> metrics().lines().anyMatch(line -> line.startsWith(sample) && line.endsWith(" 7")));
+    }
+    run(tool, "--delete", "--name", name).ok();
+    run(tool, "--list").ok().silentAbout(name);
+  }
+
+  private static String metrics() throws Exception {
+    try (var page = URI.create("http://" + Broker.HOST + ":" + System.getenv("BRAID_HTTP") + "/metrics").toURL().openStream()) {
+      return Broker.text(page.readAllBytes());
+    }
+  }
+
+  @Test
+  void kafkaAcls() throws Exception {
+    String tool = "org.apache.kafka.tools.AclCommand", topic = unique("guarded"), group = unique("g"), user = "User:" + unique("u");
+    run(tool, "--add", "--allow-principal", user, "--consumer", "--topic", topic, "--group", group).ok();
+    run(tool, "--add", "--deny-principal", user, "--deny-host", "192.0.2.1", "--operation", "Write", "--topic", topic,
+        "--resource-pattern-type", "prefixed").ok();
+    run(tool, "--list", "--principal", user).ok().says("name=" + group).says("name=" + topic + ", patternType=PREFIXED")
+        .says("host=*, operation=READ, permissionType=ALLOW").says("host=192.0.2.1, operation=WRITE, permissionType=DENY");
+    run(tool, "--remove", "--force", "--topic", topic, "--resource-pattern-type", "any").ok();
+    run(tool, "--list", "--principal", user).ok().says(group).silentAbout(topic);
+    run(tool, "--remove", "--force", "--group", group).ok();
+  }
+
+  @Test
+  void kafkaFeaturesAndMetadataQuorum() throws Exception {
+    String features = "org.apache.kafka.tools.FeatureCommand", quorum = "org.apache.kafka.tools.MetadataQuorumCommand";
+    run(features, "describe").ok().says("transaction.version").says("FinalizedVersionLevel: 2");
+    run(features, "upgrade", "--feature", "transaction.version=2").ok();
+    assertEquals(1, run(features, "disable", "--feature", "group.version").says("cannot be changed").code());
+    run(quorum, "describe", "--status").ok().says("LeaderId:").says("\"id\": " + nodeId());
+    run(quorum, "describe", "--replication", "--human-readable").ok().says("Leader");
+  }
+
+  /** What Kafka's own system tests produce and consume with. They stay until the process ends, so each has its own. */
+  @Test
+  void verifiableProducerAndConsumer() throws Exception {
+    String topic = createTopic("verified", 1);
+    new Result(0, new Program(VerifiableProducer.class, "--bootstrap-server", Broker.BOOTSTRAP, "--topic", topic,
+        "--max-messages", "100").outputAtEnd()).says("\"sent\":100,\"acked\":100");
+    new Result(0, new Program(VerifiableConsumer.class, "--bootstrap-server", Broker.BOOTSTRAP, "--topic", topic, "--group-id",
+        unique("g"), "--group-protocol", "consumer", "--max-messages", "100").outputAtEnd())
+        .says("partitions_assigned").says("\"maxOffset\":99").says("\"offset\":100}],\"success\":true").says("shutdown_complete");
+  }
+
   private static int nodeId() throws Exception {
     try (var admin = Broker.admin()) {
       return admin.describeCluster().controller().get().id();
@@ -221,14 +300,17 @@ class ToolsTest {
 
   /** It takes back throttles that nobody has set, of topics and of brokers. */
   @Test
-  void kafkaReassignPartitionsVerifies() throws Exception {
+  void kafkaReassignPartitions() throws Exception {
     String topic = createTopic("reassigned", 1);
     Path file = Files.createTempFile("reassign", ".json");
     try {
       Files.writeString(file, "{\"partitions\": [{\"topic\": \"" + topic
           + "\", \"partition\": 0, \"replicas\": [" + nodeId() + "]}], \"version\": 1}");
-      run("org.apache.kafka.tools.reassign.ReassignPartitionsCommand", "--reassignment-json-file", file.toString(),
-          "--verify").ok().says("Reassignment of partition " + topic + "-0 is completed").says("throttles on topic");
+      String tool = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
+      run(tool, "--reassignment-json-file", file.toString(), "--execute").ok().says("Successfully started");
+      run(tool, "--list").ok().says("No partition reassignments found");
+      run(tool, "--reassignment-json-file", file.toString(), "--verify").ok()
+          .says("Reassignment of partition " + topic + "-0 is completed").says("throttles on topic");
     } finally {
       Files.delete(file);
     }

@@ -1,0 +1,161 @@
+# Braid, Apache-2.0.
+#
+# What operators set up with Kafka's tools, on a broker of its own: metrics of clients, quotas of time and of
+# connections, the settings of a tenant's groups.
+import gzip
+import re
+import socket
+import time
+import uuid
+
+import confluent_kafka
+
+import kafka_groups
+import kafka_telemetry
+from broker import HOST, eventually
+from kafka_requests import ask, found, log_in
+from kafka_telemetry import gauge, metrics, push, subscribe
+from secured import PASSWORD, SecuredCase
+
+CLIENT_METRICS, GROUP = 16, 32
+
+
+class OperatorsCase(SecuredCase):
+    def set(self, connection, kind, resource, name, value):
+        answer = ask(connection, "IncrementalAlterConfigs", 1, resource_type=kind, resource_name=resource, name=name, value=value,
+                     config_operation=int(value is None))
+        self.assertEqual(answer.responses[0].error_code, 0, answer)
+
+
+class Telemetry(OperatorsCase):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.operator = self.kafka("admin")
+
+    def want(self, name="all", **settings):
+        for key, value in settings.items():
+            self.set(self.operator, CLIENT_METRICS, name, key.replace("_", "."), value)
+
+    def pushed(self):
+        return {name.removeprefix("kafka_client_"): value for name, value in self.metrics().items() if re.match(r"kafka_client_\w+{", name)}
+
+    def test_clients_are_told_of_it_only_while_there_is_a_subscription(self):
+        told = lambda: set(kafka_telemetry.REQUESTS) & set(found(ask(self.operator, "ApiVersions", 0), "api_key"))
+        self.assertEqual(told(), set())
+        self.want(metrics="*")
+        self.broker.kill()
+        self.broker.start()
+        self.operator = self.kafka("admin")
+        self.assertEqual(told(), {71, 72})
+        self.want(metrics=None)
+        self.assertEqual(told(), set())
+
+    def test_librdkafka_pushes_what_is_wanted_of_it(self):
+        self.topic("orders")
+        self.want(match="client_id=want.*,client_software_name=confluent-kafka-python", interval_ms="100", metrics="org.apache.kafka.producer.connection.")
+        producers = [confluent_kafka.Producer(self.librdkafka("admin") | {"client.id": name}) for name in ("other", "wanted")]
+        for producer in producers:
+            producer.produce("orders", "x")
+            self.assertEqual(producer.flush(30), 0)
+        connections = eventually(lambda: [value for name, value in self.pushed().items() if re.fullmatch(
+            r'count_total{client_id="wanted",client_instance_id="[-\w]{22}",name="org.apache.kafka.producer.connection.creation.total",user="admin"}', name)],
+            self.pushed)
+        self.assertGreater(connections[0], 0)
+        self.assertEqual([name for name in self.pushed() if "other" in name or "producer.connection." not in name], [])
+
+    def test_a_push_is_checked_and_cannot_spoil_the_page(self):
+        self.want(metrics="mine.", interval_ms="60000")
+        self.want("often", metrics="more.", interval_ms="50000")
+        client = self.kafka(self.user("ada"))
+        wanted = subscribe(client)
+        self.assertEqual((wanted.error, wanted.interval_ms, subscribe(client, wanted.instance)), (0, 50000, wanted))
+        good = metrics(gauge(b"mine.a", 1.5, (b"user", b"admin"), (b"0 b.c", b'"\n\xff')), gauge(b"more.b", 2), gauge(b"more.b", 3), gauge(b"unwanted", 4))
+        self.assertEqual([push(client, wanted._replace(id=wanted.id ^ 1), good), push(client, wanted._replace(instance=bytes(16)), good),
+                          push(client, wanted, good, codec=9), push(client, wanted, bytes(2 << 20)),
+                          push(client, wanted, gzip.compress(bytes(2 << 20)), codec=1), push(client, wanted, good[:-1])],
+                         [117, 42, 76, 118, 118, 87])
+        self.assertEqual([push(client, wanted, gzip.compress(good), codec=1), push(client, wanted, good)], [0, 89])
+        self.assertEqual({re.sub(r'client_instance_id=".*?",', "", name): value for name, value in self.pushed().items()},
+                         {'value{b_c="\\"??",client_id="raw",name="mine.a",user="ada"}': 1.5, 'value{client_id="raw",name="more.b",user="ada"}': 2})
+        self.want("often", metrics="less.")
+        self.assertEqual(push(client, wanted, good, is_last=True), 117)
+        wanted = subscribe(client, wanted.instance)
+        self.assertEqual([push(client, wanted, good, is_last=True), push(client, wanted, good)], [0, 42])
+        self.assertEqual(list(self.pushed().values()), [1.5])
+
+    def test_what_is_kept_is_bounded_for_one_client_and_for_all(self):
+        self.want(metrics="*")
+        many = metrics(*(gauge(b"%0200d" % i, i) for i in range(2000)))
+        self.assertEqual(push(self.operator, subscribe(self.operator), many), 0)
+        self.assertTrue(500 < len(first := self.pushed()) < 1000, len(first))
+        for _ in range(20):
+            self.assertEqual(push(self.operator, subscribe(self.operator), many), 0)
+        kept = self.pushed()
+        self.assertTrue(3 << 20 < sum(map(len, kept)) < 4 << 20)
+        self.assertLessEqual(first.keys(), kept.keys())
+        self.assertEqual(self.metrics()["kafka_client_samples_dropped_total"], 21 * 2000 - len(kept))
+
+
+class Quotas(OperatorsCase):
+    def setUp(self):
+        super().setUp()
+        self.start("kafka.quota_window=0", "security.allow_anonymous=true")
+        self.operator = self.kafka("admin")
+
+    def limit(self, kind, name, key, value):
+        return ask(self.operator, "AlterClientQuotas", 1, entity_type=kind, entity_name=name, key=key, value=value or 0,
+                   remove=value is None).entries[0].error_code
+
+    def test_who_takes_more_than_its_share_of_time_is_told_to_wait_and_waits(self):
+        self.assertEqual(self.limit("user", self.user("ada"), "request_percentage", 0.0001), 0)
+        limited = self.tcp(self.broker.ports["kafka"])
+        ask(limited, "ApiVersions", 0)  # as ANONYMOUS, who has no quota
+        log_in(limited, f"\0ada\0{PASSWORD}")
+        pause = lambda connection: ask(connection, "Metadata", 12, topics=None).throttle_time_ms
+        self.assertTrue(900 < eventually(lambda: pause(limited), timeout_s=10) <= 1000)
+        began = time.monotonic()
+        self.assertEqual(pause(self.operator), 0)
+        pause(limited)
+        self.assertGreater(time.monotonic() - began, 0.5)
+        self.assertEqual(self.limit("user", "ada", "request_percentage", None), 0)
+        self.assertEqual([pause(limited), pause(limited)], [0, 0])
+
+    def is_served(self, source):
+        with socket.create_connection((HOST, self.broker.ports["kafka"]), 30, (source, 0)) as connection:
+            return ask(connection, "ApiVersions", 0) is not None
+
+    def test_an_address_connects_at_its_rate_and_far_beyond_it_not_at_all(self):
+        rate = "connection_creation_rate"
+        self.assertEqual([self.limit("ip", "nowhere", rate, 1), self.limit("ip", HOST, rate, 0.5), self.limit("user", "ada", rate, 1)], [42] * 3)
+        self.assertEqual([self.limit("ip", None, rate, 10), self.limit("ip", "::ffff:127.0.0.3", rate, 1)], [0, 0])
+        self.assertEqual(found(ask(self.operator, "DescribeClientQuotas", 1, entity_type="ip", match="127.0.0.3"), "value"), [1])
+        began = time.monotonic()
+        self.assertTrue(all(self.is_served("127.0.0.2") for _ in range(8)))
+        self.assertGreater(time.monotonic() - began, 0.69)
+        crowd = [self.enterContext(socket.create_connection((HOST, self.broker.ports["kafka"]), 30, ("127.0.0.3", 0))) for _ in range(10)]
+        self.assertTrue(self.is_served("127.0.0.4"))
+        self.assertIn(sum(ask(each, "ApiVersions", 0) is not None for each in crowd), (2, 3, 4))
+
+
+class GroupSettings(OperatorsCase):
+    def test_each_tenant_has_its_own_and_they_outlive_a_crash(self):
+        self.start()
+        name = "share.auto.offset.reset"
+        for tenant, value in (("dev", "earliest"), ("ops", "by_duration:PT1H")):
+            self.set(self.kafka(self.user(tenant, tenant=tenant, roles=["administrator"])), GROUP, "g", name, value)
+        self.broker.kill()
+        self.broker.start()
+        told = lambda user, group: found(ask(self.kafka(user), "DescribeConfigs", 4, resource_type=GROUP, resource_name=group, configuration_keys=[name]), "value")
+        self.assertEqual([told("dev", "g"), told("ops", "g"), told("admin", "g"), told("admin", "dev.g")],
+                         [["earliest"], ["by_duration:PT1H"], ["latest"], ["earliest"]])
+        self.assertEqual(found(ask(self.kafka("admin"), "ListConfigResources", 1, resource_types=[GROUP]), "resource_name"), ["dev.g", "ops.g"])
+
+    def test_a_member_that_is_silent_goes_after_its_groups_time(self):
+        self.start("kafka.group_settings_bounded=false")
+        self.topic("g")
+        client = self.kafka("admin")
+        self.set(client, GROUP, "g", "consumer.heartbeat.interval.ms", "50")
+        self.set(client, GROUP, "g", "consumer.session.timeout.ms", "500")
+        self.assertEqual(kafka_groups.ask(client, "ConsumerGroupHeartbeat", 1, "g", uuid.UUID(int=0)), 0)
+        eventually(lambda: found(ask(client, "ListGroups", 4), "group_state") == ["Empty"], timeout_s=20)
