@@ -195,6 +195,8 @@ class Pinned : public Base, public PinnedHook {
     return Base::cleanup(std::move(reason), unit);
   }
   void kill_pinned() final {
+    // On a loop that has stopped a message ends who gets it, and what `on_exit` lets go of may well send one here.
+    if (std::exchange(killed_, true)) return;
     const caf::strong_actor_ptr alive_meanwhile(this->ctrl());
     this->context(&loop_);
     this->quit(caf::make_error(caf::exit_reason::kill));
@@ -215,6 +217,7 @@ class Pinned : public Base, public PinnedHook {
   Timer::State* timers_ = nullptr;
   detail::OpenPromise* promises_ = nullptr;
   bool running_ = false;  ///< inside a handler or `enter`; the loop's thread only
+  bool killed_ = false;
 };
 
 /// Makes an actor on `loop`; its constructor gets (actor_config&, Loop&, arguments...) and runs on the calling thread,

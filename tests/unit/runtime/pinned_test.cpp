@@ -338,6 +338,28 @@ TEST_CASE("Stopping the runtime ends the actors that are left, on their loops") 
   }
 }
 
+TEST_CASE("An actor that gets a message while the stop ends it ends once") {
+  struct Echoing final : Pinned<caf::event_based_actor> {
+    Echoing(caf::actor_config& config, Loop& at, int& count) : Pinned(config, at), exits(count) {}
+    caf::behavior make_behavior() override {
+      return {[](const Begin&) {}};
+    }
+    void on_exit() override {
+      if (++exits == 1) tell_from_outside(caf::actor(this), Begin{});
+    }
+    int& exits;
+  };
+  int exits = 0;
+  Inbox<std::string> events;
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  spawn_on<Echoing>(runtime.loop(0), exits);
+  runtime.loop(0).post([&] { events.put("it waits for messages"); });
+  events.take();
+  runtime.stop();
+  CHECK(exits == 1);
+}
+
 TEST_CASE("A runtime that never started can be stopped") {
   Inbox<std::string> events;
   NodeRuntime runtime(options(2));
