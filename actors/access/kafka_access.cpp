@@ -58,11 +58,12 @@ std::function<bool(std::string_view)> Access::topic_filter() const {
   return [own = rights()](std::string_view said) { return own.decide(Verb::describe, {Kind::topic, said}).allowed; };
 }
 
-std::function<bool(std::string_view)> Access::read_filter() const {
+std::function<ErrorCode(std::string_view)> Access::read_refusals() const {
   if (is_unlimited()) return nullptr;
   return [own = rights()](std::string_view whole) {
     const auto said = name_within(own.principal().tenant, whole);
-    return said && own.decide(Verb::read, {Kind::topic, *said});
+    if (!said) return ErrorCode::unknown_topic_id;
+    return own.decide(Verb::read, {Kind::topic, *said}) ? ErrorCode::none : ErrorCode::topic_authorization_failed;
   };
 }
 

@@ -118,8 +118,9 @@ class Access final : public ConnectionAccess {
   /// Whether a topic, as the client says it, is one that it may describe. Any thread may ask.
   std::function<bool(std::string_view)> topic_filter() const;
 
-  /// Whether it may read a topic, by its whole name. Null when it may read all.
-  std::function<bool(std::string_view)> read_filter() const;
+  /// What it is told when it wants to read a topic that it knows by its id, for the topic's whole name. Null when it
+  /// may read all.
+  std::function<ErrorCode(std::string_view)> read_refusals() const;
 
   OpenTransaction open_transaction(Verb verb, std::string_view id);
   /// For a producer that begins: `done(OpenTransaction)`, when the coordinators' topic is there.

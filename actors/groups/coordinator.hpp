@@ -127,6 +127,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   caf::result<OffsetsCommitted> keep(const KeepShares& request);
   caf::result<OffsetsCommitted> alter_share_offsets(const CommitOffsets& request);
   caf::result<OffsetsDeleted> remove_offsets(const DeleteShareOffsets& request);
+  static bool is_committing(const Shard& shard, const std::string& group);
   void end_shares(const std::string& group);
 
   std::shared_ptr<Commit> begin_commit(const CommitOffsets& request);

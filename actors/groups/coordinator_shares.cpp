@@ -25,8 +25,7 @@ caf::result<RecordsShared> GroupCoordinatorActor::share_records(const ShareRecor
   Shard* shard = shard_of_share_group(request.group, refused.error, false);
   if (!shard) return refused;
   if (request.epoch != ShareRecords::kOpens) return RecordsShared{ErrorCode::share_session_not_found};
-  if (std::ranges::any_of(shard->in_flight, [&](const auto& commit) { return commit->request.group == request.group; }))
-    return RecordsShared{ErrorCode::coordinator_load_in_progress};
+  if (is_committing(*shard, request.group)) return RecordsShared{ErrorCode::coordinator_load_in_progress};
   const ShareActorHandle actor = shares_[request.group] =
       spawn_on<ShareActor>(loop(), services_, request.group, ShareOwner(this), shard->table);
   monitor(actor);
@@ -44,6 +43,10 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::keep(const KeepShares& requ
   else
     commit->fail(ErrorCode::fenced_state_epoch);
   return later;
+}
+
+bool GroupCoordinatorActor::is_committing(const Shard& shard, const std::string& group) {
+  return std::ranges::any_of(shard.in_flight, [&](const auto& commit) { return commit->request.group == group; });
 }
 
 void GroupCoordinatorActor::end_shares(const std::string& group) {

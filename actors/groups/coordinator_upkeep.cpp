@@ -237,7 +237,11 @@ void GroupCoordinatorActor::go_on_sweeping(Shard& shard) {
              return !has_topic(topic, committed) ||
                     has_expired(group, committed, use_of(name, group.has_members, topic), now, retention_ms);
            },
-       .is_in_use = [&](const std::string& name) { return known(name) || shares_.contains(name); }},
+       .is_in_use =
+           [&](const std::string& name) {
+             return known(name) || shares_.contains(name) ||
+                    (shard.table.is_share_group(name) && is_committing(shard, name));
+           }},
       tombstones);
   put(shard, std::move(tombstones));
   if (more) return loop().post(guard([this, &shard] { go_on_sweeping(shard); }));

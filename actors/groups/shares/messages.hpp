@@ -49,8 +49,9 @@ struct ShareRecords {
   std::map<SharedKey, std::vector<VerdictRun>> verdicts;
   RecordsWanted wanted;
   std::int64_t wait_ms = 0;
-  /// By the whole name of a topic. Asked at each read, since a session outlives changes of the rules. Null: any.
-  std::function<bool(std::string_view)> may_read;
+  /// Why a topic, by its whole name, may not be read. Asked at each read, since a session outlives changes of the
+  /// rules. Null: any may.
+  std::function<kafka::ErrorCode(std::string_view)> refusal;
 };
 /// Comes when what the verdicts have changed is durable.
 struct RecordsShared {

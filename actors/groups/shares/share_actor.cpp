@@ -88,7 +88,7 @@ caf::result<RecordsShared> ShareActor::exchange(const ShareRecords& request) {
   exchange->wanted = request.wanted;
   exchange->wanted.records = std::min(request.wanted.records,
                                       std::int64_t{ShareRecords::kMostHeld} - static_cast<std::int64_t>(session->held));
-  exchange->may_read = request.may_read;
+  exchange->refusal = request.refusal;
   exchange->is_due = request.wait_ms <= 0 || request.wanted.is_met();
   if (!exchange->is_due)
     exchange->deadline = after(request.wait_ms, [this, session] {

@@ -59,7 +59,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
     int parts_left = 1;
     std::vector<SharedKey> settled;
     RecordsWanted wanted;
-    std::function<bool(std::string_view)> may_read;
+    std::function<kafka::ErrorCode(std::string_view)> refusal;
     std::vector<SharedKey> served;  ///< back in line when this is answered
     bool is_at_work = false, is_due = false;
     Timer deadline;

@@ -55,10 +55,10 @@ bool ShareActor::look_at(Session& session, const SharedKey& key) {
   Exchange& fetch = *session.fetch;
   const TopicRef topic = ClientTopics(services_.directory).find(key.topic);
   const PartitionPlacement* placement = topic ? topic->partition(PartitionIndex{key.partition}) : nullptr;
-  if (!placement || (fetch.may_read && !fetch.may_read(topic->name))) {
-    fetch.answer.partitions[key].error = placement ? ErrorCode::topic_authorization_failed
-                                         : topic   ? ErrorCode::unknown_topic_or_partition
-                                                   : ErrorCode::unknown_topic_id;
+  ErrorCode error = !topic ? ErrorCode::unknown_topic_id : fetch.refusal ? fetch.refusal(topic->name) : ErrorCode::none;
+  if (error == ErrorCode::none && !placement) error = ErrorCode::unknown_topic_or_partition;
+  if (error != ErrorCode::none) {
+    fetch.answer.partitions[key].error = error;
     fetch.served.push_back(key);
     if (find(key)) stir(key);
     return false;

@@ -97,7 +97,7 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
   void ask_group() {
     wish_.member = request_.member_id->str();
     wish_.epoch = request_.share_session_epoch;
-    if (kFetches) wish_.may_read = session_.access().read_filter();
+    if (kFetches) wish_.refusal = session_.access().read_refusals();
     if (kFetches) session_.begin_share_fetch();
     if (wish_.wait_ms > 0) session_.set_patient(call_);
     session_.ask_coordinator(group_, std::move(wish_), RecordsShared{},

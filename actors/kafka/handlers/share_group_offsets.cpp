@@ -12,6 +12,8 @@ namespace {
 
 /// The coordinator takes them in one handler.
 constexpr std::size_t kMostNamedShares = 2000;
+/// Partitions in an answer: a few bytes name a large group once more.
+constexpr std::size_t kMostDescribedShares = 200'000;
 
 /// One group after the other: its offsets from the coordinator, and for the lag the end of each partition.
 class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWork> {
@@ -35,6 +37,7 @@ class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWor
   using Response = DescribeShareGroupOffsetsResponse;
 
   void describe(OffsetsFetched fetched) {
+    if (things_ > kMostDescribedShares) fetched.error = ErrorCode::invalid_request;
     response_.groups.back().error_code = fetched.error;
     offsets_ = std::move(fetched.offsets);
     next_ = partition_ = 0;

@@ -14,6 +14,9 @@ namespace {
 
 using StreamsDescribed = StreamsGroupDescribeResponse;
 
+/// Topics and members in an answer: a few bytes name a large group once more.
+constexpr std::size_t kMostDescribedOfStreams = 100'000;
+
 StreamsDescribed::Assignment described_tasks(const PartitionSet& partitions, const StreamsTopology& topology) {
   const StreamsTasks tasks = as_tasks(partitions, topology);
   StreamsDescribed::Assignment named;
@@ -81,6 +84,7 @@ struct DescribeStreamsWork {
   security::Rights rights;
   StreamsGroupDescribeRequest request;
   std::vector<StreamsGroupFound> found = {};
+  std::size_t things = 0;
 
   StreamsDescribed response() const {
     StreamsDescribed response;
@@ -101,6 +105,8 @@ void describe_next_streams(Session& session, const std::shared_ptr<DescribeStrea
   session.ask_coordinator(
       session.access().open_group(Verb::describe, work->request.group_ids[work->found.size()].view()),
       DescribeConsumers{{}, GroupKind::streams}, ConsumersDescribed{}, [&session, work](ConsumersDescribed group) {
+        work->things += group.members.size() + (group.topology ? group.topology->topics->size() : 0);
+        if (work->things > kMostDescribedOfStreams) group = {ErrorCode::invalid_request};
         StreamsGroupFound& found = work->found.emplace_back(StreamsGroupFound{std::move(group)});
         if (found.group.topology)
           for (const std::string& name : *found.group.topology->topics) {
