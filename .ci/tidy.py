@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
-ROOMS = ["model", "config", "codecs", "security", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "security", "schemas", "persistence", "runtime", "cluster", "actors", "apps"]
 PROTOCOLS = ["mqtt", "kafka", "amqp"]
 MAX_LINES = 700
 MAX_COLUMNS = 120

@@ -14,11 +14,11 @@
 namespace braid {
 namespace {
 
-constexpr std::size_t max_depth = 32;
-
 /// Receives nlohmann's events; returning false ends the parse with `error`.
 class Builder : public nlohmann::json_sax<nlohmann::json> {
  public:
+  explicit Builder(std::size_t max_depth) : max_depth_(max_depth) {}
+
   Json root;
   std::string error;
 
@@ -65,7 +65,7 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
     return false;
   }
   bool open(Level level) {
-    if (levels_.size() == max_depth) return fail("nested too deeply");
+    if (levels_.size() == max_depth_) return fail("nested too deeply");
     levels_.push_back(std::move(level));
     return true;
   }
@@ -84,6 +84,7 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
 
+  std::size_t max_depth_;
   std::vector<Level> levels_;
 };
 
@@ -183,8 +184,8 @@ std::string_view Json::type_name() const {
   return names[value_.index()];
 }
 
-Result<Json, std::string> parse_json(std::string_view text) {
-  Builder builder;
+Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth) {
+  Builder builder(max_depth);
   if (nlohmann::json::sax_parse(text.begin(), text.end(), &builder)) return std::move(builder.root);
   return Unexpected{builder.error.empty() ? std::string("not valid JSON") : std::move(builder.error)};
 }

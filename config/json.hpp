@@ -60,8 +60,8 @@ class Json {
   Value value_ = nullptr;
 };
 
-/// The error is part of a sentence: "line 1, column 5: ...". Nesting deeper than 32 is refused.
-Result<Json, std::string> parse_json(std::string_view text);
+/// The error is part of a sentence: "line 1, column 5: ...". Deeper nesting is refused.
+Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth = 32);
 
 /// One line, or indented by two. Bytes that are not UTF-8 are replaced.
 std::string to_json(const Json& value, bool indented = false);

@@ -16,6 +16,7 @@ foreach(source ${targets})
     add_test(NAME "fuzz: ${name}" COMMAND ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   endif()
 endforeach()
+target_link_libraries(schemas_fuzz PRIVATE braid_schemas)
 find_package(OpenSSL REQUIRED)
 target_link_libraries(tls_fuzz PRIVATE OpenSSL::SSL)  # it has a client
 

@@ -1,0 +1,224 @@
+// Braid, Apache-2.0.
+//
+// Reads a schema and spells it anew on the way, as Avro's own library for Java does: the attributes in one order, a
+// namespace only where it changes, a primitive without attributes as its bare name.
+#include <algorithm>
+#include <deque>
+
+#include "schemas/avro/avro.hpp"
+
+namespace braid::schemas::avro {
+namespace {
+
+std::optional<Sort> primitive_named(std::string_view name) {
+  const auto end = kSortNames.begin() + static_cast<std::ptrdiff_t>(Sort::record);
+  const auto at = std::find(kSortNames.begin(), end, name);
+  return at == end ? std::nullopt : std::optional(static_cast<Sort>(at - kSortNames.begin()));
+}
+
+/// Letters beyond ASCII pass, as they do in Java.
+void check_name(std::string_view name) {
+  const auto is_letter = [](char c) { return ((c | 32) >= 'a' && (c | 32) <= 'z') || c == '_' || (c & 0x80) != 0; };
+  if (name.empty() || name.size() > kMaxNameBytes || !is_letter(name.front()) ||
+      !std::all_of(name.begin(), name.end(), [&](char c) { return is_letter(c) || (c >= '0' && c <= '9'); }))
+    invalid(in_quotes(name) + " is no name");
+}
+
+std::string full_name(const std::string& name, const std::string& space) {
+  if (name.size() + space.size() > kMaxNameBytes) invalid("the name " + in_quotes(name) + " is too long");
+  if (name.starts_with('.')) return name.substr(1);
+  return space.empty() || name.find('.') != std::string::npos ? name : space + '.' + name;
+}
+
+std::string space_of(const Type& type) {
+  const auto dot = type.name.rfind('.');
+  return dot == std::string::npos ? "" : type.name.substr(0, dot);
+}
+
+template <class T>
+const T& needed(const Json& object, std::string_view name, std::string_view of) {
+  const Json* member = object.find(name);
+  if (!member) invalid(in_quotes(of) + " has no " + in_quotes(name));
+  if constexpr (std::is_same_v<T, Json>) {
+    return *member;
+  } else {
+    if (!member->get<T>())
+      invalid(in_quotes(name) + " of " + in_quotes(of) + " cannot be " + std::string(member->type_name()));
+    return *member->get<T>();
+  }
+}
+
+const std::string& text_of(const Json& item, std::string_view of) {
+  if (!item.get<std::string>())
+    invalid(in_quotes(of) + " has " + std::string(item.type_name()) + " where a name belongs");
+  return *item.get<std::string>();
+}
+
+/// Appends the members of `given` that `spelled` has not and that are not `left_out`.
+void add_the_rest(Json::Object& spelled, const Json& given, std::string_view left_out = "type") {
+  const auto known = static_cast<std::ptrdiff_t>(spelled.size());
+  for (const auto& member : *given.get<Json::Object>())
+    if (member.first != left_out && std::none_of(spelled.begin(), spelled.begin() + known,
+                                                 [&](const auto& there) { return there.first == member.first; }))
+      spelled.push_back(member);
+}
+
+void add_if_given(Json::Object& spelled, const Json& given, const char* name) {
+  if (const Json* member = given.find(name)) spelled.emplace_back(name, *member);
+}
+
+class AvroSchema final : public Schema {
+ public:
+  AvroSchema(std::string_view text, std::span<const Import> imports, Work& work) {
+    for (const Import& import : imports) {
+      read(parse_schema_json(import.text), "", spelled_, work);
+      defined_.clear();
+    }
+    root_ = read(parse_schema_json(text), "", spelled_, work);
+  }
+
+  std::string text() const override { return to_json(spelled_); }
+  std::string normalized(Work&) const override { return to_json(sorted(spelled_)); }
+  Breaks breaks_reading(const Schema& writer, Work& work) const override {
+    return compare(*static_cast<const AvroSchema&>(writer).root_, *root_, work);
+  }
+
+ private:
+  Type& make(Sort sort) {
+    Type& type = types_.emplace_back();
+    type.sort = sort;
+    type.name = kSortNames[static_cast<std::size_t>(sort)];
+    return type;
+  }
+
+  /// `space`: the namespace around it.
+  const Type* read(const Json& given, const std::string& space, Json& spelled, Work& work) {
+    work.spend((given.get<std::string>() ? 10 : 50) + space.size() / 8);
+    if (const auto* name = given.get<std::string>()) return read_name(*name, space, spelled);
+    if (const auto* branches = given.get<Json::Array>()) return read_union(*branches, space, spelled, work);
+    if (!given.get<Json::Object>()) invalid(std::string(given.type_name()) + " is no type");
+    const auto& sort = needed<std::string>(given, "type", given.find("name") ? given.text("name") : "an object");
+    Json::Object members{{"type", sort}};
+    const Type* type = nullptr;
+    if (sort == "record" || sort == "error" || sort == "enum" || sort == "fixed") {
+      type = read_named(given, sort, space, members, work);
+    } else if (sort == "array" || sort == "map") {
+      const char* part = sort == "array" ? "items" : "values";
+      Type& made = make(sort == "array" ? Sort::array : Sort::map);
+      made.parts = {read(needed<Json>(given, part, sort), space, members.emplace_back(part, Json()).second, work)};
+      type = &made;
+    } else {
+      type = read_name(sort, space, members.front().second);
+    }
+    add_the_rest(members, given, type->is_named() ? "namespace" : "type");
+    spelled = members.size() == 1 ? std::move(members.front().second) : Json(std::move(members));
+    return type;
+  }
+
+  const Type* read_name(const std::string& name, const std::string& space, Json& spelled) {
+    spelled = name;
+    if (const auto sort = primitive_named(name)) {
+      const Type*& type = primitives_[static_cast<std::size_t>(*sort)];
+      return type ? type : type = &make(*sort);
+    }
+    auto at = named_.find(full_name(name, space));
+    if (at == named_.end()) at = named_.find(name);
+    if (at == named_.end()) invalid("the type " + in_quotes(name) + " is not defined");
+    const Type& type = *at->second;
+    if (!space.empty() && space_of(type) == space && !primitive_named(type.short_name())) spelled = type.short_name();
+    return &type;
+  }
+
+  const Type* read_union(const Json::Array& branches, const std::string& space, Json& spelled, Work& work) {
+    Type& type = make(Sort::choice);
+    Json::Array items;
+    std::set<std::pair<bool, std::string_view>> names;
+    for (const Json& given : branches) {
+      const Type* branch = type.parts.emplace_back(read(given, space, items.emplace_back(), work));
+      if (branch->sort == Sort::choice) invalid("a union is a branch of a union");
+      if (!names.emplace(branch->is_named(), branch->name).second)
+        invalid("a union has " + in_quotes(branch->name) + " twice");
+    }
+    spelled = std::move(items);
+    return &type;
+  }
+
+  const Type* read_named(const Json& given, const std::string& sort, const std::string& around, Json::Object& spelled,
+                         Work& work) {
+    Type& type = make(sort == "enum" ? Sort::enumeration : sort == "fixed" ? Sort::fixed : Sort::record);
+    const Json* own_space = given.find("namespace");
+    type.name = full_name(needed<std::string>(given, "name", sort),
+                          own_space && own_space->get<std::string>() ? *own_space->get<std::string>() : around);
+    check_name(type.short_name());
+    if (primitive_named(type.name) || type.name.starts_with('.')) invalid(in_quotes(type.name) + " cannot be defined");
+    // Two imports may well bring the same type.
+    if (!defined_.insert(type.name).second) invalid(in_quotes(type.name) + " is defined twice");
+    named_[type.name] = &type;
+    const std::string space = space_of(type);
+    spelled.emplace_back("name", type.short_name());
+    if (space != around) spelled.emplace_back("namespace", space);
+    add_if_given(spelled, given, "doc");
+    for (const Json& alias : given.items("aliases")) {
+      work.spend(space.size());
+      type.aliases.insert(full_name(text_of(alias, type.name), space));
+    }
+    if (type.sort == Sort::record) {
+      Json::Array fields;
+      for (const Json& field : needed<Json::Array>(given, "fields", type.name))
+        fields.push_back(read_field(field, type, space, work));
+      spelled.emplace_back("fields", std::move(fields));
+    } else if (type.sort == Sort::enumeration) {
+      read_symbols(given, type);
+      add_if_given(spelled, given, "symbols");
+      add_if_given(spelled, given, "default");
+    } else {
+      type.size = needed<std::int64_t>(given, "size", type.name);
+      if (type.size < 0) invalid("the size of " + in_quotes(type.name) + " is negative");
+      spelled.emplace_back("size", type.size);
+    }
+    return &type;
+  }
+
+  static void read_symbols(const Json& given, Type& type) {
+    for (const Json& item : needed<Json::Array>(given, "symbols", type.name)) {
+      const std::string& symbol = text_of(item, type.name);
+      check_name(symbol);
+      if (!type.symbols.insert(symbol).second) invalid(in_quotes(type.name) + " has " + in_quotes(symbol) + " twice");
+    }
+    const Json* fallback = given.find("default");
+    type.has_default = fallback && fallback->get<std::string>();
+    if (type.has_default && !type.symbols.contains(*fallback->get<std::string>()))
+      invalid("the default of " + in_quotes(type.name) + " is none of its symbols");
+  }
+
+  Json read_field(const Json& given, Type& record, const std::string& space, Work& work) {
+    Field field;
+    field.name = needed<std::string>(given, "name", "a field");
+    check_name(field.name);
+    if (!record.field_numbers.emplace(field.name, record.fields.size()).second)
+      invalid(in_quotes(record.name) + " has the field " + in_quotes(field.name) + " twice");
+    Json::Object spelled{{"name", field.name}, {"type", Json()}};
+    field.type = read(needed<Json>(given, "type", field.name), space, spelled.back().second, work);
+    field.has_default = given.find("default") != nullptr;
+    for (const Json& alias : given.items("aliases")) field.aliases.insert(text_of(alias, field.name));
+    for (const char* name : {"doc", "default", "order", "aliases"}) add_if_given(spelled, given, name);
+    add_the_rest(spelled, given);
+    record.fields.push_back(std::move(field));
+    return spelled;
+  }
+
+  std::deque<Type> types_;
+  std::array<const Type*, static_cast<std::size_t>(Sort::record)> primitives_{};
+  std::map<std::string, const Type*> named_;
+  std::set<std::string> defined_;  ///< by the text that is being read
+  const Type* root_ = nullptr;
+  Json spelled_;
+};
+
+}  // namespace
+
+std::unique_ptr<Schema> parse(std::string_view text, std::span<const Import> imports, Work& work) {
+  return std::make_unique<AvroSchema>(text, imports, work);
+}
+
+}  // namespace braid::schemas::avro
