@@ -15,6 +15,8 @@ inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 /// Made when the first transactional producer comes; clients see it too.
 inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
 inline constexpr std::string_view kAuditTopic = "__audit";  ///< clients see it too; see actors/door/audit.hpp
+/// Clients see it, and may make it before the broker does, to bring their schemas along (actors/registry/).
+inline constexpr std::string_view kSchemasTopic = "_schemas";
 inline constexpr std::string_view kRetainedTopic = "__retained";
 inline constexpr std::string_view kSpillTopic = "__spill";  ///< lent to queues, see actors/log/spill/partition_pool.hpp
 inline constexpr std::string_view kQueuesTopic = "__queues";      ///< one partition per shard

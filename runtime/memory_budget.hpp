@@ -41,8 +41,8 @@ namespace braid {
 
 class Loop;
 
-enum class MemoryOf : std::uint8_t { topics, retained_messages, queues, offsets, transactions };
-inline constexpr std::size_t kKindsOfDefined = 5;
+enum class MemoryOf : std::uint8_t { topics, retained_messages, queues, offsets, transactions, schemas };
+inline constexpr std::size_t kKindsOfDefined = 6;
 
 class MemoryBudget {
  public:

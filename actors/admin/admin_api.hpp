@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "actors/log/health/report.hpp"
+#include "actors/registry/registry.hpp"
 #include "config/json.hpp"
 #include "config/topic_settings.hpp"
 #include "model/errors.hpp"
@@ -135,6 +136,7 @@ class AdminApi {
   virtual Json list_settings() = 0;
   /// All or none. Log-in is not turned on without an administrator.
   virtual void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) = 0;
+  virtual void ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) = 0;
 
   virtual void probe(Probe probe, std::function<void(const HealthReport&)> reply) = 0;
   /// Takes note of all damage that is known; how much that was.

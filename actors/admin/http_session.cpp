@@ -189,14 +189,27 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
       return refused(411, "length_required", "the request has no length");
     if (!head.has_body) return {};
-    const auto type = head.field("content-type");
-    if (type.substr(0, type.find(';')) != "application/json" || !head.field("content-encoding").empty())
+    if (!is_json(head.field("content-type")) || !head.field("content-encoding").empty())
       return refused(415, "wrong_content_type", "the content type has to be application/json, uncompressed");
     if (head.length.value_or(0) > most_body_bytes())
       return refused(413, "too_large", "the body is longer than " + std::to_string(most_body_bytes()) + " bytes");
     if (head.length.value_or(most_body_bytes()) > AdminRoute::kUsualBodyBytes && services_.budget.exceeded())
       return overloaded();
     return {};
+  }
+
+  bool is_json(std::string_view type) const {
+    type = type.substr(0, type.find(';'));
+    return type == "application/json" ||
+           (is_registry_path(path_) && (type == kRegistryType || type == "application/vnd.schemaregistry+json" ||
+                                        type == "application/octet-stream"));
+  }
+
+  /// Audits what is refused, and what is allowed to change something.
+  bool allows(Verb verb, const Resource& resource) {
+    if (caller_.allow(verb, resource)) return true;
+    respond(denied(verb, resource));
+    return false;
   }
 
   AdminResponse denied(Verb verb, const Resource& resource) const {
@@ -225,11 +238,11 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void finish_request() {
     enter_phase(Phase::answering, port_.answer_ms);
     stream().pause_reading();
-    const std::size_t bytes = kTreeBytesPerByte * parser_.body().size();
+    body_bytes_ = kTreeBytesPerByte * parser_.body().size();
     count_body(0);
-    if (parser_.body().size() > AdminRoute::kUsualBodyBytes && !services_.budget.has_room_for(bytes))
+    if (parser_.body().size() > AdminRoute::kUsualBodyBytes && !services_.budget.has_room_for(body_bytes_))
       refusal_ = overloaded();
-    memory_.set(bytes);
+    memory_.set(body_bytes_);
     if (refusal_) return respond(std::move(*refusal_));
     auto query = parse_query(query_);
     if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not in percent form"));
@@ -260,9 +273,11 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     // Of the cluster once more: a body may take its time.
     if (need.of >= Need::Of::cluster) {
       const std::string name = route_.names.empty() ? body->text("name") : route_.names.front();
-      const Resource resource = need.of == Need::Of::topic ? Resource{Kind::topic, name} : kCluster;
-      if (!caller_.allow(need.verb, resource)) return respond(denied(need.verb, resource));
-      if (need.verb == Verb::alter) caller_.note_change(parser_.head().method + ' ' + path_);
+      const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
+      if (!allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic})) return;
+      if (need.verb == Verb::alter ||
+          (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write))
+        caller_.note_change(parser_.head().method + ' ' + path_);
     }
     const AdminRequest request{.names = std::move(route_.names),
                                .query = std::move(query_values_),
@@ -274,12 +289,17 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
                                }),
                                .iterations = services_.settings.security.scram_iterations,
                                .caller = &caller_,
-                               .session = session_};
+                               .session = session_,
+                               .body_bytes = body_bytes_};
     if (need.of == Need::Of::cluster && !request.accounts) return respond(denied(Verb::describe, kCluster));
-    route_.route->answer(port_.api, request, guard([this, number = answers_](AdminResponse response) {
-                           // It may come behind the answer that its time was up.
-                           if (number == answers_) respond(std::move(response));
-                         }));
+    route_.route->answer(
+        port_.api, request, guard([this, number = answers_](AdminResponse response) {
+          // It may come behind the answer that its time was up.
+          if (number != answers_) return;
+          const auto& denial = response.denial;
+          if (!denial || allows(denial->verb, denial->topic ? Resource{Kind::topic, *denial->topic} : kCluster))
+            respond(std::move(response));
+        }));
   }
 
   using AccountsRoute = std::function<AdminResponse(security::Accounts&)>;
@@ -301,6 +321,10 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void respond(AdminResponse response) {
     ++answers_;
     memory_.set(0);
+    if (const auto accepted = parser_.head().field("accept");
+        response.text_type == kRegistryType && accepted.find("application/json") != std::string_view::npos &&
+        accepted.find(kRegistryType) == std::string_view::npos)
+      response.text_type = "application/json";
     if (!response.make_body && is_soon_written(response.body)) return send(http_response(response, framing(true)));
     auto answer = std::make_shared<AdminResponse>(std::move(response));
     auto chunks = std::make_shared<std::vector<Bytes>>();
@@ -382,6 +406,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   // Of the request that is under way.
   std::string path_, query_, session_;
+  std::size_t body_bytes_ = 0;  ///< of its tree
   FoundRoute route_{};
   std::optional<AdminResponse> refusal_;
   std::map<std::string, std::string> query_values_;

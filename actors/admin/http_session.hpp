@@ -6,8 +6,9 @@
 //
 // Nobody holds the port: a request has its time, grows as its body comes, and what is kept of it counts against the
 // node's budget; JSON that takes long to read or to write is read and written beside the loop. A web page in a browser
-// on this machine can reach the port too, so a body needs the content type application/json, for which browsers ask
-// leave, and while only loopback is bound the Host has to be an address or localhost (DNS rebinding).
+// on this machine can reach the port too, so a body needs the content type application/json or one of the Schema
+// Registry, for which browsers ask leave, and while only loopback is bound the Host has to be an address or localhost
+// (DNS rebinding).
 //
 // Each request logs in for itself, between its head and its body.
 #pragma once

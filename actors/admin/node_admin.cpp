@@ -258,6 +258,17 @@ void NodeAdmin::change_settings(const SettingEdits& edits, bool has_administrato
   });
 }
 
+void NodeAdmin::ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) {
+  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
+  as_agent([&](AdminAgent* self) {
+    ask(
+        self, registry_, std::move(request), [reply](const RegistryAnswered& answered) { reply(answered); },
+        [reply](caf::error) {
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+        });
+  });
+}
+
 void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> reply) {
   // No other loop is asked: it may be the one that does not turn.
   HealthReport report = services_.health->report(probe, services_.loop.now_ms());

@@ -13,9 +13,10 @@ class AdminAgent;
 
 class NodeAdmin : public AdminApi {
  public:
-  /// The services of all loops and the one whose connections ask; they outlive this.
-  NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings)
-      : all_(all), services_(own), own_settings_(own_settings) {}
+  /// The services of all loops and the one whose connections ask; they outlive this. A node without data has no
+  /// `registry`.
+  NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings, SchemaRegistry registry)
+      : all_(all), services_(own), own_settings_(own_settings), registry_(std::move(registry)) {}
 
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override;
   void delete_topic(const std::string& name, AdminReply<std::monostate> reply) override;
@@ -39,6 +40,7 @@ class NodeAdmin : public AdminApi {
   void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) override;
   Json list_settings() override;
   void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) override;
+  void ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) override;
   void probe(Probe probe, std::function<void(const HealthReport&)> reply) override;
   void accept_damage(AdminReply<std::size_t> reply) override;
   void metrics(AdminReply<std::string> reply) override;
@@ -57,6 +59,7 @@ class NodeAdmin : public AdminApi {
   const std::vector<Services*> all_;
   Services& services_;
   const Settings& own_settings_;  ///< as the node was started with
+  SchemaRegistry registry_;
   caf::actor agent_;
 };
 

@@ -38,9 +38,9 @@ bool is_about_this_node(std::span<const AdminRoute> table) {
          table.data() == member_routes().data();
 }
 
-std::array<std::span<const AdminRoute>, 8> tables() {
-  return {health_routes(), node_routes(),    member_routes(),   cluster_routes(),
-          topic_routes(),  account_routes(), rabbitmq_routes(), rabbitmq_account_routes()};
+std::array<std::span<const AdminRoute>, 9> tables() {
+  return {health_routes(),  node_routes(),     member_routes(),           cluster_routes(), topic_routes(),
+          account_routes(), rabbitmq_routes(), rabbitmq_account_routes(), schema_routes()};
 }
 
 /// Takes the first part of a path off its front.
@@ -72,6 +72,7 @@ bool is_rabbitmq_path(std::string_view path) {
 
 AdminResponse no_such_path(std::string_view path) {
   if (is_rabbitmq_path(path)) return rabbitmq_error(404, "Object Not Found", "Not Found");
+  if (is_registry_path(path)) return registry_error(404, "HTTP 404 Not Found");
   std::string known;
   for (const auto table : tables())
     for (const AdminRoute& route : table)
@@ -90,6 +91,7 @@ AdminResponse wrong_method(std::string_view path, std::string allow) {
 
 FoundRoute find_route(std::string_view method, std::string_view path) {
   if (method == "HEAD") method = "GET";
+  if (is_registry_path(path) && path.ends_with('/')) path.remove_suffix(1);
   std::string allow;
   for (const auto table : tables())
     for (const AdminRoute& route : table) {
@@ -172,6 +174,7 @@ AdminResponse rabbitmq_error(const AdminError& error) {
 }
 
 AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message) {
+  if (is_registry_path(path)) return registry_error(status, std::move(message));
   return is_rabbitmq_path(path) ? rabbitmq_error(status, code, std::move(message))
                                 : error_response(status, code, std::move(message));
 }

@@ -28,7 +28,8 @@ struct AdminResponse {
   std::string_view text_type = {};
   /// Makes `body` or `text` where that takes long: runs on another thread, and must own what it touches.
   std::function<void(AdminResponse&)> make_body = {};
-  std::optional<std::string> session = {};  ///< the secret for a cookie; an empty one takes the cookie back
+  std::optional<std::string> session = {};     ///< the secret for a cookie; an empty one takes the cookie back
+  std::optional<schemas::Denial> denial = {};  ///< that the route has found, for the session to audit and to word
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
@@ -52,6 +53,7 @@ struct AdminRequest {
   std::uint32_t iterations = 0;  ///< for new passwords
   Caller* caller = nullptr;      ///< until the route returns
   std::string session = {};      ///< that it came with
+  std::size_t body_bytes = 0;    ///< of memory
 };
 
 /// What the session checks before a route is called.
@@ -60,7 +62,8 @@ struct Need {
     nothing,
     login,
     cluster,
-    topic,  ///< that the path names, or else the body
+    topic,    ///< that the path names, or else the body
+    subject,  ///< of the Schema Registry, that the path names: the topic that it is of
   };
   Of of;
   Verb verb = Verb::all;
@@ -89,6 +92,7 @@ std::span<const AdminRoute> topic_routes();
 std::span<const AdminRoute> rabbitmq_routes();
 std::span<const AdminRoute> account_routes();
 std::span<const AdminRoute> rabbitmq_account_routes();
+std::span<const AdminRoute> schema_routes();
 
 struct FoundRoute {
   const AdminRoute* route;  ///< null: there is none, and `refusal` says why
@@ -108,7 +112,11 @@ AdminResponse error_response(const AdminError& error);
 /// As RabbitMQ's management API words it: {"error": ..., "reason": ...}.
 AdminResponse rabbitmq_error(int status, std::string_view error, std::string reason);
 AdminResponse rabbitmq_error(const AdminError& error);
-/// The one or the other, as clients of the path expect it.
+/// As Confluent's Schema Registry words it: {"error_code": ..., "message": ...}.
+AdminResponse registry_error(int status, std::string message);
+bool is_registry_path(std::string_view path);
+inline constexpr std::string_view kRegistryType = "application/vnd.schemaregistry.v1+json";
+/// One of the three, as clients of the path expect it.
 AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message);
 
 /// Kafka's form of a topic id: 16 bytes in base64url, without padding.

@@ -333,8 +333,10 @@ Result<NodeAddresses, std::string> Node::listen(
 void Node::open_admin_ports() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
+  const SchemaRegistry registry = has_data() ? spawn_schema_registry(*all.front()) : SchemaRegistry();
+  if (registry) guard_against_failure("the schema registry", registry);
   for (Services* services : all) {
-    admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
+    admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_, registry));
     AdminPort port{*admins_.back()};
     port.local_only = is_loopback(settings_.http.bind);
     if (settings_.mqtt.enabled && has_data())

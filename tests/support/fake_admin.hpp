@@ -91,6 +91,9 @@ class FakeAdmin final : public AdminApi {
     definitions = *all;
     reply(definitions.find("parameters") ? std::vector<std::string>{"parameters"} : std::vector<std::string>{});
   }
+  void ask_registry(AskRegistry, AdminReply<RegistryAnswered> reply) override {
+    reply(Unexpected{AdminError{Errc::not_leader, "another node has the schemas"}});
+  }
   void probe(Probe probe, std::function<void(const HealthReport&)> reply) override {
     const std::scoped_lock lock(mutex);
     ++health_asked;

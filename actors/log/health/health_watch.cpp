@@ -19,6 +19,7 @@ constexpr std::int64_t kLookMs = 1000;
 std::string_view loss_of(std::string_view topic) {
   if (topic == kOffsetsTopic) return "committed offsets of consumer groups may be older than they were, or missing";
   if (topic == kTransactionsTopic) return "transactions may hang or end otherwise than their producers were told";
+  if (topic == kSchemasTopic) return "schemas may be missing, and the ids of the newest be given to others";
   if (topic == kRetainedTopic) return "retained messages may be older than they were, or missing";
   if (topic == kQueuesTopic) return "acknowledged messages of queues may come again, and queues may be missing";
   if (topic == kSessionsTopic)

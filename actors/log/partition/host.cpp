@@ -214,8 +214,8 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   if (expiring_producers_)
     journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms);
   const auto& settings = place->topic->settings;
-  // State in the broker's own topics goes by snapshots, never by age.
-  if (place->topic->internal && place->topic->name != kAuditTopic) return;
+  // State in the broker's own topics goes by snapshots, never by age; these two are kept as their settings say.
+  if (place->topic->internal && place->topic->name != kAuditTopic && place->topic->name != kSchemasTopic) return;
   if (settings.compacts()) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
   if (TransactionIndex* transactions = journal.transactions(partition)) {
     transactions->forget_before(journal.state(partition).log_start);

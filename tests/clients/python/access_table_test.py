@@ -293,8 +293,13 @@ class AccessTableTest(SecuredCase):
 
         def attempt(request, name, user, tls):
             method, path = request.replace("*", name).split()
+            if request in ("GET /subjects", "GET /schemas") or request.startswith(("GET /schemas/ids", "GET /schemas/guids")):
+                made = self.admin("POST", f"/subjects/{name}-value/versions", {"schema": json.dumps({"type": "int", "of": name})})
+                path = path.replace(name, made["guid"] if "guids" in path else str(made["id"]))
             status, answer = self.http(method, path, {"name": name} if method[0] == "P" else None, basic(user) if user else {},
                                        tls and self.encrypted)
+            if request.startswith(("GET /subjects", "GET /schemas")) and "types" not in path and name not in path and status in (200, 404):
+                return DONE if status == 200 and name in str(answer) else DENIED
             if request == "GET /api/v1/topics" and status == 200:
                 return {(): DENIED, (name,): DONE}[tuple(each["name"] for each in answer["topics"])]
             return {401: OUTSIDE, 403: DENIED}.get(status, DONE if status < 500 else answer)

@@ -125,7 +125,8 @@ TEST_CASE("admin: paths and methods that do not exist are told apart") {
         "404 not_found: there is no such path; there are /livez, /readyz, /healthz, /metrics, /metrics/detail, "
         "/api/v1/cluster, /api/v1/nodes, /api/v1/settings, "
         "/api/v1/topics, /api/v1/users, /api/v1/rules, /api/v1/mosquitto, /api/vhosts, /api/definitions, "
-        "/api/policies, /api/operator-policies, /api/whoami, /api/users, /api/permissions, /api/topic-permissions");
+        "/api/policies, /api/operator-policies, /api/whoami, /api/users, /api/permissions, /api/topic-permissions, "
+        "/subjects, /schemas, /schemas/types, /contexts, /config, /mode");
   CHECK(admin.request("GET", "/api/v1/topicsx").status == 404);
   CHECK(admin.request("PUT", "/api/v1/topics").status == 405);
   CHECK(admin.request("PUT", "/api/v1/topics").allow == "GET, POST");
