@@ -73,6 +73,8 @@ foreach(part answers operators)
   braid_python_suite("kafka ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES kafka_${part}_test)
 endforeach()
+braid_python_suite("schema registry" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES schema_registry_test)
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)
