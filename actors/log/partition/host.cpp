@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/partition/host.hpp"
 
+#include <algorithm>
+
 #include "actors/log/partition/partition.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
@@ -13,6 +15,12 @@ constexpr std::int64_t kExpireProducersEveryMs = 60000;
 /// Of live data that moves out of files that are mostly dead, in each sweep.
 constexpr std::uint64_t kMoveBytes = 64u << 20;
 constexpr std::int64_t kCountMemoryEveryMs = 1000;
+constexpr std::uint64_t kActorBytes = 4096;  ///< of an idle partition, with the handles of it
+constexpr std::size_t kLeastAwake = 64;
+/// Of partitions that one handler tells or asks something. CAF searches through all of an actor's open requests for
+/// each answer, so it must never have many.
+constexpr std::size_t kToldAtOnce = 250;
+constexpr std::int64_t kWakeReadersAfterMs = 30000, kWakeReadersEveryMs = 100;
 }  // namespace
 
 PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, LogServices& services)
@@ -36,7 +44,8 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   sync_regularly();
   count_memory_regularly();
   checkpoint_regularly();
-  services_.drain_partitions = guard([this](std::function<void()> drained) { drain(std::move(drained)); });
+  services_.drain_partitions =
+      guard([this](std::function<void()> drained) { drain(PartitionId{0}, std::move(drained)); });
   sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
   return {
       [this](const OpenPartition& request) { return open(request.partition); },
@@ -65,10 +74,16 @@ PartitionOpened PartitionHostActor::start(PartitionId partition) {
   const auto& placement = *place->topic->partition(place->index);
   if (!services_.has(placement.shard)) return {Errc::not_leader, {}};
   services_.log_of(placement.shard).create(partition);
-  auto actor = spawn_on<Partition>(loop(), services_, PartitionHost(this), place->topic, place->index);
+  const bool guest = active_.size() - guests_ >=
+                     std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes);
+  // One that stays takes nobody over: a reader that has gone would keep it awake for good.
+  if (!guest) wake(resting_readers_->take(partition));
+  auto actor = spawn_on<Partition>(loop(), services_, PartitionHost(this), place->topic, place->index,
+                                   guest ? resting_readers_ : nullptr);
+  guests_ += guest ? 1 : 0;
   monitor(actor);
   by_actor_.emplace(actor.id(), partition);
-  active_.insert_or_assign(partition, Entry{actor, false, {}});
+  active_.insert_or_assign(partition, Entry{actor, guest, false, {}});
   return {Errc::none, actor};
 }
 
@@ -87,14 +102,40 @@ void PartitionHostActor::rest(PartitionId partition) {
   auto at = active_.find(partition);
   if (at == active_.end() || at->second.resting) return;
   at->second.resting = true;
-  auto actor = at->second.actor;
+  if (to_rest_.empty()) loop().post(guard([this] { rest_together(std::exchange(to_rest_, {})); }));
+  to_rest_.push_back(partition);
+  if (to_rest_.size() * services_.hosts.size() >= kToldAtOnce) rest_together(std::exchange(to_rest_, {}));
+}
+
+void PartitionHostActor::rest_together(const std::vector<PartitionId>& partitions) {
+  if (partitions.empty()) return;
+  auto actors = std::make_shared<std::vector<PartitionActor>>();
+  for (const PartitionId partition : partitions)
+    if (auto at = active_.find(partition); at != active_.end() && at->second.resting)
+      actors->push_back(at->second.actor);
   auto left = std::make_shared<std::size_t>(services_.hosts.size());
-  auto let_go = [this, actor, left] {
-    if (--*left == 0) send(actor, Rest{});
+  auto let_go = [this, actors, left] {
+    if (--*left == 0)
+      for (const auto& actor : *actors) send(actor, Rest{});
   };
-  for (auto& host : services_.hosts)
-    request(host, caf::infinite, ForgetPartition{partition})
+  // The answer about the last one speaks for all.
+  for (auto& host : services_.hosts) {
+    for (std::size_t i = 0; i + 1 < partitions.size(); ++i) tell_from_outside(host, ForgetPartition{partitions[i]});
+    request(host, caf::infinite, ForgetPartition{partitions.back()})
         .then([let_go](const PartitionForgotten&) { let_go(); }, [let_go](caf::error&) { let_go(); });
+  }
+}
+
+void PartitionHostActor::wake(const std::vector<ParkedReader>& readers) {
+  for (const ParkedReader& reader : readers) send(reader.target, Wake{reader.token});
+}
+
+void PartitionHostActor::wake_old_readers() {
+  if (resting_readers_->empty() || readers_timer_.running()) return;
+  readers_timer_ = after(kWakeReadersEveryMs, [this] {
+    wake(resting_readers_->take_old(loop().now_ms() - kWakeReadersAfterMs, 4 * kToldAtOnce));
+    wake_old_readers();
+  });
 }
 
 void PartitionHostActor::ended(const caf::down_msg& down) {
@@ -109,9 +150,13 @@ void PartitionHostActor::ended(const caf::down_msg& down) {
                partition.value, caf::to_string(down.reason));
   auto waiting = std::move(at->second.waiting);
   if (at->second.drop_from) at->second.drop_from->drop(partition, [](Errc) {});
+  if (at->second.drop_from) wake(resting_readers_->take(partition));
+  // One that was told to rest is forgotten everywhere.
+  if (!at->second.resting || down.reason != caf::exit_reason::normal)
+    for (auto& host : services_.hosts) tell_from_outside(host, ForgetPartition{partition});
+  guests_ -= at->second.guest ? 1 : 0;
   active_.erase(at);
-  for (auto& host : services_.hosts)
-    request(host, caf::infinite, ForgetPartition{partition}).then([](const PartitionForgotten&) {}, [](caf::error&) {});
+  wake_old_readers();
   if (waiting.empty()) return;
   const auto opened = start(partition);
   for (auto& promise : waiting) promise.deliver(opened);
@@ -123,6 +168,7 @@ void PartitionHostActor::topics_changed(const DirectoryChange& change) {
       services_.partitions.forget(placement.id);
       compactor_.forget(placement.id);
       if (!services_.has(placement.shard)) continue;
+      wake(resting_readers_->take(placement.id));  // they ask again, and learn that the topic is gone
       auto& shard = services_.log_of(placement.shard);
       if (auto at = active_.find(placement.id); at != active_.end()) {
         at->second.drop_from = &shard;
@@ -137,16 +183,21 @@ void PartitionHostActor::topics_changed(const DirectoryChange& change) {
       if (auto at = active_.find(placement.id); at != active_.end()) send(at->second.actor, TopicChanged{topic});
 }
 
-void PartitionHostActor::drain(std::function<void()> drained) {
+void PartitionHostActor::drain(PartitionId first, std::function<void()> drained) {
   // Appends already sent are in the mailboxes before this question; each partition answers it behind them.
-  auto left = std::make_shared<std::size_t>(active_.size() + 1);
-  auto one_less = [drained = std::move(drained), left] {
-    if (--*left == 0) drained();
+  std::vector<PartitionActor> actors;
+  for (auto at = active_.lower_bound(first); at != active_.end() && actors.size() < kToldAtOnce; ++at) {
+    actors.push_back(at->second.actor);
+    first = PartitionId{at->first.value + 1};
+  }
+  if (actors.empty()) return drained();
+  auto left = std::make_shared<std::size_t>(actors.size());
+  auto one_less = [this, first, drained = std::move(drained), left] {
+    if (--*left == 0) drain(first, drained);
   };
-  for (auto& [id, entry] : active_)
-    request(entry.actor, caf::infinite, DrainPartitions{})
+  for (const auto& actor : actors)
+    request(actor, caf::infinite, DrainPartitions{})
         .then([one_less](const PartitionsDrained&) { one_less(); }, [one_less](caf::error&) { one_less(); });
-  one_less();
 }
 
 void PartitionHostActor::sync_regularly() {
@@ -158,7 +209,7 @@ void PartitionHostActor::sync_regularly() {
 
 void PartitionHostActor::count_memory_regularly() {
   memory_timer_ = after(kCountMemoryEveryMs, [this] {
-    std::uint64_t bytes = 0;
+    std::uint64_t bytes = active_.size() * kActorBytes + resting_readers_->memory_bytes();
     for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
     journal_memory_.set(bytes);
     count_memory_regularly();

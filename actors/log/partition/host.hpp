@@ -4,17 +4,21 @@
 // a failure, ends it when its topic is deleted; and sweeps through all of them, resting ones too, for retention and
 // compaction. A million partitions thus cost rows in the journal's table, not mailboxes.
 //
+// An actor takes some kilobytes, so those that stay while they are idle have a sixteenth of the memory budget. Who is
+// started beyond that is a guest, and rests at once when its work is done.
+//
 // Going to rest takes one round: every loop forgets the handle, then the actor is told to end. Messages sent before a
 // loop let go are in the actor's mailbox by then, so nothing is lost and nothing overtakes.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "actors/log/partition/compactor.hpp"
 #include "actors/log/partition/interface.hpp"
+#include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/services.hpp"
 #include "runtime/pinned.hpp"
 
@@ -28,6 +32,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void on_exit() override {
     active_.clear();
     by_actor_.clear();
+    *resting_readers_ = {};
     Pinned::on_exit();
   }
 
@@ -37,6 +42,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
  private:
   struct Entry {
     PartitionActor actor;
+    bool guest = false;
     bool resting = false;                           ///< told to rest, or about to be
     std::vector<Promise<PartitionOpened>> waiting;  ///< came while it rests: opened anew when it has ended
     /// Set when its topic was deleted: this shard forgets it when the actor has ended. Before, an append on its way
@@ -51,10 +57,14 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   caf::result<PartitionOpened> open(PartitionId partition);
   PartitionOpened start(PartitionId partition);
   void rest(PartitionId partition);
+  void rest_together(const std::vector<PartitionId>& partitions);
+  void wake(const std::vector<ParkedReader>& readers);
+  void wake_old_readers();
   LogsMeasured measure(const MeasureLogs& request) const;
   void ended(const caf::down_msg& down);
   void topics_changed(const DirectoryChange& change);
-  void drain(std::function<void()> drained);
+  /// Those from `first` on.
+  void drain(PartitionId first, std::function<void()> drained);
   /// These call themselves again every so often. What `os` topics have written is synced.
   void count_memory_regularly();
   void sync_regularly();
@@ -66,13 +76,17 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void report_removed();
 
   LogServices& services_;
-  BudgetShare journal_memory_;  ///< of this loop's: recent batches, those in memory alone, indexes
+  BudgetShare journal_memory_;  ///< of this loop's: recent batches, those in memory alone, indexes; and of the actors
   /// What the logs know of transactions, as of the last sweep, and of the current one so far.
   DefinedMemory transactions_memory_{services_.budget, MemoryOf::transactions};
   std::uint64_t swept_transaction_bytes_ = 0;
-  std::unordered_map<PartitionId, Entry> active_;
-  std::unordered_map<caf::actor_id, PartitionId> by_actor_;
-  Timer sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
+  // Trees: a hash table of a hundred thousand stops the loop when it grows.
+  std::map<PartitionId, Entry> active_;
+  std::map<caf::actor_id, PartitionId> by_actor_;
+  std::size_t guests_ = 0;            ///< among them
+  std::vector<PartitionId> to_rest_;  ///< have asked for it in this turn
+  const std::shared_ptr<ReadersOfResting> resting_readers_ = std::make_shared<ReadersOfResting>();
+  Timer readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
   Compactor compactor_;
   std::size_t sweeping_journal_ = 0;        ///< where the current sweep is
   std::uint32_t sweeping_cursor_ = 0;       ///< in that journal

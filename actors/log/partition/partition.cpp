@@ -9,20 +9,29 @@
 
 namespace braid {
 
+namespace {
+constexpr std::int64_t kGuestIdleMs = 20;
+}
+
 Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
-                     PartitionIndex index)
+                     PartitionIndex index, std::shared_ptr<ReadersOfResting> guest_of)
     : Pinned(config, loop),
       services_(services),
       log_(services.log_of(topic->partition(index)->shard)),
       host_(std::move(host)),
+      guest_of_(std::move(guest_of)),
       topic_(std::move(topic)),
       placement_(*topic_->partition(index)),
       epoch_(services.leader_epoch(placement_)),
-      high_watermark_(log_.committed_end(placement_.id)) {}
+      high_watermark_(log_.committed_end(placement_.id)) {
+  if (guest_of_)
+    for (const ParkedReader& reader : guest_of_->take(placement_.id)) parked_.emplace(reader.target.id(), reader);
+}
 
 Partition::behavior_type Partition::make_behavior() {
   watch_idleness();
   find_first_unstable();
+  wake_readers();  // of those that it took over: the end that they waited at may not be this one's
   return {
       [this](const AppendBatch& request) { return append(request); },
       [this](const ReadBatches& request) { return read(request); },
@@ -326,18 +335,23 @@ void Partition::removed() {
 
 void Partition::rest() {
   // Whoever had the handle has let go of it before Rest was sent, so nothing new comes. What came before it is finished
-  // first; parked readers ask again, and the host starts the partition anew for them when this actor has ended.
-  for (auto& [id, parked] : parked_) send(parked.target, Wake{parked.token});
-  parked_.clear();
-  if (pending_.empty() && reading_ == 0 && at_keeper_ == 0 && storing_.empty()) return quit();
-  idle_timer_ = after(5, [this] { rest(); });
+  // first; parked readers ask again, and the host starts the partition anew for them when this actor has ended. Those
+  // of a guest would do so without end.
+  if (!guest_of_)
+    for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
+  if (!pending_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty()) {
+    idle_timer_ = after(5, [this] { rest(); });
+    return;
+  }
+  for (auto& [id, parked] : std::exchange(parked_, {})) guest_of_->keep(placement_.id, std::move(parked));
+  quit();
 }
 
 void Partition::watch_idleness() {
   uses_at_last_look_ = uses_;
-  idle_timer_ = after(services_.settings.storage.idle_partition_timeout_ms, [this] {
-    const bool idle =
-        uses_ == uses_at_last_look_ && pending_.empty() && parked_.empty() && reading_ == 0 && storing_.empty();
+  idle_timer_ = after(guest_of_ ? kGuestIdleMs : services_.settings.storage.idle_partition_timeout_ms, [this] {
+    const bool idle = uses_ == uses_at_last_look_ && pending_.empty() && (parked_.empty() || guest_of_) &&
+                      reading_ == 0 && storing_.empty();
     if (idle)
       send(host_, PartitionIdle{placement_.id});
     else

@@ -15,6 +15,7 @@
 #include <unordered_map>
 
 #include "actors/log/partition/interface.hpp"
+#include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/services.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
@@ -23,8 +24,10 @@ namespace braid {
 
 class Partition : public Pinned<PartitionActor::base> {
  public:
+  /// With `guest_of` there is no room for it to stay: it rests as soon as nothing is under way, and leaves its parked
+  /// readers there.
   Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
-            PartitionIndex index);
+            PartitionIndex index, std::shared_ptr<ReadersOfResting> guest_of);
 
   const char* name() const override { return "partition"; }
 
@@ -49,12 +52,6 @@ class Partition : public Pinned<PartitionActor::base> {
     Appended answer;
     std::int64_t missing = 0;  ///< answers of routers
     bool routed = false;       ///< it is known how many there are
-  };
-  struct Parked {
-    WakeTarget target;
-    std::uint64_t token = 0;
-    Offset from;
-    bool committed_only = false;
   };
 
   caf::result<Appended> append(const AppendBatch& request);
@@ -117,15 +114,16 @@ class Partition : public Pinned<PartitionActor::base> {
   LogServices& services_;
   ShardLog& log_;
   PartitionHost host_;
+  const std::shared_ptr<ReadersOfResting> guest_of_;
   TopicRef topic_;
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
   Offset high_watermark_;
   std::optional<Offset> first_unstable_;  ///< as the log has it
   std::deque<Pending> pending_;
-  std::uint64_t appends_ = 0;                         ///< given to the journal so far
-  std::vector<Promise<PartitionsDrained>> drained_;   ///< want to know when nothing is pending
-  std::unordered_map<std::uint64_t, Parked> parked_;  ///< by the target's actor id
+  std::uint64_t appends_ = 0;                               ///< given to the journal so far
+  std::vector<Promise<PartitionsDrained>> drained_;         ///< want to know when nothing is pending
+  std::unordered_map<std::uint64_t, ParkedReader> parked_;  ///< by the target's actor id
   std::uint64_t uses_ = 0;  ///< messages handled; tells whether somebody came since the last look
   std::uint64_t uses_at_last_look_ = 0;
   Timer idle_timer_;

@@ -94,8 +94,8 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
 }
 
 void Partition::park(const ReadBatches& request) {
-  parked_.insert_or_assign(request.park.id(),
-                           Parked{request.park, request.token, request.from, request.committed_only});
+  parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from,
+                                                           request.committed_only, loop().now_ms()});
 }
 
 void Partition::wake_readers() {
