@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <unordered_set>
 #include <utility>
 
 namespace braid {
@@ -25,7 +26,8 @@ Router::behavior_type Router::make_behavior() {
       },
       [this](const ForgetSession& request) { forget(request); },
       [this](const Rebind& request) {
-        return in_order<Rebound>(request, [this](const Rebind& change) { return rebind(change); });
+        return in_order<Rebound>(
+            request, [this](const Rebind& change) { return rebind(change); }, true);
       },
       [this](const MemberBusy& told) {
         if (const auto slot = slot_of(told.session); slot != nobody) subscribers_[slot].busy = told.busy;
@@ -34,7 +36,7 @@ Router::behavior_type Router::make_behavior() {
         const auto promise = std::make_shared<Promise<Redispatched>>(this);
         const auto later = promise->later();
         const auto work = [this, request, promise] { redispatch(request, std::move(*promise)); };
-        changes_at_once() ? work() : change_later(work);
+        changes_at_once() ? work() : change_later(work, true, false);
         return later;
       },
       [this](const RestoreSubscriptions& request) { return restore(request); },
@@ -58,7 +60,27 @@ void Router::step_back() {
     if (at->flow == flow) own.splice(own.end(), queue_, at);
     at = next;
   }
+  if (stop == queue_.end()) return queue_.splice(stop, own);
+  // What changes wait for may take seconds. Other batches get a try meanwhile, and go behind the changes when that was
+  // not enough: so neither waits for a batch that does not concern it.
+  if (std::none_of(own.begin(), own.end(), [](const Waiting& batch) { return batch.is_awaited; }))
+    return queue_.splice(std::next(stop), own);
+  if (changing_->may_be_passed) queue_.splice(stop, take_passing(stop, flow));
   queue_.splice(stop, own);
+}
+
+/// Retained messages behind the keeper's mark are for the new subscriptions, which will not find them by their look-up.
+std::list<Router::Waiting> Router::take_passing(std::list<Waiting>::iterator changes, std::size_t flow) {
+  std::list<Waiting> passing;
+  std::unordered_set<std::size_t> staying{flow};
+  for (auto next = std::next(changes); next != queue_.end();) {
+    const auto at = next++;
+    if (at->retained) staying.insert(at->flow);
+    if (staying.contains(at->flow)) continue;
+    at->is_awaited = false;
+    passing.splice(passing.end(), queue_, at);
+  }
+  return passing;
 }
 
 void Router::work_off() {

@@ -76,10 +76,13 @@ class Router : public Pinned<RouterActor::base> {
     std::size_t flow = 0;      ///< batches of one flow keep their order: those of a topic, live ones of a client
     std::uint64_t source = 0;  ///< the actor that published the batch
     bool retained = false;     ///< the batch has retained messages
+    bool is_awaited = true;    ///< by the changes behind it
   };
   void enqueue(Waiting waiting);
   /// Lets others go first, as far as the order allows.
   void step_back();
+  /// Takes out those behind the changes that need not wait for them, but for the batches of `flow`.
+  std::list<Waiting> take_passing(std::list<Waiting>::iterator changes, std::size_t flow);
   void work_off();
   void go_on();
 
@@ -156,7 +159,8 @@ class Router : public Pinned<RouterActor::base> {
     bool wants_retained = false;  ///< the keeper is to be asked
     std::uint64_t as_of = 0;      ///< its answer
     bool in_queue = false;        ///< all is answered: they come into force behind the batches that came before
-    bool only_new = true;         ///< nothing but subscriptions, so that batches of others need not be waited for
+    bool waits_for_all = false;   ///< somebody goes on, and is owed what others published before
+    bool may_be_passed = true;    ///< no member of a shared subscription leaves, who would be given what is for others
     std::vector<std::uint64_t> sessions = {};  ///< the actors that want them
     std::deque<std::function<void(std::uint64_t as_of)>> changes;
   };
@@ -169,10 +173,10 @@ class Router : public Pinned<RouterActor::base> {
   Subscribed put(const Subscribe& request, std::uint64_t as_of);
   /// Runs `change(request)` when all that came before it is in force.
   template <class Reply, class Request, class Change>
-  caf::result<Reply> in_order(const Request& request, Change change);
+  caf::result<Reply> in_order(const Request& request, Change change, bool of_members = false);
   void forget(const ForgetSession& request);
   bool changes_at_once() const { return !changing_ && queue_.empty() && steps_ != 0; }
-  void change_later(std::function<void()> change);
+  void change_later(std::function<void()> change, bool waits_for_all, bool of_members);
   /// Those that what comes now belongs to.
   const std::shared_ptr<Changes>& newest_changes();
   void go_on_changing();
@@ -219,11 +223,11 @@ class Router : public Pinned<RouterActor::base> {
 };
 
 template <class Reply, class Request, class Change>
-caf::result<Reply> Router::in_order(const Request& request, Change change) {
+caf::result<Reply> Router::in_order(const Request& request, Change change, bool of_members) {
   if (changes_at_once()) return change(request);
   const auto promise = std::make_shared<Promise<Reply>>(this);
   const auto later = promise->later();
-  change_later([promise, request, change] { promise->deliver(change(request)); });
+  change_later([promise, request, change] { promise->deliver(change(request)); }, true, of_members);
   return later;
 }
 

@@ -37,9 +37,10 @@ const std::shared_ptr<Router::Changes>& Router::newest_changes() {
   return newest;
 }
 
-void Router::change_later(std::function<void()> change) {
+void Router::change_later(std::function<void()> change, bool waits_for_all, bool of_members) {
   Changes& lot = *newest_changes();
-  lot.only_new = false;
+  lot.may_be_passed = lot.may_be_passed && !of_members;
+  lot.waits_for_all = lot.waits_for_all || waits_for_all;
   lot.changes.push_back([change = std::move(change)](std::uint64_t) { change(); });
   go_on_changing();
 }
@@ -62,17 +63,20 @@ void Router::go_on_changing() {
   // Behind the batches of these very clients, and those whose retained messages the keeper's mark includes.
   const auto concerns = [this](const Waiting& batch) {
     const auto& sessions = changing_->sessions;
-    return !changing_->only_new || !batch.is_batch || batch.retained ||
+    return changing_->waits_for_all || !batch.is_batch || batch.retained ||
            std::find(sessions.begin(), sessions.end(), batch.source) != sessions.end();
   };
   auto at = queue_.end();
   const auto first = working_ || in_record_ || blocked_ ? std::next(queue_.begin()) : queue_.begin();
   while (at != first && !concerns(*std::prev(at))) --at;
+  for (auto ahead = queue_.begin(); ahead != at; ++ahead) ahead->is_awaited = concerns(*ahead);
   queue_.insert(at, Waiting{[this] { return change_subscriptions(); }});
   work_off();
 }
 
 bool Router::change_subscriptions() {
+  // What a batch that had its try has left is for the subscribers of before.
+  if (!flush()) return false;
   for (auto& changes = changing_->changes; !changes.empty(); changes.pop_front()) {
     if (steps_ == 0) return false;
     changes.front()(changing_->as_of);
@@ -180,10 +184,10 @@ Unsubscribed Router::unsubscribe(std::uint64_t session, const std::vector<Bytes>
 }
 
 void Router::forget(const ForgetSession& request) {
-  if (changes_at_once())
-    unsubscribe(request.session, request.filters);
-  else
-    change_later([this, request] { unsubscribe(request.session, request.filters); });
+  if (changes_at_once()) return void(unsubscribe(request.session, request.filters));
+  const auto is_shared = [](const Bytes& filter) { return mqtt::split_shared(filter.view()).has_value(); };
+  change_later([this, request] { unsubscribe(request.session, request.filters); }, false,
+               std::any_of(request.filters.begin(), request.filters.end(), is_shared));
 }
 
 routing::SubscriptionIndex::Unsubscribed Router::remove(std::string_view filter, std::uint32_t slot) {
