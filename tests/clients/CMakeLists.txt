@@ -94,10 +94,20 @@ braid_python_suite("pika timeouts" MODULES pika_timeout_test SETTINGS amqp.consu
 braid_python_suite(amqp-tools MODULES amqp_tools_test)
 braid_python_suite("amqp crash" MODULES amqp_crash_test)
 braid_python_suite("amqp churn" MODULES amqp_churn_test)
-# Everybody asks for too much at once. `./dev test long greedy` asks for more.
-braid_python_suite("greedy clients" MODULES greedy_clients_test SETTINGS limits.memory_budget_bytes=256MiB
+braid_python_suite("crowded partitions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES crowded_partitions_test
+  SETTINGS limits.memory_budget_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+braid_python_suite(flood MODULES greedy_clients_test.Flood SETTINGS node.loops=1
   ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
-set_tests_properties("clients: python greedy clients" PROPERTIES LABELS "clients;long" RUN_SERIAL ON)
+# Everybody asks for too much at once. `./dev test long greedy` asks for more, and once more in a budget for the largest.
+function(braid_greedy_suite name test)
+  braid_python_suite("${name}" MODULES greedy_clients_test.GreedyClients.${test}
+    SETTINGS log.level=debug limits.send_timeout=20s ${ARGN} ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+  set_tests_properties("clients: python ${name}" PROPERTIES LABELS "clients;long" RUN_SERIAL ON TIMEOUT 1800)
+endfunction()
+braid_greedy_suite("greedy clients" test_all_at_once_harm_nobody
+  limits.memory_budget_bytes=256MiB storage.checkpoint_interval=2s)
+braid_greedy_suite("greedy clients at the largest" test_the_largest_too
+  limits.memory_budget_bytes=2GiB storage.checkpoint_interval=15s)
 # TLS: these start brokers of their own, with launch.py as a module.
 foreach(part clients certificates stream)
   braid_python_suite("tls ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES tls_${part}_test

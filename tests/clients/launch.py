@@ -12,6 +12,7 @@
 #   BRAID_HOST, BRAID_KAFKA, BRAID_MQTT, BRAID_AMQP, BRAID_HTTP   the address, and the port of each protocol
 #   BRAID_KAFKA_TLS and so on, BRAID_CA               with --tls: the TLS ports, and who signed for `localhost`
 #   BRAID_BINARY                                      the binary, for its commands (`braid topic create`)
+#   BRAID_DIRECTORY                                   has the broker's `log` and its `data`
 #   BRAID_CONTROL                                     a port that takes one line, `restart` (in order) or `crash` (kill -9
 #                                                     and start), and answers `ok` when the broker is ready again; or
 #                                                     `pid`, which it answers
@@ -153,7 +154,7 @@ def control(broker):
 def run(broker, command):
     broker.start()
     server = control(broker)
-    environment = dict(os.environ, BRAID_HOST="127.0.0.1", BRAID_BINARY=broker.binary,
+    environment = dict(os.environ, BRAID_HOST="127.0.0.1", BRAID_BINARY=broker.binary, BRAID_DIRECTORY=str(broker.directory),
                        BRAID_CONTROL=str(server.server_address[1]))
     for name, port in broker.ports.items():
         environment[f"BRAID_{name.upper()}"] = str(port)

@@ -4,7 +4,15 @@
 # on. What is asserted does not depend on how busy the machine is: that all are served all the time, and that the process
 # takes no more than its budget and 100 MiB. The long form asks for more, and for no handler over 10 ms of CPU time. How
 # long the ordinary clients waited is printed.
+#
+# What is defined has a quarter of the budget: a partition counts 192 bytes, a retained message 296 and its own. So
+# 256 MiB hold 218,000 small retained messages or 348,000 partitions, and the largest cases (a million partitions, and
+# 300,000 retained messages with a snapshot of more than 256 MiB) need 2 GiB.
+import concurrent.futures
 import os
+import pathlib
+import re
+import select
 import statistics
 import threading
 import time
@@ -16,18 +24,50 @@ import pika
 from kafka import KafkaProducer
 
 import greedy_clients as greedy
-from broker import AMQP, BOOTSTRAP, HOST, HTTP, MQTT, broker_pid, eventually, unique
+from broker import AMQP, BOOTSTRAP, HOST, HTTP, MQTT, broker_pid, eventually, http, unique
 
-BUDGET_MIB, ROOM_MIB = 256, 100
+ROOM_MIB = 100
+DIRECTORY = pathlib.Path(os.environ["BRAID_DIRECTORY"])
 LONG = bool(os.environ.get("BRAID_LONG"))
+# What the log says of those that hear nothing of their effect themselves.
+SIGNS = ["inflate beyond the limit", "made the broker keep more than others", "members are put out",
+         "retained: refused", "amqp: closed: 506 RESOURCE_ERROR", "http: refused: the request took too long"]
 OPTIMIZED = os.environ.get("BRAID_OPTIMIZED") == "1"
+
+
+def metrics(start):
+    with urllib.request.urlopen(f"http://{HOST}:{HTTP}/metrics", timeout=60) as answer:
+        return [line for line in answer.read().decode().splitlines() if line.startswith(start)]
+
+
+def metric(name):
+    return int(metrics(name + " ")[0].split()[1])
 
 
 def long_handlers():
     """What had an event loop for itself for more than 10 ms of CPU time."""
-    with urllib.request.urlopen(f"http://{HOST}:{HTTP}/metrics", timeout=60) as answer:
-        return [line for line in answer.read().decode().splitlines()
-                if line.startswith('braid_loop_long_handlers_total{clock="cpu"') and not line.endswith(" 0")]
+    return [line for line in metrics('braid_loop_long_handlers_total{clock="cpu"') if not line.endswith(" 0")]
+
+
+class Log:
+    """What the broker says from now on."""
+
+    def __init__(self):
+        self.begin = (DIRECTORY / "log").stat().st_size
+
+    def text(self):
+        return (DIRECTORY / "log").read_bytes()[self.begin:].decode(errors="replace")
+
+    def snapshots(self, partition=r"\d+"):
+        """Of the broker's own state, as (bytes, partition)."""
+        return [(int(size), of) for size, of in re.findall(rf"a snapshot of (\d+) partition=({partition})\b", self.text())]
+
+
+def checkpoints():
+    """The newest whole one of each journal, as {journal: (number, bytes)}."""
+    return {path.parent: (int(path.name.partition("-")[2], 16), path.stat().st_size)
+            for path in (max(journal.glob("checkpoint-*[!p]")) for journal in
+                         {path.parent for path in DIRECTORY.glob("data/**/checkpoint-*[!p]")})}
 
 
 def resident_peak_mib():
@@ -83,17 +123,51 @@ class GreedyClients(unittest.TestCase):
             eventually(lambda: len(client.took_ms) > before + 3 or client.failure, f"{client.name} is served")
             self.assertIsNone(client.failure, client.name)
 
-    def test_all_at_once_harm_nobody(self):
+    def all_at_once(self, times, lamps, lamp_bytes, partitions):
+        """Returns how many partitions there were, and the bytes of the snapshot."""
+        budget_mib = metric("braid_memory_budget_bytes") >> 20
+        more = budget_mib // 256  # for the cases that are to fill it
         ordinary = ordinary_clients()
         for client in ordinary:
             client.start()
         self.until_served(ordinary)
         topic = unique("inflated")
         KafkaProducer(bootstrap_servers=BOOTSTRAP).send(topic, b"so that it exists").get(30)
-        times = 5 if LONG else 1
-        cases = [
-            lambda: greedy.wills(100 * times),
-            lambda: greedy.overlapping_filters(16 if LONG else 13, 1000),
+        greedy.patterns_that_backtrack(50)
+        self.assertEqual(len(http("GET", "/api/policies")[1]), 50)
+        log, lamps = Log(), greedy.Lamps(lamps, lamp_bytes)
+        _, of_retained = eventually(log.snapshots, "a first snapshot")[0]
+        self.assertGreaterEqual(metric("braid_mqtt_retained_messages"), lamps.count)
+        partitions = greedy.Partitions(partitions)
+        audience = greedy.Audience(200 * times if LONG else 100)
+        filters = greedy.OverlappingFilters(16 if LONG else 13)
+        bombs = [greedy.batch_of_zeros(2_000_000_000 if LONG else 512 << 20, greedy.ZSTD)]
+        bombs += [greedy.batch_of_zeros(512 << 20, greedy.GZIP)] if LONG else []
+        print(f"{partitions.count()} partitions and {lamps.count} retained messages; resident {resident_peak_mib()} MiB")
+        log = Log()
+
+        def snapshot():
+            while not any(size > lamps.count * (lamp_bytes + 60) for size, _ in log.snapshots(of_retained)):
+                self.assertLess(lamps.sent, 7 * lamps.count + 100_000, "no snapshot has all retained messages")
+                for _ in range(10):
+                    lamps.set_some()
+            return []
+
+        def checkpoint():
+            eventually(lambda: len(checkpoints()) == len(metrics("braid_loop_busy_seconds_total")), "checkpoints")
+            before, deadline = checkpoints(), time.monotonic() + 300
+            # The next one may have begun already.
+            while any(number < before[journal][0] + 2 for journal, (number, _) in checkpoints().items()):
+                self.assertLess(time.monotonic(), deadline, "no checkpoint is written")
+                partitions.write_some()
+            self.assertGreater(sum(size for _, size in checkpoints().values()), 20 * partitions.count())
+            return []
+
+        # The former say for themselves that they have happened. In the long form the latter begin anew until then.
+        once = [snapshot, checkpoint, audience.publish, lambda: filters.publish(1000)]
+        once += [greedy.subscriber_that_only_pings] if LONG else []
+        again = [
+            lambda: greedy.wills(100 * times * more),
             lambda: greedy.subscribers_without_acknowledgement(2000 * times),
             lambda: greedy.subscribers_that_do_not_read(10, 200 * times),
             lambda: greedy.retained_messages(1000 * times, 60000),
@@ -102,34 +176,89 @@ class GreedyClients(unittest.TestCase):
             lambda: greedy.long_names(100 * times),
             lambda: greedy.fetch_sessions(80 * times, 5000),
             lambda: greedy.offsets_of_many_groups(topic, 1000 * times),
-            lambda: greedy.inflating_batches(topic, 3 * times, 512 << 20),
+            *(lambda bomb=bomb: greedy.inflating_batches(topic, 3 * times, bomb) for bomb in bombs),
             lambda: greedy.bodies_begun(200 * times, 3 << 20),
             lambda: greedy.bindings(300 * times, 100000),
             lambda: greedy.patterns_that_backtrack(50),
             lambda: greedy.half_a_request(60),
         ]
-        held = []
-        threads = [threading.Thread(target=lambda case=case: held.extend(case())) for case in cases]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join(240)
-            self.assertFalse(thread.is_alive(), "a greedy client is still at it")
+
+        def repeat(case):
+            held = case()
+            while LONG and concurrent.futures.wait(awaited, 10).not_done:
+                held, before = case(), held
+                for connection in before:
+                    connection.close()
+            return held
+
+        calm = [len(client.took_ms) for client in ordinary]
+        with concurrent.futures.ThreadPoolExecutor(len(once) + len(again)) as threads:
+            awaited = [threads.submit(case) for case in once]
+            repeated = [threads.submit(repeat, case) for case in again]
         self.until_served(ordinary)
-        for client in ordinary:
+        medians = []
+        for client, before in zip(ordinary, calm):
             client.over = True
             client.join(60)
-            print(f"{client.name}: median {statistics.median(client.took_ms):.1f} ms, longest {max(client.took_ms):.0f} ms, "
-                  f"{len(client.took_ms)} times")
-        peak = resident_peak_mib()
-        print(f"resident at most {peak} MiB", *long_handlers(), sep="\n")
+            took_ms = client.took_ms[before:]
+            medians.append(statistics.median(took_ms))
+            print(f"{client.name}: median {medians[-1]:.1f} ms, longest {max(took_ms):.0f} ms, {len(took_ms)} times")
+        peak, (snapshot_bytes, _) = resident_peak_mib(), max(log.snapshots(of_retained), default=(0, None))
+        print(f"a snapshot of {snapshot_bytes >> 20} MiB", f"resident at most {peak} MiB", *long_handlers(), sep="\n")
+        for case in awaited + repeated:
+            for connection in case.result():
+                connection.close()
+        for connection in [*audience.subscribers, filters.subscriber, lamps.publisher, partitions.connection]:
+            connection.close()
+        for sign in SIGNS if LONG else SIGNS[:1]:
+            self.assertTrue(re.search(sign, log.text()), sign)
         if OPTIMIZED:
-            self.assertLess(peak, BUDGET_MIB + ROOM_MIB)
+            self.assertLess(peak, budget_mib + ROOM_MIB)
         if OPTIMIZED and LONG:
             self.assertEqual(long_handlers(), [])
-            self.assertLess(max(statistics.median(client.took_ms) for client in ordinary), 100)
-        for connection in held:
-            connection.close()
+            self.assertLess(max(medians), 100)
+        return partitions.count(), snapshot_bytes
+
+    def test_all_at_once_harm_nobody(self):
+        if LONG:
+            self.all_at_once(times=5, lamps=200_000, lamp_bytes=1, partitions=1_000_000)
+        else:
+            self.all_at_once(times=1, lamps=20_000, lamp_bytes=200, partitions=2000)
+
+    @unittest.skipUnless(LONG, "takes minutes")
+    def test_the_largest_too(self):
+        partitions, snapshot_bytes = self.all_at_once(times=5, lamps=300_000, lamp_bytes=830, partitions=1_000_000)
+        self.assertEqual(partitions, 999_000)  # catalog.max_partitions is a million, the broker's own included
+        self.assertGreater(snapshot_bytes, 256 << 20)
+
+
+class Flood(unittest.TestCase):
+    """Nobody waits for the end of one read that matches very many filters. On one loop, so that all meet at one router."""
+
+    def setUp(self):
+        self.filters, self.other, self.ordinary = greedy.OverlappingFilters(16 if OPTIMIZED else 13), greedy.mqtt(), greedy.mqtt()
+        greedy.subscribe(self.other, ["other"])
+        self.flooder, = self.filters.publish(1500)
+        greedy.send(self.flooder, greedy.packet(0xC0, b""))  # is read when the flood is over
+        for connection in (self.filters.subscriber, self.other, self.ordinary, self.flooder):
+            self.addCleanup(connection.close)
+
+    def publish_before_its_end(self):
+        for _ in range(10):
+            greedy.exchange(self.ordinary, greedy.packet(0x32, greedy.text("ordinary") + b"\0\1x"), 4)
+        self.assertEqual(select.select([self.flooder], [], [], 0)[0], [], "the flood was over first")
+        self.assertEqual(greedy.receive(self.flooder, 2), b"\xd0\0")
+
+    def test_one_subscriber_goes_and_another_comes(self):
+        self.other.close()
+        for number in range(10):
+            greedy.subscribe(self.ordinary, [f"new/{number}"])
+        self.publish_before_its_end()
+
+    def test_publishes_pass_an_unsubscribe_that_waits(self):
+        greedy.send(self.other, greedy.packet(0xA2, b"\0\1" + greedy.text("other")))
+        self.publish_before_its_end()
+        self.assertEqual(greedy.receive(self.other, 4), b"\xb0\2\0\1")
 
 
 if __name__ == "__main__":
