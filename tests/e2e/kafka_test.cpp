@@ -201,8 +201,8 @@ TEST_CASE("a cooperative group moves only the partitions that it must") {
       20000));
 }
 
-/// Kafka says that a topic is made before all of its brokers know it, and librdkafka looks again after five minutes
-/// only.
+/// librdkafka looks for topics that it missed after five minutes only, so each must be in the metadata by the time that
+/// anybody is told of it. A group that subscribes while they are being made gets a part, here as at Apache Kafka.
 TEST_CASE("a group over thousands of topics that have just been made has all of them") {
   Broker broker;
   std::vector<std::string> topics;
