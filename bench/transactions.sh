@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Braid, Apache-2.0.
 #
-# Commits a second of Kafka's Java producer, at Braid and at Apache Kafka.
+# Commits a second, at Braid and at Apache Kafka.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 ./dev build release braid
