@@ -12,6 +12,14 @@
 
 namespace braid {
 
+bool MemoryBudget::keeps_too_much() const {
+  // The last quarter is for what is on its way.
+  const std::uint64_t others = cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4);
+  const std::uint64_t most = limit_bytes_ - limit_bytes_ / 4 - std::clamp(others, limit_bytes_ / 4, limit_bytes_ / 2);
+  const std::uint64_t promised = promised_bytes_.load(std::memory_order_relaxed);
+  return kept_bytes() > most + promised || (MemoryReserve::used() && promised == 0);
+}
+
 void MemoryBudget::take_out(const HolderRef& holder) {
   if (const auto filed = holder->filed.exchange(0); filed != 0) by_size_.erase({filed, holder});
   const std::uint64_t promised = holder->promised.exchange(0);

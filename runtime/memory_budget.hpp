@@ -7,8 +7,9 @@
 //   with some of it is not read until that is done, so the node as a whole takes no more than it finishes.
 // - What is kept (KeptMemory) until a client does something, or for ever: bytes that it does not read, requests that it
 //   has begun, deliveries that it does not acknowledge, subscriptions, wills, what members of groups say of themselves.
-//   All of it may take half of the budget. Past that whoever keeps most is asked to give it up, then the next, until
-//   it is enough: who keeps little never pays for who keeps much.
+//   All of it may take half of the budget, and less while definitions and caches take more than a quarter. Past that
+//   whoever keeps most is asked to give it up, then the next, until it is enough: who keeps little never pays for who
+//   keeps much.
 // - What was defined (DefinedMemory) and is nobody's in particular any more: topics, queues and bindings, retained
 //   messages, committed offsets. The broker has promised to keep it, so all that can be done is to refuse more of it,
 //   once it takes a quarter.
@@ -92,10 +93,7 @@ class MemoryBudget {
   }
   /// Not counting what holders that were asked have yet to free. With the reserve gone the limit was too high: then a
   /// holder after the other goes until there is room for it.
-  bool keeps_too_much() const {
-    const std::uint64_t promised = promised_bytes_.load(std::memory_order_relaxed);
-    return kept_bytes() > limit_bytes_ / 2 + promised || (MemoryReserve::used() && promised == 0);
-  }
+  bool keeps_too_much() const;
   void ask_the_largest();
   void file(const HolderRef& holder);
   void forget(const HolderRef& holder);
