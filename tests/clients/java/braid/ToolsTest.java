@@ -279,6 +279,21 @@ class ToolsTest {
   }
 
   @Test
+  void kafkaShareGroups() throws Exception {
+    String topic = Broker.createTopic("shared", 1), group = Broker.unique("shares");
+    String tool = "org.apache.kafka.tools.consumer.group.ShareGroupCommand";
+    Broker.fill(topic, 1, 0, 5);
+    run(tool, "--reset-offsets", "--group", group, "--topic", topic, "--to-earliest", "--execute").ok().says(topic);
+    run(tool, "--list").ok().says(group);
+    run(tool, "--describe", "--group", group, "--state").ok().says("Empty");
+    String offsets = run(tool, "--describe", "--group", group).ok().output();
+    assertTrue(offsets.matches("(?s).*" + topic + " +0 +0 +5\\s.*"), offsets);
+    run(tool, "--delete-offsets", "--group", group, "--topic", topic).ok().says("Successful");
+    run(tool, "--delete", "--group", group).ok().says("successful");
+    run(tool, "--list").ok().silentAbout(group);
+  }
+
+  @Test
   void kafkaGetOffsetsDeleteRecordsAndLogDirs() throws Exception {
     String topic = createTopic("kafka-tools", 1);
     fill(topic, 1, 0, 10);
