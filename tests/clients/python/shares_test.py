@@ -28,7 +28,7 @@ time.sleep(60)
 class Shares(unittest.TestCase):
     def setUp(self):
         self.topic, self.group, admin = unique("jobs"), unique("g"), AdminClient({"bootstrap.servers": BOOTSTRAP})
-        admin.create_topics([NewTopic(self.topic, 3, 1)])[self.topic].result(30)
+        admin.create_topics([NewTopic(self.topic, 1 if "held" in self.id() else 3, 1)])[self.topic].result(30)
         earliest = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
         for done in admin.incremental_alter_configs([ConfigResource("group", self.group, incremental_configs=[earliest])]).values():
             done.result(30)
@@ -69,6 +69,7 @@ class Shares(unittest.TestCase):
         self.assertEqual(done, collections.Counter(range(20000)))
 
     def test_what_a_consumer_held_when_it_was_killed_comes_again_at_once(self):
+        """Of one partition, which both are assigned: the dead one keeps its own until its session is over."""
         self.fill([0])
         with subprocess.Popen([sys.executable, "-c", HOLDER, BOOTSTRAP, self.group, self.topic], stdout=subprocess.PIPE) as holder:
             try:

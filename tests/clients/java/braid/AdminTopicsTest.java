@@ -85,7 +85,7 @@ class AdminTopicsTest {
   void theBrokersOwnTopicsAreNotListedButForThoseThatKafkaHasToo() throws Exception {
     List<String> internal = admin.listTopics(new ListTopicsOptions().listInternal(true)).listings().get().stream()
         .filter(TopicListing::isInternal).map(TopicListing::name)
-        .filter(name -> !name.equals("__transaction_state")).toList();  // there from the first transactional producer on
+        .filter(name -> !List.of("__transaction_state", "__audit").contains(name)).toList();  // there from their first use on
     assertEquals(List.of("__consumer_offsets"), internal);
     assertEquals(Optional.of(UnknownTopicOrPartitionException.class),
         Broker.failure(admin.describeTopics(List.of("__queues")).allTopicNames()));

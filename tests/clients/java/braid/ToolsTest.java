@@ -141,7 +141,7 @@ class ToolsTest {
     configs("--alter", "--entity-type", "groups", "--entity-name", group, "--delete-config", "consumer.session.timeout.ms").ok();
     configs("--describe", "--entity-type", "groups", "--entity-name", group).ok().says("PT1H").silentAbout("50000");
     assertEquals(1, configs("--alter", "--entity-type", "groups", "--entity-name", group, "--add-config",
-        "consumer.session.timeout.ms=1000").code());
+        "share.isolation.level=none").code());
     configs("--alter", "--entity-type", "ips", "--entity-name", "192.0.2.1", "--add-config", "connection_creation_rate=7").ok();
     configs("--describe", "--entity-type", "ips", "--entity-name", "192.0.2.1").ok().says("connection_creation_rate=7");
   }
