@@ -30,7 +30,9 @@ class Inflated {
   std::span<std::uint8_t> room() {
     const std::size_t size = writer_.size();
     if (size == writer_.capacity()) {
-      writer_.grow(1);
+      // The last doublings would have one and a half times the bound at once. Room that is not written to takes
+      // nothing.
+      writer_.grow(size < max_bytes_ / 8 ? 1 : max_bytes_ + 1 - size);
       writer_.truncate(size);
     }
     return {writer_.data() + size, std::min(writer_.capacity() - size, max_bytes_ - size + 1)};
@@ -38,7 +40,10 @@ class Inflated {
   /// No further call of room() once this made it too large.
   void written(std::size_t length) { writer_.grow(length); }
   bool too_large() const { return writer_.size() > max_bytes_; }
-  Bytes finish() { return writer_.finish(); }
+  Bytes finish() {
+    const bool is_mostly_room = writer_.capacity() > max_bytes_ && writer_.size() < max_bytes_ / 2;
+    return is_mostly_room ? Bytes::copy(writer_.finish().view()) : writer_.finish();
+  }
 
  private:
   std::size_t max_bytes_;
