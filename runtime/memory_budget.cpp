@@ -13,9 +13,9 @@
 namespace braid {
 
 bool MemoryBudget::keeps_too_much() const {
-  // The last quarter is for what is on its way.
+  // What is on its way has a quarter, and overshoots it by what has been read already. A largest request always fits.
   const std::uint64_t others = cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4);
-  const std::uint64_t most = limit_bytes_ - limit_bytes_ / 4 - std::clamp(others, limit_bytes_ / 4, limit_bytes_ / 2);
+  const std::uint64_t most = limit_bytes_ - std::clamp(2 * others, limit_bytes_ / 2, limit_bytes_ / 16 * 13);
   const std::uint64_t promised = promised_bytes_.load(std::memory_order_relaxed);
   return kept_bytes() > most + promised || (MemoryReserve::used() && promised == 0);
 }

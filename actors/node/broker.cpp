@@ -24,6 +24,7 @@
 #include "runtime/log.hpp"
 #include "runtime/memory_reserve.hpp"
 #include "runtime/node_runtime.hpp"
+#include "runtime/resident_watch.hpp"
 #include "runtime/signals.hpp"
 
 namespace braid {
@@ -287,6 +288,7 @@ int run_broker(const Settings& settings) {
   configure_log(settings);
   MemoryReserve::install();
   keep_little_freed_memory();
+  const std::jthread watch = watch_resident_memory(memory_budget_bytes(settings));
   // Whatever is created is the owner's alone.
   ::umask(077);
   return Broker(settings).run();

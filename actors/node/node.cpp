@@ -43,11 +43,6 @@ constexpr std::uint32_t kAdminConnections = 1024;
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
 
-std::uint64_t half_of_memory() {
-  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) /
-         2;
-}
-
 /// To an address that only this machine reaches no site's name should lead (DNS rebinding).
 websocket::Policy websocket_policy(const Settings& settings, const Stream& stream) {
   websocket::Policy policy;
@@ -71,6 +66,12 @@ void let_in(Services& services, const std::function<void(Services&, std::unique_
 
 }  // namespace
 
+std::uint64_t memory_budget_bytes(const Settings& settings) {
+  if (settings.limits.memory_budget_bytes != 0) return settings.limits.memory_budget_bytes;
+  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) /
+         2;
+}
+
 Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> store,
            std::shared_ptr<cluster::MemberLink> link)
     : Node(settings, std::move(loops), member::Handover{cluster::Duty::data, std::move(link)}) {
@@ -81,7 +82,7 @@ Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover 
     : settings_(settings),
       loops_(std::move(loops)),
       start_(std::move(start)),
-      budget_(settings.limits.memory_budget_bytes != 0 ? settings.limits.memory_budget_bytes : half_of_memory()),
+      budget_(memory_budget_bytes(settings)),
       gate_(budget_, settings.limits.max_connections, settings.limits.max_connections_per_address),
       admin_gate_(budget_, kAdminConnections, kAdminConnections / 2),
       listeners_(loops_.size()) {

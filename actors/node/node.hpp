@@ -37,6 +37,9 @@ struct NodeAddresses {
   std::vector<std::pair<std::string, Address>> listeners;
 };
 
+/// As it is set, or half of the machine's memory.
+std::uint64_t memory_budget_bytes(const Settings& settings);
+
 class Node {
  public:
   /// A node alone; `loops` outlive it. `store` is open, and initialized at the first start. Over `link` it may grow.

@@ -164,7 +164,7 @@ class GreedyClients(unittest.TestCase):
             return []
 
         # The former say for themselves that they have happened. In the long form the latter begin anew until then.
-        once = [snapshot, checkpoint, audience.publish, lambda: filters.publish(1000)]
+        once = [snapshot, checkpoint, audience.publish]
         once += [greedy.subscriber_that_only_pings] if LONG else []
         again = [
             lambda: greedy.wills(100 * times * more),
@@ -173,6 +173,7 @@ class GreedyClients(unittest.TestCase):
             lambda: greedy.retained_messages(1000 * times, 60000),
             lambda: greedy.joins_with_large_metadata(6 * times, 90 << 20),
             lambda: greedy.joins_with_large_metadata(6 * times, 20 << 20),
+            lambda: greedy.joins_with_large_metadata(6 * times, 1 << 20),
             lambda: greedy.long_names(100 * times),
             lambda: greedy.fetch_sessions(80 * times, 5000),
             lambda: greedy.offsets_of_many_groups(topic, 1000 * times),
@@ -192,6 +193,8 @@ class GreedyClients(unittest.TestCase):
             return held
 
         calm = [len(client.took_ms) for client in ordinary]
+        # It goes on for seconds. First, since its subscriber keeps most, and is the first to go when memory is short.
+        flooder, = filters.publish(1000)
         with concurrent.futures.ThreadPoolExecutor(len(once) + len(again)) as threads:
             awaited = [threads.submit(case) for case in once]
             repeated = [threads.submit(repeat, case) for case in again]
@@ -208,7 +211,7 @@ class GreedyClients(unittest.TestCase):
         for case in awaited + repeated:
             for connection in case.result():
                 connection.close()
-        for connection in [*audience.subscribers, filters.subscriber, lamps.publisher, partitions.connection]:
+        for connection in [*audience.subscribers, filters.subscriber, flooder, lamps.publisher, partitions.connection]:
             connection.close()
         for sign in SIGNS if LONG else SIGNS[:1]:
             self.assertTrue(re.search(sign, log.text()), sign)
