@@ -39,8 +39,8 @@ std::jthread watch_resident_memory(std::uint64_t budget_bytes) {
         // Then nothing is free either.
       }
       if (resident > budget_bytes - budget_bytes / 8) ::malloc_trim(0);
-      // Who allocates meanwhile may have to wait: a tenth of the time at most.
-      rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? 50ms : 1s, 10 * (Clock::now() - began));
+      // Who allocates meanwhile may have to wait: half of the time at most.
+      rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? 50ms : 1s, Clock::now() - began);
     }
   });
 }
