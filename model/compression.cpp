@@ -29,13 +29,14 @@ class Inflated {
   /// Room for the library to write to.
   std::span<std::uint8_t> room() {
     const std::size_t size = writer_.size();
-    if (size == writer_.capacity()) {
-      // The last doublings would have one and a half times the bound at once. Room that is not written to takes
-      // nothing.
-      writer_.grow(size < max_bytes_ / 8 ? 1 : max_bytes_ + 1 - size);
-      writer_.truncate(size);
-    }
+    reserve(1);
     return {writer_.data() + size, std::min(writer_.capacity() - size, max_bytes_ - size + 1)};
+  }
+  /// For a library that knows how much it will write; null when that is past the bound.
+  std::uint8_t* add(std::size_t length) {
+    if (length > max_bytes_ - writer_.size()) return nullptr;
+    reserve(length);
+    return writer_.grow(length);
   }
   /// No further call of room() once this made it too large.
   void written(std::size_t length) { writer_.grow(length); }
@@ -46,6 +47,14 @@ class Inflated {
   }
 
  private:
+  /// The last doublings would have one and a half times the bound at once. Room that is not written to takes nothing.
+  void reserve(std::size_t length) {
+    const std::size_t size = writer_.size();
+    if (length <= writer_.capacity() - size) return;
+    writer_.grow(writer_.capacity() < max_bytes_ / 8 ? length : max_bytes_ + 1 - size);
+    writer_.truncate(size);
+  }
+
   std::size_t max_bytes_;
   ByteWriter writer_;
 };
@@ -131,23 +140,23 @@ Done snappy_compress(std::string_view input, ByteWriter& output) {
 }
 
 /// Appends one raw block to `output`.
-Done snappy_block(std::string_view block, std::size_t max_bytes, ByteWriter& output) {
+Done snappy_block(std::string_view block, Inflated& output) {
   std::size_t length = 0;
   if (!snappy::GetUncompressedLength(block.data(), block.size(), &length)) return error(CompressionError::corrupt);
   if (length > block.size() * kSnappyMaxRatio) return error(CompressionError::corrupt);
-  if (length > max_bytes - output.size()) return error(CompressionError::too_large);
-  auto* at = reinterpret_cast<char*>(output.grow(length));
+  auto* at = reinterpret_cast<char*>(output.add(length));
+  if (!at) return error(CompressionError::too_large);
   if (!snappy::RawUncompress(block.data(), block.size(), at)) return error(CompressionError::corrupt);
   return ok;
 }
 
 InflateResult snappy_decompress(std::string_view input, std::size_t max_bytes) {
   if (!input.starts_with(kXerialMagic)) {
-    ByteWriter output(64);
-    if (auto done = snappy_block(input, max_bytes, output); !done) return error(done.error());
+    Inflated output(0, max_bytes);
+    if (auto done = snappy_block(input, output); !done) return error(done.error());
     return output.finish();
   }
-  ByteWriter output(std::clamp<std::size_t>(input.size() * 3, 64, max_bytes + 64));
+  Inflated output(input.size() * 3, max_bytes);
   while (!input.empty()) {
     if (input.starts_with(kXerialMagic)) {  // at the front, and again where streams were joined
       if (input.size() < kXerialHeaderBytes) return error(CompressionError::corrupt);
@@ -158,7 +167,7 @@ InflateResult snappy_decompress(std::string_view input, std::size_t max_bytes) {
     const auto length = load_big<std::uint32_t>(reinterpret_cast<const std::uint8_t*>(input.data()));
     input.remove_prefix(4);
     if (length == 0 || length > input.size()) return error(CompressionError::corrupt);
-    if (auto done = snappy_block(input.substr(0, length), max_bytes, output); !done) return error(done.error());
+    if (auto done = snappy_block(input.substr(0, length), output); !done) return error(done.error());
     input.remove_prefix(length);
   }
   return output.finish();

@@ -99,6 +99,17 @@ TEST_CASE("inflation stops at its bound, to the byte") {
   }
 }
 
+TEST_CASE("what inflates up to its bound takes no more than that, and what stays far below keeps no room for it") {
+  constexpr std::size_t bound = 3'000'000;
+  for (auto codec : kRealCodecs)
+    for (const std::size_t bytes : {bound, bound / 3}) {
+      CAPTURE(to_string(codec), bytes);
+      const auto output = decompress(codec, compressed(codec, std::string(bytes, '\0')), bound);
+      REQUIRE(output);
+      CHECK(output->pinned() < std::min(bound + 128, 2 * bytes));
+    }
+}
+
 TEST_CASE("a compression bomb is refused") {
   const std::string zeros(64 << 20, '\0');
   for (auto codec : kRealCodecs) {
