@@ -536,12 +536,12 @@ void add_limits(std::vector<Setting>& t) {
   t.push_back(duration("limits.send_timeout", BRAID_FIELD(limits.send_timeout_ms), second, 7 * day,
                        "How long a client may take nothing of what waits for it, whatever it sends meanwhile; then its "
                        "connection is closed. All protocols."));
-  t.push_back(
-      with_special(size("limits.memory_budget_bytes", BRAID_FIELD(limits.memory_budget_bytes), 16 * mib, 1024 * tib,
-                        "What all clients together may hold in memory. What they keep without something being "
-                        "on its way may be half of it, what they define (topics, queues, retained messages, offsets) "
-                        "a quarter, a single request an eighth; caches of messages take a sixteenth each."),
-                   "auto", 0));
+  t.push_back(with_special(
+      size("limits.memory_budget_bytes", BRAID_FIELD(limits.memory_budget_bytes), 16 * mib, 1024 * tib,
+           "What all clients together may hold in memory. What they keep without something being "
+           "on its way may be half of it at most, what they define (topics, queues, retained messages, offsets) "
+           "a quarter, a single request an eighth; caches of messages take a sixteenth each."),
+      "auto", 0));
   t.back().default_text = "`auto`: half of the machine's memory";
   t.push_back(with_special(size("limits.disk_free_bytes", BRAID_FIELD(limits.disk_free_bytes), mib, 1024 * tib,
                                 "When the volume of `storage.path` has less left, publishers wait until it has more. "

@@ -395,7 +395,6 @@ CommittedOffset GroupCoordinatorActor::as_fetched(const Shard& shard, const std:
   return committed && !none.is_unstable && has_topic(key.topic, *committed) ? *committed : none;
 }
 
-/// All offsets of a group, gathered some each turn.
 caf::result<GroupError> GroupCoordinatorActor::check(const CheckFetcher& request) {
   GroupError answer;
   Shard* shard = shard_of(request.group, answer.error);
@@ -405,6 +404,7 @@ caf::result<GroupError> GroupCoordinatorActor::check(const CheckFetcher& request
   return delegate(entry->actor, request);
 }
 
+/// All offsets of a group, gathered some each turn.
 struct GroupCoordinatorActor::Fetching {
   Fetching(GroupCoordinatorActor* self, std::string of) : group(std::move(of)), promise(self) {}
   const std::string group;

@@ -5,6 +5,7 @@
 
 #include "actors/groups/partition_set.hpp"
 #include "actors/groups/streams/topology.hpp"
+#include "model/murmur2.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -114,18 +115,14 @@ class TaskAssignment {
 
 }  // namespace
 
-// FNV-1a: it is kept with what the members have, so it has to be the same everywhere. Two processes with one key would
-// only be kept from standing by for each other.
+// Two processes with one key would only be kept from standing by for each other.
 ProcessKey process_key(std::string_view id) {
-  ProcessKey key = 0xcbf29ce484222325;
-  for (const char c : id) key = (key ^ static_cast<std::uint8_t>(c)) * 0x100000001b3;
-  return key | 1;
+  return ProcessKey{murmur2(id)} << 1 | 1;
 }
 
 TopicId state_of(std::size_t part, ProcessKey process) {
   TopicId id;
-  for (std::size_t i = 0; i < sizeof process; ++i)
-    id.bytes[i] = static_cast<std::uint8_t>((process ^ part << 1) >> 8 * i);
+  for (std::size_t i = 0; i < sizeof process; ++i) id.bytes[i] = static_cast<std::uint8_t>(process >> 8 * i);
   id.bytes[kPartAt] = static_cast<std::uint8_t>(part >> 8);
   id.bytes[kPartAt + 1] = static_cast<std::uint8_t>(part);
   return id;

@@ -57,6 +57,20 @@ TEST_CASE("Past half of the budget whoever keeps most gives way, not who came la
   CHECK(holders.budget.kept_bytes() == 6 * mib);
 }
 
+TEST_CASE("Clients keep less while definitions and caches take much, but a largest request fits") {
+  Holders holders(1);
+  DefinedMemory defined(holders.budget, MemoryOf::topics);
+  BudgetShare cached(holders.budget, true);
+  defined.set(5 * mib);
+  holders.set(0, 10 * mib);
+  cached.set(100 * mib);
+  holders.set(0, 0);
+  holders.set(0, holders.budget.largest_request_bytes());
+  CHECK(holders.asked.empty());
+  holders.set(0, 4 * mib);
+  CHECK(holders.asked.size() == 1);
+}
+
 TEST_CASE("One that has shrunk since it was the largest is left alone") {
   Holders holders(3);
   holders.set(0, 9 * mib);

@@ -93,6 +93,36 @@ TEST_CASE("a share group takes what is written in the place of records that the 
   CHECK(after.held.size() == 20);
 }
 
+TEST_CASE("a share group's own window, times and ban on renewals are in force") {
+  ShareWorld world;
+  world.add(0, 300);
+  IncrementalAlterConfigsRequest own;
+  own.resources.push_back({32,
+                           Text("g"),
+                           {{Text("share.partition.max.record.locks"), 0, Text("100")},
+                            {Text("share.renew.acknowledge.enable"), 0, Text("false")},
+                            {Text("share.heartbeat.interval.ms"), 0, Text("7000")},
+                            {Text("share.session.timeout.ms"), 0, Text("60000")}}});
+  REQUIRE(world.admin->call<IncrementalAlterConfigsResponse>(own, 1).responses.at(0).error_code == ErrorCode::none);
+  ShareMember member(world, "m");
+  member.fetch();
+  CHECK(member.held.size() == 100);
+  const ShareAcknowledgeRequest renew{Text("g"), Text("m"), 1, true, {{world.topic_id("t"), {{0, {{0, 0, {4}}}}}}}};
+  CHECK(member.client->call<ShareAcknowledgeResponse>(renew, 2).responses.at(0).partitions.at(0).error_code ==
+        ErrorCode::invalid_record_state);
+
+  const ShareGroupHeartbeatRequest join{Text("g"), Text("m"), 0, {}, {{Text("t")}}};
+  CHECK(member.client->call<ShareGroupHeartbeatResponse>(join, 1).heartbeat_interval_ms == 7000);
+  const auto members_after = [&](std::int64_t ms) {
+    world.world().run_for(ms);
+    return world.admin->call<ShareGroupDescribeResponse>(ShareGroupDescribeRequest{{Text("g")}}, 1)
+        .groups.at(0)
+        .members.size();
+  };
+  CHECK(members_after(55000) == 1);  // the founder has had the broker's 45 s
+  CHECK(members_after(10000) == 0);
+}
+
 TEST_CASE("a verdict that the disk refuses is not confirmed") {
   ShareWorld world;
   world.add(0, 1);
