@@ -48,9 +48,8 @@ std::vector<StreamsAnswer::TaskIds> named_tasks(const StreamsTasks::ByPart& task
 }
 
 /// What the tasks read.
-std::vector<StreamsAnswer::TopicPartition> sources_of(const StreamsTasks::ByPart& tasks,
-                                                      const ResolvedTopology& resolved) {
-  std::vector<StreamsAnswer::TopicPartition> sources;
+void add_sources(const StreamsTasks::ByPart& tasks, const ResolvedTopology& resolved,
+                 std::vector<StreamsAnswer::TopicPartition>& sources) {
   for (const auto& [part, partitions] : tasks) {
     const auto add = [&, &all = partitions](const Text& topic) {
       const auto behind = std::ranges::lower_bound(all, resolved.partitions.at(topic.view()));
@@ -59,7 +58,23 @@ std::vector<StreamsAnswer::TopicPartition> sources_of(const StreamsTasks::ByPart
     for (const Text& topic : resolved.topology->parts[part].source_topics) add(topic);
     for (const auto& topic : resolved.topology->parts[part].repartition_source_topics) add(topic.name);
   }
-  return sources;
+}
+
+/// Each endpoint once, with what all threads behind it have: of one that is named twice a client keeps the last.
+std::vector<StreamsAnswer::EndpointToPartitions> endpoints_of(const std::vector<DescribedConsumer>& members,
+                                                              const ResolvedTopology& resolved) {
+  std::vector<StreamsAnswer::EndpointToPartitions> endpoints;
+  std::map<std::pair<std::string, std::uint16_t>, std::size_t> places;
+  for (const DescribedConsumer& member : members) {
+    const auto endpoint = decode_streams(member.subscription->about).user_endpoint;
+    if (!endpoint) continue;
+    const auto [place, is_new] = places.try_emplace({endpoint->host.str(), endpoint->port}, endpoints.size());
+    if (is_new) endpoints.push_back({{endpoint->host, endpoint->port}, {}, {}});
+    const StreamsTasks has = as_tasks(*member.assigned, *resolved.topology);
+    add_sources(has.active, resolved, endpoints[place->second].active_partitions);
+    add_sources(has.standby, resolved, endpoints[place->second].standby_partitions);
+  }
+  return endpoints;
 }
 
 /// `trouble`: with making topics.
@@ -87,14 +102,7 @@ StreamsAnswer answer_of(const ConsumerTold& told, const std::string& trouble) {
   }
   if (!resolved || resolved->hindrance) return response;
   response.endpoint_information_epoch = endpoints_epoch;
-  if (!members) return response;
-  response.partitions_by_user_endpoint.emplace();
-  for (const DescribedConsumer& member : *members)
-    if (const auto endpoint = decode_streams(member.subscription->about).user_endpoint) {
-      const StreamsTasks has = as_tasks(*member.assigned, *topology);
-      response.partitions_by_user_endpoint->push_back(
-          {{endpoint->host, endpoint->port}, sources_of(has.active, *resolved), sources_of(has.standby, *resolved)});
-    }
+  if (members) response.partitions_by_user_endpoint = endpoints_of(*members, *resolved);
   return response;
 }
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -26,6 +27,7 @@ import org.apache.kafka.common.GroupState;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.KeyQueryMetadata;
@@ -104,11 +106,12 @@ class StreamsProtocolTest {
           await("each has half, and stands by for the other's state", () -> tasks(first, true).size() == 4
               && tasks(second, true).size() == 4 && tasks(first, false).size() + tasks(second, false).size() == 4);
           assertTrue(tasks(first, true).containsAll(tasks(second, false)) && tasks(second, true).containsAll(tasks(first, false)));
-          await("both know where a key is", () -> {
-            KeyQueryMetadata at = first.queryMetadataForKey("counts", "v1", new StringSerializer());
-            return at != null && at.standbyHosts().size() == 1 && at.equals(second.queryMetadataForKey("counts", "v1", new StringSerializer()))
+          await("both know where each key is", () -> IntStream.range(0, 10).mapToObj(i -> "v" + i).allMatch(key -> {
+            KeyQueryMetadata at = first.queryMetadataForKey("counts", key, new StringSerializer());
+            return at != null && at.standbyHosts().size() == 1 && at.equals(second.queryMetadataForKey("counts", key, new StringSerializer()))
+                && at.partition() == Utils.toPositive(Utils.murmur2(bytes(key))) % 4
                 && tasks(at.activeHost().port() == 1 ? first : second, true).contains(new TaskId(1, at.partition()));
-          });
+          }));
           countTo(2);
           Broker.order("crash");
           countTo(3);

@@ -28,6 +28,7 @@ struct StreamsThread {
     request.member_id = Text(id);
     request.rebalance_timeout_ms = 60000;
     request.process_id = Text(process);
+    request.user_endpoint = {Text(process), 80};
     request.topology = std::move(topology);
     request.active_tasks = request.standby_tasks = request.warmup_tasks = std::vector<StreamsWire::TaskIds>();
   }
@@ -38,6 +39,12 @@ struct StreamsThread {
     request.member_epoch = response.member_epoch;
     request.topology.reset();
     request.process_id.reset();
+    request.user_endpoint.reset();
+    request.endpoint_information_epoch = response.endpoint_information_epoch;
+    if (response.partitions_by_user_endpoint) {
+      known.clear();
+      for (const auto& at : *response.partitions_by_user_endpoint) known[at.user_endpoint.host.str()] = at;
+    }
     if (!response.active_tasks) return response;
     request.active_tasks->clear();
     request.standby_tasks->clear();
@@ -54,6 +61,8 @@ struct StreamsThread {
   KafkaClient* client;
   std::string process;
   StreamsWire request;
+  std::map<std::string, StreamsGroupHeartbeatResponse::EndpointToPartitions>
+      known;  ///< by host, as Kafka Streams has it
 };
 
 }  // namespace
@@ -163,6 +172,18 @@ TEST_CASE("while threads come and go and the broker restarts no task runs twice,
     REQUIRE(running.size() == 12);
     REQUIRE(open.size() == (processes.size() > 1 ? 19 : 12));
     REQUIRE(*loads.rbegin() - *loads.begin() <= 1);
+
+    // Each thread knows of all that each process has, whichever of its threads has it.
+    std::ranges::for_each(threads, beat);
+    for (const StreamsThread& each : threads) {
+      decltype(open) told;
+      for (const auto& [host, at] : each.known)
+        for (const auto* role : {&at.active_partitions, &at.standby_partitions})
+          for (const auto& [topic, partitions] : *role)
+            for (const std::int32_t partition : partitions)
+              told.emplace(host, topic.view() == "t" ? "0" : "1", partition);
+      REQUIRE(told == open);
+    }
   }
 }
 
