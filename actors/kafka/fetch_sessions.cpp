@@ -18,7 +18,7 @@ std::int32_t FetchSession::next_epoch(std::int32_t epoch) {
 }
 
 FetchSession::Partition& FetchSession::put(const FetchRequest::Topic& named, const FetchRequest::Partition& wanted) {
-  const auto [at, added] = topics_.try_emplace(key_of(named));
+  const auto [at, added] = topics_.try_emplace(key_of(named), pool_);
   Topic& topic = at->second;
   if (added) {
     topic.partitions.reserve(named.partitions.size());
@@ -54,9 +54,18 @@ void FetchSession::update(const FetchRequest& request) {
 }
 
 std::size_t FetchSession::memory_bytes() const {
-  constexpr std::size_t per_node = 4 * sizeof(void*);
-  return sizeof(*this) + name_bytes_ + topics_.size() * (sizeof(decltype(topics_)::value_type) + per_node) +
-         order_.size() * (sizeof(Partition) + sizeof(decltype(Topic::partitions)::value_type) + 2 * per_node);
+  return sizeof(*this) + name_bytes_ + heap_.bytes;
+}
+
+void* FetchSession::Heap::do_allocate(std::size_t size, std::size_t alignment) {
+  void* const block = std::pmr::new_delete_resource()->allocate(size, alignment);
+  bytes += size;
+  return block;
+}
+
+void FetchSession::Heap::do_deallocate(void* block, std::size_t size, std::size_t alignment) {
+  bytes -= size;
+  std::pmr::new_delete_resource()->deallocate(block, size, alignment);
 }
 
 void FetchSession::move_to_end(Partition& partition) {

@@ -13,6 +13,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <memory_resource>
 #include <string>
 #include <unordered_map>
 
@@ -31,11 +32,12 @@ class FetchSession {
     // As the client knows them; -1 makes the next answer name the partition whatever it holds.
     std::int64_t told_high_watermark = -1, told_log_start = -1;
   };
-  using Order = std::list<Partition>;
+  using Order = std::pmr::list<Partition>;
   struct Topic {
+    explicit Topic(std::pmr::memory_resource& memory) : partitions(&memory) {}
     Text name;  ///< of a session by names
     TopicId id;
-    std::unordered_map<std::int32_t, Order::iterator> partitions;
+    std::pmr::unordered_map<std::int32_t, Order::iterator> partitions;
   };
 
   FetchSession(std::int32_t session_id, bool uses_topic_ids) : id(session_id), by_id(uses_topic_ids) {}
@@ -65,8 +67,21 @@ class FetchSession {
   template <class TopicLike>
   std::string key_of(const TopicLike& topic) const;
 
-  Order order_;
-  std::unordered_map<std::string, Topic> topics_;
+  /// Knows what the pool has taken, which is no less when partitions are forgotten.
+  struct Heap final : std::pmr::memory_resource {
+    void* do_allocate(std::size_t size, std::size_t alignment) override;
+    void do_deallocate(void* block, std::size_t size, std::size_t alignment) override;
+    bool do_is_equal(const memory_resource& other) const noexcept override { return this == &other; }
+    std::size_t bytes = 0;
+  };
+
+  Heap heap_;
+  /// A few large blocks. When hundreds of sessions went at once, their millions of small ones left a heap in which each
+  /// of the next allocations took a millisecond, and of which little could go back to the system.
+  std::pmr::unsynchronized_pool_resource pool_{{.max_blocks_per_chunk = 1024, .largest_required_pool_block = 128},
+                                               &heap_};
+  Order order_{&pool_};
+  std::pmr::unordered_map<std::string, Topic> topics_{&pool_};
   std::size_t name_bytes_ = 0;  ///< of topics, which need not exist
 };
 using FetchSessionRef = std::shared_ptr<FetchSession>;

@@ -15,6 +15,8 @@ namespace {
 /// Sessions with an expiry that are opened at once. When twenty thousand clients come back in the same second, each of
 /// them means a dozen messages between actors, and whoever else is on the loop would wait behind all of those.
 constexpr std::size_t kMostOpening = 50;
+/// Of the messages that wait for a session that is over. Several may end in one handler.
+constexpr std::size_t kDisposedAtOnce = 500;
 }  // namespace
 
 ShardId client_shard(const SessionServices& services, std::string_view client_id) {
@@ -210,6 +212,10 @@ void Registry::dispose(std::uint64_t session) {
   const auto at = buried_.find(session);
   if (at == buried_.end()) return;
   const auto queue = at->second;
+  for (std::size_t i = 0; queue->ready(); ++i) {
+    if (i == kDisposedAtOnce) return loop().post(guard([this, session] { dispose(session); }));
+    redispatch(session, queue->pop());
+  }
   for (const auto& delivery : queue->take_memory()) redispatch(session, delivery);
   if (!queue->quiet()) return;
   if (queue->shared_on_log() != 0) {

@@ -18,8 +18,8 @@ constexpr std::uint32_t kGapBytes = 32u << 10;
 constexpr std::uint32_t kExtentBytes = 1u << 20;
 constexpr std::size_t kExtents = 16;
 constexpr std::size_t kBucketBytes = 256u << 10;
-/// A microsecond or so each.
-constexpr std::size_t kBatchesAtOnce = 4000;
+/// A microsecond or so each, and five among a million partitions.
+constexpr std::size_t kBatchesAtOnce = 750;
 
 }  // namespace
 

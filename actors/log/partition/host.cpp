@@ -10,7 +10,7 @@
 namespace braid {
 
 namespace {
-constexpr std::uint32_t kSweepSlice = 2000;  ///< partitions looked at per turn, so that a sweep never blocks the loop
+constexpr std::uint32_t kSweepSlice = 1000;  ///< partitions looked at per turn, so that a sweep never blocks the loop
 constexpr std::int64_t kExpireProducersEveryMs = 60000;
 /// Of live data that moves out of files that are mostly dead, in each sweep.
 constexpr std::uint64_t kMoveBytes = 64u << 20;
