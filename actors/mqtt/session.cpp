@@ -236,7 +236,9 @@ void Session::put_back_pressure() {
   count_kept();
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   if (may_go()) return leave();
-  const bool full = publishing_bytes() > limits.max_inflight_bytes || budget_.should_wait() ||
+  // What waits for no answer comes as quickly as it is read, so each such client would have all that it may.
+  const std::uint64_t most_bytes = std::min(limits.max_inflight_bytes, services_.budget.limit_bytes() / 16);
+  const bool full = publishing_bytes() > most_bytes || budget_.should_wait() ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || phase_ == Phase::claiming ||
                     phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
                     (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting) || said_goodbye_ ||
@@ -244,7 +246,7 @@ void Session::put_back_pressure() {
                     acknowledger_.waiting() > kMaxUnacknowledged;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
-  if (!full && publishing_bytes() > limits.max_inflight_bytes / 2) return;
+  if (!full && publishing_bytes() > most_bytes / 2) return;
   paused_ = full;
   if (full)
     stream().pause_reading();

@@ -68,6 +68,11 @@ class Publisher {
   std::size_t in_flight_bytes() const { return in_flight_bytes_; }
 
  private:
+  /// Routers say nothing of a live batch that nobody waits for, and their mailboxes are in no account: a publisher on a
+  /// quicker loop has left 260 MB in one. So behind this much they are asked to answer, and until then it is on its
+  /// way.
+  static constexpr std::size_t kUnconfirmedBytes = 1u << 20;
+
   using Receipts = std::vector<Receipt>;
   struct Group {
     TopicRef topic;  ///< null for live traffic
@@ -105,7 +110,7 @@ class Publisher {
            Receipt receipt, const PublishOnce& once);
   static Sealed seal(Group& group);
   template <class Self, class Done>
-  void send(Self* self, Sealed sealed, const LoopSet& loops, const Done& done);
+  void send(Self* self, Sealed sealed, LoopSet loops, const Done& done);
   template <class Self, class Done>
   void append(Self* self, Sealed sealed, StoreReceipt retained, Done done);
   template <class Self, class Done>
@@ -129,12 +134,15 @@ class Publisher {
     std::int64_t missing = 1;  ///< answers
     bool counted = true;       ///< it is known how many there are
     ReasonCode reason = ReasonCode::success;
+    std::size_t bytes = 0;  ///< of `in_flight_bytes_`
   };
   template <class Done>
   void answer(std::size_t at, Done done);
   std::uint64_t next_token_ = 1;
   std::vector<Storing> storing_;
   std::size_t in_flight_bytes_ = 0;
+  std::size_t unconfirmed_bytes_ = 0;
+  LoopSet unconfirmed_loops_;  ///< that got some of them
 };
 
 /// A session stops reading when routers ask for it; wills and the broker's own messages are few.
@@ -163,7 +171,7 @@ void Publisher::flush(Self* self, Done done) {
 }
 
 template <class Self, class Done>
-void Publisher::send(Self* self, Sealed sealed, const LoopSet& loops, const Done& done) {
+void Publisher::send(Self* self, Sealed sealed, LoopSet loops, const Done& done) {
   StoreReceipt retained;
   if (sealed.retains) {
     retained = {next_token_++, self};
@@ -175,9 +183,14 @@ void Publisher::send(Self* self, Sealed sealed, const LoopSet& loops, const Done
   PublishBatch message{nullptr, std::move(sealed.batch), std::move(sealed.flags), publisher_, source_of(self)};
   message.once = std::move(sealed.once);
   const bool waits = !sealed.receipts.empty() && !loops.empty() && services_.waits_for_sessions();
-  if (waits) {
+  unconfirmed_loops_ |= loops;
+  const bool confirms = !loops.empty() && (unconfirmed_bytes_ += message.batch.pinned()) >= kUnconfirmedBytes;
+  if (confirms) loops = std::exchange(unconfirmed_loops_, {});
+  if (waits || confirms) {
     message.stored = {next_token_++, self};
-    storing_.push_back({message.stored.token, std::move(sealed.receipts), static_cast<std::int64_t>(loops.size())});
+    storing_.push_back({message.stored.token, waits ? std::move(sealed.receipts) : Receipts(),
+                        static_cast<std::int64_t>(loops.size())});
+    if (confirms) in_flight_bytes_ += storing_.back().bytes = std::exchange(unconfirmed_bytes_, 0);
   }
   loops.each([&](std::size_t i) { self->send(services_.routers[i], message); });
   if (!waits) done(sealed.receipts, loops.empty() ? ReasonCode::no_matching_subscribers : ReasonCode::success);
@@ -246,6 +259,7 @@ void Publisher::answer(std::size_t at, Done done) {
   if (!storing_[at].counted || storing_[at].missing != 0) return;
   const Storing finished = std::move(storing_[at]);
   storing_.erase(storing_.begin() + static_cast<std::ptrdiff_t>(at));
+  in_flight_bytes_ -= finished.bytes;
   done(finished.receipts, finished.reason);
 }
 
