@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 #include "runtime/loop.hpp"
 #include "runtime/memory_budget.hpp"
@@ -37,6 +38,8 @@ class Backlog {
   void count();
   void watch();
   void give_way();
+  /// And again until it has all for itself: when the others have taken theirs, or have ended, no less is left.
+  void count_share(std::uint64_t own_bytes);
   void end(CloseReason::Kind kind);
 
   Loop& loop_;
@@ -48,6 +51,7 @@ class Backlog {
   /// What `unsent_bytes_` counts for: all of it, unless memory was short and somebody looked closer. Then
   /// `written_bytes_` is what had been written ever.
   std::uint64_t own_bytes_ = 0, written_bytes_ = 0;
+  std::shared_ptr<bool> counts_again_;  ///< null unless that is on its way
   std::uint64_t last_taken_ = 0;
   int quiet_looks_ = 0;  ///< that found no progress, one behind the other
 };

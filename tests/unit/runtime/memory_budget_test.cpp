@@ -235,8 +235,16 @@ TEST_CASE("One message to many connections is in memory once: none of them ends 
   CHECK(server.eventually([&] { return sides[0].closed == 1; }));
   server.on([&] {
     for (std::size_t i = 1; i < sides.size(); ++i) CHECK(sides[i].closed == 0);
-    sides.clear();
   });
+
+  // What the others have left is no less, and the last one's own.
+  std::size_t left_bytes = 0;
+  server.on([&] {
+    while (sides.size() > 2) sides.pop_back();
+    left_bytes = sides[1].stream->unsent_bytes();
+  });
+  CHECK(server.eventually([&] { return budget.kept_bytes() >= left_bytes - mib; }));
+  server.on([&] { sides.clear(); });
 }
 
 TEST_CASE("Small slices of large blocks do not pin them behind a client that does not read") {
