@@ -1,43 +1,82 @@
 // Braid, Apache-2.0.
 #include "runtime/freed_memory.hpp"
 
+#include <fcntl.h>
 #include <malloc.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <atomic>
+#include <charconv>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
 
 #include "runtime/loop.hpp"
 
 namespace braid {
 
 namespace {
+
 /// A block of so many bytes is the system's as soon as it is freed. Requests of a usual size are smaller.
 constexpr int kLargeBlockBytes = 2 << 20;
 /// Kept at the end of each thread's heap.
 constexpr int kKeptBytes = 4 << 20;
 
 constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
+/// Between two looks: while more than half of the budget is resident, and else.
+constexpr std::chrono::milliseconds kOften{20}, kSeldom{1000};
 
-std::atomic<std::uint64_t> freed_bytes{0};  ///< since the last time
+std::atomic<std::uint64_t> given_up_bytes{0};  ///< since the last time
+
+/// Without files that are mapped, such as the program. 0 when that is not known.
+std::uint64_t resident_heap_bytes(int statm) {
+  std::array<char, 128> text{};
+  const char *at = text.data(), *end = at + std::max<ssize_t>(::pread(statm, text.data(), text.size(), 0), 0);
+  std::uint64_t all = 0, resident = 0, shared = 0;
+  for (std::uint64_t* pages : {&all, &resident, &shared})
+    if (at < end) at = std::from_chars(at, end, *pages).ptr + 1;
+  return (resident - shared) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
+  using Clock = std::chrono::steady_clock;
+  const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::mutex mutex;
+  std::condition_variable_any never;
+  std::unique_lock lock(mutex);
+  for (Clock::duration rest = kSeldom; !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
+    const Clock::time_point began = Clock::now();
+    const std::uint64_t resident = resident_heap_bytes(statm);
+    if (given_up_bytes >= kWorthReturningBytes || resident > budget_bytes - budget_bytes / 8) {
+      given_up_bytes = 0;
+      ::malloc_trim(0);
+    }
+    // Others wait for it half of the time at most.
+    rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? kOften : kSeldom, Clock::now() - began);
+  }
+  if (statm >= 0) ::close(statm);
+}
+
 }  // namespace
 
-void keep_little_freed_memory() {
+std::jthread keep_little_freed_memory(std::uint64_t budget_bytes) {
   ::mallopt(M_MMAP_THRESHOLD, kLargeBlockBytes);
   ::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
   // Else the small blocks that other threads freed are put together again with every message.
   ::mallopt(M_MXFAST, 0);
+  return std::jthread(watch, budget_bytes);
 }
 
-void return_freed_memory(Loop& loop, std::uint64_t bytes) {
-  const std::uint64_t before = freed_bytes.fetch_add(bytes);
-  if (before >= kWorthReturningBytes || before + bytes < kWorthReturningBytes) return;
-  loop.post([&loop] {
-    loop.offload(
-        [] {
-          freed_bytes = 0;
-          ::malloc_trim(0);
-        },
-        [] {});
-  });
+void return_freed_memory(std::uint64_t bytes) {
+  given_up_bytes += bytes;
+}
+
+void let_go_of(Loop& loop, Bytes bytes) {
+  if (bytes.pinned() < kSlowToFreeBytes || bytes.sharers() > 1) return;
+  loop.offload([bytes = std::move(bytes)]() mutable { bytes = Bytes(); }, [] {});
 }
 
 }  // namespace braid

@@ -24,7 +24,7 @@ void MemoryBudget::take_out(const HolderRef& holder) {
   if (const auto filed = holder->filed.exchange(0); filed != 0) by_size_.erase({filed, holder});
   const std::uint64_t promised = holder->promised.exchange(0);
   promised_bytes_ -= promised;
-  if (promised != 0) return_freed_memory(holder->loop, promised);  // it has given up what it had, or is gone
+  if (promised != 0) return_freed_memory(promised);  // it has given up what it had, or is gone
 }
 
 void MemoryBudget::file(const HolderRef& holder) {

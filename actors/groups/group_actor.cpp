@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -273,12 +274,15 @@ void GroupActor::asker_gone(caf::actor_id id) {
 
 void GroupActor::give_up_memory() {
   const std::size_t before = consumers_ ? consumers_->bytes() : group_.bytes();
+  GroupSnapshot slow_to_free = before < kSlowToFreeBytes ? GroupSnapshot{} : group_.members_to_take_over();
   GroupAnswers answers;
   consumers_ ? consumers_->shrink(before / 2) : group_.shrink(before / 2, loop().now_ms(), answers);
   BRAID_LOG_LIMITED(warning, "group", {{"group", id_}},
                     "memory is short and this group kept {} bytes, more than others: members are put out, {} are left",
                     before, consumers_ ? consumers_->members() : group_.members());
   settle(answers);
+  for (GroupSnapshot::Member& member : slow_to_free.members)
+    for (GroupProtocol& protocol : member.protocols) let_go_of(loop(), std::move(protocol.metadata));
 }
 
 /// Before anybody is answered: who has an answer finds the coordinator informed.

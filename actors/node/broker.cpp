@@ -24,7 +24,6 @@
 #include "runtime/log.hpp"
 #include "runtime/memory_reserve.hpp"
 #include "runtime/node_runtime.hpp"
-#include "runtime/resident_watch.hpp"
 #include "runtime/signals.hpp"
 
 namespace braid {
@@ -287,8 +286,7 @@ class Broker {
 int run_broker(const Settings& settings) {
   configure_log(settings);
   MemoryReserve::install();
-  keep_little_freed_memory();
-  const std::jthread watch = watch_resident_memory(memory_budget_bytes(settings));
+  const std::jthread watch = keep_little_freed_memory(memory_budget_bytes(settings));
   // Whatever is created is the owner's alone.
   ::umask(077);
   return Broker(settings).run();

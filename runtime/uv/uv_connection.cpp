@@ -7,6 +7,7 @@
 #include <array>
 #include <cassert>
 
+#include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/uv/uv_loop.hpp"
 #include "runtime/uv/uv_network.hpp"
@@ -113,6 +114,7 @@ void UvConnection::on_read(std::ptrdiff_t count) {
   reading_ = false;
   lost_ = static_cast<int>(count);
   request_turn();
+  loop_.handled("read");  // else thousands that end at once would be taken for a part of whatever comes next
 }
 
 void UvConnection::end_lost() {
@@ -276,6 +278,8 @@ void UvConnection::send_queued() {
 void UvConnection::on_written(int status) {
   loop_.woke();
   writing_ = false;
+  if (state_ == State::closing && !loop_.stopped())
+    for (Bytes& chunk : in_flight_) let_go_of(loop_, std::move(chunk));
   in_flight_.clear();
   write_request_.reset();
   if (state_ == State::closing) return;
@@ -335,12 +339,15 @@ void UvConnection::release(bool reset) {
   if (state_ == State::closing) return;
   state_ = State::closing;
   if (deadline_.value != 0) loop_.cancel(std::exchange(deadline_, TimerId{}));
+  if (queue_bytes_ >= kSlowToFreeBytes && !loop_.stopped())
+    for (Bytes& chunk : queue_) let_go_of(loop_, std::move(chunk));
   queue_.clear();
   queue_first_ = queue_bytes_ = 0;
   backlog_.reset();
   const uv_close_cb closed = [](uv_handle_t* uv) {
     auto* const self = &owner(uv->data);
     if (self->abort_pending_ && !self->loop_.stopped()) self->notify({CloseReason::Kind::aborted, 0});
+    if (!self->loop_.stopped()) let_go_of(self->loop_, self->received_.take(self->received_.size()));
     if (self->facade_) std::exchange(self->facade_, nullptr)->connection_ = nullptr;
     if (self->flush_requested_)
       self->dead_ = true;
