@@ -19,7 +19,7 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
   for (std::uint32_t shard = 0; shard < shard_homes.size(); ++shard) {
     ShardHome& home = shard_homes[shard];
     if (home.loop == loop.index().value)
-      shard_logs[shard] = open_sole_replica(ShardId(shard), *home.journal);
+      shard_logs[shard] = std::make_unique<ShardLog>(ShardId(shard), *home.journal);
     else
       home.journal = nullptr;
   }

@@ -21,6 +21,10 @@ void DamageList::add(const PartitionTable& partitions, const DamagedRange& range
   if (ranges_.size() < Journal::max_damaged_ranges) ranges_.push_back(range);
 }
 
+void DamageList::forget(const LogCut& cut) {
+  std::erase_if(ranges_, [&](const DamagedRange& it) { return it.partition == cut.partition && it.first >= cut.end; });
+}
+
 std::vector<DamagedRange> DamageList::left(const PartitionTable& partitions) const {
   std::vector<DamagedRange> left;
   std::copy_if(ranges_.begin(), ranges_.end(), std::back_inserter(left),

@@ -16,6 +16,8 @@ class DamageList {
   void add(const PartitionTable&, const DamagedRange&);
   /// What lies between the start and the end of its log.
   std::vector<DamagedRange> left(const PartitionTable&) const;
+  /// What comes in the place of a log's end is not damaged.
+  void forget(const LogCut&);
 
  private:
   std::vector<DamagedRange> ranges_;

@@ -117,19 +117,29 @@ FooterBuilder::FooterBuilder(const FileInfo& file, const PartitionTable& partiti
 }
 
 bool FooterBuilder::step() {
-  // In this order: what was truncated or erased lies in earlier files, the lists of this one are as that left them.
+  // In this order: what was truncated, erased or dropped lies in earlier files, the lists of this one are as that left
+  // them. A log may have begun anew behind its drop, and then knows nothing of the starts before.
   std::size_t work = 0;
   const auto more = [&work](std::size_t& next, std::size_t end) {
     return next < end && work++ < kSliceEntries ? (++next, true) : false;
   };
   while (more(next_truncation_, file_.controls.size()))
-    if (const auto& control = file_.controls[next_truncation_ - 1]; is_about_older_files(control)) add_control(control);
+    if (const auto& control = file_.controls[next_truncation_ - 1]; is_about_older_files(control)) {
+      add_control(control);
+      if (control.kind == EntryKind::drop) dropped_at_[control.partition] = next_truncation_;
+    }
   while (more(next_list_, footer_.sections.size())) {
     work += add_list(static_cast<std::uint32_t>(next_list_ - 1)) / 32;
     work += footer_.sections[next_list_ - 1].length / 64;
   }
-  while (more(next_control_, file_.controls.size()))
-    if (const auto& control = file_.controls[next_control_ - 1]; !is_about_older_files(control)) add_control(control);
+  while (more(next_control_, file_.controls.size())) {
+    const ControlEntry& control = file_.controls[next_control_ - 1];
+    const auto dropped = dropped_at_.find(control.partition);
+    if (dropped != dropped_at_.end() && dropped->second == next_control_)
+      dropped_at_.erase(dropped);
+    else if (dropped == dropped_at_.end() && !is_about_older_files(control))
+      add_control(control);
+  }
   if (work > kSliceEntries) return true;
   if (!std::exchange(joined_, true)) {
     end_piece(sections_writer_, footer_.pieces);

@@ -4,6 +4,7 @@
 // where each partition's batches lie, so that memory need not hold them. See format.hpp for its place in the file.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -59,9 +60,7 @@ class FooterBuilder {
   /// Returns the bytes of its producers and transactions.
   std::size_t add_list(std::uint32_t number);
   void add_control(const ControlEntry&);
-  bool is_about_older_files(const ControlEntry& control) const {
-    return control.kind == EntryKind::truncate || control.kind == EntryKind::erase;
-  }
+  bool is_about_older_files(const ControlEntry& control) const { return control.kind != EntryKind::log_start; }
   void add_entry(const DirectoryEntry&);
   void end_piece(ByteWriter& writer, std::vector<Bytes>& pieces);
 
@@ -69,6 +68,7 @@ class FooterBuilder {
   const PartitionTable& partitions_;
   std::uint32_t position_;
   std::size_t next_truncation_ = 0, next_list_ = 0, next_control_ = 0, next_checksum_ = 0;
+  std::map<PartitionId, std::size_t> dropped_at_;  ///< the last such control, counted from 1
   std::uint64_t entries_ = 0;
   std::uint32_t directory_bytes_ = 0;
   std::uint32_t checksum_ = 0;

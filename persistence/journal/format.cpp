@@ -33,12 +33,12 @@ bool is_intact(std::span<const std::uint8_t> bytes, std::uint32_t seed, std::uin
 
 bool is_known(std::uint8_t kind, std::uint8_t flags) {
   return kind >= static_cast<std::uint8_t>(EntryKind::record_batch) &&
-         kind <= static_cast<std::uint8_t>(EntryKind::log_starts) && (flags & ~kKnownFlags) == 0;
+         kind <= static_cast<std::uint8_t>(EntryKind::shard_position) && (flags & ~kKnownFlags) == 0;
 }
 
 bool has_body(EntryKind kind) {
   return kind == EntryKind::record_batch || kind == EntryKind::shared_batch || kind == EntryKind::shard_table ||
-         kind == EntryKind::log_starts;
+         kind >= EntryKind::log_starts;
 }
 
 bool is_version(std::uint32_t version) {

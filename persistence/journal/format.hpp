@@ -67,8 +67,7 @@
 // was synced and how far. It outlives the process, so a last file that was cut short behind a kill is found out, though
 // nothing that is left in the journal knows how long it was.
 //
-// A staged entry is a piece of another replica's snapshot, which nobody sees until one entry puts all of it in force. A
-// single node writes neither, and passes over the pieces.
+// Kinds 10 and 11 are written in a cluster only. The flag `staged` is reserved: such entries are passed over.
 //
 // Place for what comes later: more kinds, files in an object tier (a directory entry needs only the file's id). A
 // reader that meets a kind or version it does not know refuses the file rather than guess. Older files are read as they
@@ -122,14 +121,16 @@ constexpr std::uint32_t entry_bytes(std::uint32_t body_length) {
 
 enum class EntryKind : std::uint8_t {
   record_batch = 1,
-  log_start = 2,     ///< base offset: the partition's new log start; no body
-  drop = 3,          ///< the partition is gone; no body
-  note = 4,          ///< says nothing but how far the file is synced; no body
-  truncate = 5,      ///< base offset: the partition's new end; no body
-  shared_batch = 6,  ///< a record batch of several partitions
-  erase = 7,         ///< from the base offset to the last one there are no records any more; no body
-  shard_table = 8,   ///< where the shards' logs stand before the next entry
-  log_starts = 9,    ///< new log starts of several partitions of a shard: partition u64, offset i64 of each
+  log_start = 2,        ///< base offset: the partition's new log start; no body
+  drop = 3,             ///< the partition is gone; no body
+  note = 4,             ///< says nothing but how far the file is synced; no body
+  truncate = 5,         ///< base offset: the partition's new end; no body
+  shared_batch = 6,     ///< a record batch of several partitions
+  erase = 7,            ///< from the base offset to the last one there are no records any more; no body
+  shard_table = 8,      ///< where the shards' logs stand before the next entry
+  log_starts = 9,       ///< new log starts of several partitions of a shard: partition u64, offset i64 of each
+  replica_entry = 10,   ///< of a replicated shard, and no batch: its body is the replica's to read
+  shard_position = 11,  ///< a table of one replicated shard; behind it partition u64, end i64 of each log that is cut
 };
 
 /// An entry's place in the log of a shard.

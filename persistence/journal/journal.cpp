@@ -33,6 +33,8 @@ class FileJournal final : public Journal {
         checkpointer_(store_, writer_, sealer_, mover_) {
     writer_.resume(recovered.open, recovered.next_id, recovered.last_id, recovered.last_end,
                    std::move(recovered.synced_note));
+    // A replica would vouch for what the next power cut may take.
+    if (!recovered.is_durable && store_.options.is_in_cluster) writer_.halt();
     checkpointer_.resume(std::move(recovered.kept));
     for (const std::uint32_t id : recovered.unsealed) seal(*store_.files.find(id));
   }
@@ -45,7 +47,7 @@ class FileJournal final : public Journal {
   LogState state(PartitionId partition) const override {
     const Row* row = find(partition);
     if (!row) return {};
-    return {row->log_start, row->end, row->max_timestamp, row->bytes};
+    return {row->log_start, row->end, row->max_timestamp, row->bytes, row->disk_end, row->shard};
   }
 
   Offset answered_end(PartitionId partition) const override {
@@ -112,6 +114,7 @@ class FileJournal final : public Journal {
     if (const std::uint32_t row = store_.partitions.find(partition); row != PartitionTable::kNone) {
       if (store_.partitions[row].stored) shard = store_.partitions[row].shard;
       drop_partition(store_, row);
+      store_.damages.forget({partition, Offset(-1)});
     }
     writer_.write_drop(partition, shard, std::move(done));
     return Errc::none;
@@ -155,9 +158,35 @@ class FileJournal final : public Journal {
     if (row.producers->empty()) row.producers.reset();
   }
 
+  std::vector<ReplicatedEntry> take_tail(ShardId shard) override { return store_.shards.take_tail(shard); }
+  void append_entry(ShardId shard, const ReplicatedEntry& entry, AppendDone done) override {
+    writer_.append_entry(shard, entry, std::move(done));
+  }
+  void write_position(ShardPosition position, std::span<const LogCut> cuts, AppendDone done) override {
+    writer_.write_position(std::move(position), cuts, std::move(done));
+  }
+  void note_commit(ShardId shard, Term term, RaftIndex index, Bytes mark) override {
+    writer_.note_commit(shard, term, index, std::move(mark));
+  }
+  void advance_start(ShardId shard, LogStart start) override {
+    const std::uint32_t number = store_.partitions.find_or_insert(start.partition, shard);
+    if (start.offset <= store_.partitions[number].log_start) return;
+    move_start(store_, store_.partitions[number], start.offset);
+    writer_.write_log_starts({&number, 1}, nullptr);
+  }
+  std::vector<PartitionId> partitions_of(ShardId shard) const override {
+    std::vector<PartitionId> found;
+    for (std::uint32_t number = 0; number < store_.partitions.row_limit(); ++number)
+      if (const Row& row = store_.partitions[number]; row.used && row.shard == shard) found.push_back(row.partition);
+    return found;
+  }
+  bool is_halted() const override { return writer_.is_halted(); }
+
   void sync() override { writer_.sync(); }
   void checkpoint(std::function<void(Errc)> done) override { checkpointer_.start(std::move(done)); }
   void close(std::function<void(Errc)> done) override {
+    if (writer_.is_halted()) return writer_.answer(std::move(done), Errc::storage_failed);
+    writer_.end_commits();
     // A checkpoint waits for everything that was appended and has it synced.
     writer_.sync();
     checkpointer_.start(std::move(done));

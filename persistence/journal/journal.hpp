@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "model/bytes.hpp"
@@ -37,6 +38,7 @@ struct JournalOptions {
   std::string directory{};
   JournalOwner owner{};
   Term term{1};  ///< of the entries that are written from now on: in a quorum of one each start is an election
+  bool is_in_cluster = false;  ///< else all that it has of replicated shards is committed, and they are its own again
   std::uint64_t file_bytes = 256ull << 20;
   std::uint64_t tail_cache_bytes = 64ull << 20;
   std::uint64_t max_pending_bytes = 256ull << 20;  ///< appended and not yet written; past it appends are refused
@@ -52,6 +54,8 @@ struct LogState {
   Offset end{0};  ///< offset that the next record gets
   Timestamp max_timestamp{-1};
   std::uint64_t bytes = 0;  ///< live bytes, approximately: batches of dropped prefixes are gone from it
+  Offset disk_end{0};       ///< what lies behind it is in memory only
+  ShardId shard{};
 };
 
 /// What the journal knows of one shard's log, whose entries count from 1. Its tail lies behind `committed`.
@@ -59,8 +63,10 @@ struct ShardPosition {
   ShardId shard;
   Term term{0};            ///< of the last entry
   RaftIndex first{1};      ///< from here on the log is whole; before it there is only state
-  RaftIndex committed{0};  ///< on the disk
+  RaftIndex committed{0};  ///< on the disk; of a replicated shard on a majority's, and applied
   RaftIndex last{0};
+  Term committed_term{0};  ///< these two of a replicated shard only
+  Bytes mark{};            ///< what its replica remembers beside the log: identity, vote, members. Not empty
 
   bool operator==(const ShardPosition&) const = default;
 };
@@ -68,6 +74,32 @@ struct ShardPosition {
 struct LogStart {
   PartitionId partition;
   Offset offset;
+};
+
+/// A log is to end at `end`; with -1 it goes altogether.
+struct LogCut {
+  PartitionId partition;
+  Offset end;
+};
+
+/// A record batch for logs of one shard, each of which says where it goes.
+struct ShardBatch {
+  struct Target {
+    PartitionId partition;
+    Offset base_offset;
+  };
+  std::vector<Target> targets;  ///< 1 to 256
+  Bytes batch;
+  std::int32_t last_offset_delta = 0;
+  Timestamp max_timestamp{-1};
+  Timestamp arrived{-1};
+};
+/// Of a shard whose indexes Raft gives out. What is no batch the journal keeps without looking into it; it is not
+/// empty.
+struct ReplicatedEntry {
+  Term term;
+  RaftIndex index;
+  std::variant<Bytes, ShardBatch> content;
 };
 
 struct AppendRequest {
@@ -151,6 +183,7 @@ struct RecoveryReport {
   /// all that will ever be said; the rest is in Journal::damaged_ranges too, as long as it is in the log.
   std::vector<std::string> damages;
   std::vector<LostEntries> lost;  ///< with these damages
+  bool is_whole = true;           ///< every entry is there, though batches in them may be damaged
   std::uint64_t took_us = 0;      ///< filled in by who opens the journal and has a clock
 };
 
@@ -233,6 +266,26 @@ class Journal {
   virtual TransactionIndex* transactions(PartitionId) = 0;
   /// Forgets producers of a partition that have been idle for longer than `idle_ms`, if it has any.
   virtual void expire_producers(PartitionId, Timestamp now, std::int64_t idle_ms) = 0;
+
+  // Replicated shards (README.md). A shard is one from its first `write_position` on. What the calls above write of it
+  // is the node's own affair then, and has no index. These refuse nothing: who calls them bounds what is on its way.
+
+  /// The entries behind `committed` that recovery has read, once. Fewer than the position says, if some are damaged.
+  virtual std::vector<ReplicatedEntry> take_tail(ShardId) = 0;
+  /// The shard's next entry; with index 0 a batch that was copied from another replica. A batch may leave a gap or
+  /// replace a suffix, but not begin before a log's start. `done` when it is on the disk, in the order of the calls.
+  virtual void append_entry(ShardId, const ReplicatedEntry&, AppendDone done) = 0;
+  /// Where the shard's log stands from now on, and what is taken out of its partitions for that: all or nothing.
+  virtual void write_position(ShardPosition, std::span<const LogCut>, AppendDone done) = 0;
+  /// With the mark as of that entry, or an empty one if that is as it was. It gets to the disk some time.
+  virtual void note_commit(ShardId, Term, RaftIndex, Bytes mark) = 0;
+  /// As `set_log_start`, but past the end too, which then moves along.
+  virtual void advance_start(ShardId, LogStart) = 0;
+  /// Looks at all partitions of the journal.
+  virtual std::vector<PartitionId> partitions_of(ShardId) const = 0;
+  /// The disk has refused an entry, and only Raft may take one back: the journal writes nothing until it is opened
+  /// anew.
+  virtual bool is_halted() const = 0;
 
   /// Syncs what `os` topics have written.
   virtual void sync() = 0;

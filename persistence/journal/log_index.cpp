@@ -417,4 +417,19 @@ void drop_partition(Store& store, std::uint32_t row_number) {
   store.partitions.erase(row_number);
 }
 
+void cut_log(Store& store, FileInfo& file, ShardId shard, const LogCut& cut) {
+  const bool drops = cut.end.value < 0;
+  file.controls.push_back(
+      {cut.partition, shard, drops ? EntryKind::drop : EntryKind::truncate, std::max(cut.end, Offset(0))});
+  ++file.index_size;
+  ++store.cuts;
+  store.damages.forget(cut);
+  const std::uint32_t number = store.partitions.find(cut.partition);
+  if (number == PartitionTable::kNone) return;
+  if (drops) return drop_partition(store, number);
+  Row& row = store.partitions[number];
+  truncate(store, row, cut.end);
+  if (row.producers) row.producers->truncate(cut.end);
+}
+
 }  // namespace braid::journal

@@ -33,6 +33,8 @@ bool erase_range(Store&, Row&, Offset first, Offset behind);
 /// Moves the log start forward; batches wholly before it go.
 void move_start(Store&, Row&, Offset log_start);
 void drop_partition(Store&, std::uint32_t row);
+/// Raft takes entries back, by one in this file: with their producers' states, and with a word for the footer.
+void cut_log(Store&, FileInfo&, ShardId, const LogCut&);
 
 /// The batches of a segment that is not sealed and not in memory.
 inline BatchIndex& batches_of(Store& store, const Segment& segment) {

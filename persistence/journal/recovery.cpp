@@ -60,6 +60,7 @@ class Recovery {
     auto chain = build_chain(disk_, options_.directory, ids, head_.position.file, from_checkpoint_);
     if (!chain) return Unexpected{chain.error()};
     chain_ = std::move(*chain);
+    report_.is_whole = chain_.damages.empty();
     for (std::string& damage : chain_.damages) report_.damages.push_back(std::move(damage));
     for (const std::uint32_t id : chain_.unused) remove_file(id);
     find_lost_end();
@@ -133,6 +134,7 @@ class Recovery {
     }
     files_.insert(id);  // its id is not used again
     tail_discarded_ = true;
+    report_.is_whole = false;
     report_.damages.push_back(file_name(id) + " is missing or empty; it was the last, so the newest records of any " +
                               "partition may have been in its " + std::to_string(synced_note_->synced) + " bytes");
   }
@@ -298,6 +300,7 @@ class Recovery {
       if (position >= *synced && !scan.has_unreadable(position, behind)) return cut(file, source, position);
       damaged_.insert(source.id);
       replay.pass_damage();
+      report_.is_whole &= entry && entry->header.kind == EntryKind::record_batch;
       std::string text = range_text(source.id, position, behind) + " are damaged";
       if (entry) {
         replay.entry(file, position, *entry);
@@ -314,6 +317,7 @@ class Recovery {
     if (limit >= *synced) return cut(file, source, limit);
     damaged_.insert(source.id);
     replay.pass_damage();
+    report_.is_whole = false;
     report_.damages.push_back(range_text(source.id, limit, std::max(target, position)) + " are missing" +
                               (source.end ? "" : "; the newest records of any partition may have been there"));
     file.end = std::max(target, position);
@@ -389,8 +393,10 @@ class Recovery {
         continue;
       }
       file.rolled = true;
-      if (auto kept = make_durable(file, k); !kept)
+      if (auto kept = make_durable(file, k); !kept) {
         report_.damages.push_back(file.path + " cannot be made durable: " + to_text(kept.error()));
+        result_.is_durable = false;
+      }
       seal_later(file);
     }
     result_.unsealed = std::move(unsealed_);
@@ -402,6 +408,7 @@ class Recovery {
       if (file.sealed) file.shards_at_end = ShardPositions();
     }
     if (!result_.open) store().shards.pass_file(result_.last_id, store().shards.positions());
+    if (!options_.is_in_cluster) store().shards.end_replication();
     store().shards.begin_term(options_.term);
   }
 

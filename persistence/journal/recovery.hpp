@@ -31,6 +31,7 @@ struct Recovered {
   std::vector<CheckpointHead> kept;
   std::vector<std::uint32_t> unsealed;  ///< complete files without a footer
   std::shared_ptr<File> synced_note;    ///< null when it cannot be opened
+  bool is_durable = true;               ///< all that was found is known to be on the disk
 };
 
 Result<Recovered, std::string> recover(Disk&, const JournalOptions&, RecoveryReport&);

@@ -51,6 +51,30 @@ void Replay::shard_table(const FileScan::Entry& entry) {
   behind_damage_ = false;
 }
 
+void Replay::shard_position(FileInfo& file, const FileScan::Entry& entry) {
+  ByteReader in(entry.body);
+  const auto positions = entry.body_intact ? decode_shards(in) : std::nullopt;
+  if (!positions || positions->size() != 1) return;
+  store_.shards.restore(positions->front());
+  while (in.remaining() >= 16) {
+    const LogCut cut{PartitionId(in.u64()), Offset(in.i64())};
+    cut_log(store_, file, positions->front().shard, cut);
+    take_guess_back(cut.partition, cut.end);
+  }
+}
+
+void Replay::keep_batch(const ShardEntry& at, const FileScan::Entry& entry, std::span<const SharedTarget> targets) {
+  if (at.index.value == 0 || !entry.body_intact || !store_.shards.is_replicated(at.shard)) return;
+  const EntryHeader& header = entry.header;
+  ShardBatch batch{{},
+                   entry.body.slice(header.sharing.prefix_bytes()).compact(),
+                   static_cast<std::int32_t>(header.last_offset_delta),
+                   header.max_timestamp,
+                   header.arrived};
+  for (const SharedTarget& target : targets) batch.targets.push_back({target.partition, target.base_offset});
+  store_.shards.restore_tail(at.shard, {at.term, at.index, std::move(batch)});
+}
+
 void Replay::log_start(FileInfo& file, ShardId shard, const LogStart& start) {
   Row& row = store_.partitions[store_.partitions.find_or_insert(start.partition, shard)];
   if (const auto guessed = guessed_starts_.find(start.partition); guessed != guessed_starts_.end())
@@ -78,6 +102,15 @@ void Replay::expect(Row& row, FileInfo& file, Offset base_offset, bool gap_befor
 void Replay::cut(Row& row, Offset end) {
   truncate(store_, row, end);
   if (row.producers) row.producers->truncate(end);
+  take_guess_back(row.partition, end);
+}
+
+void Replay::take_guess_back(PartitionId partition, Offset end) {
+  const auto guessed = guessed_starts_.find(partition);
+  const std::uint32_t number = store_.partitions.find(partition);
+  if (guessed == guessed_starts_.end() || number == PartitionTable::kNone) return;
+  Row& row = store_.partitions[number];
+  row.log_start = std::min(row.log_start, std::max(guessed->second, end));
 }
 
 Row& Replay::add(FileInfo& file, const EntryHeader& header, const SharedTarget& target, std::uint32_t position) {
@@ -95,7 +128,9 @@ Row& Replay::add(FileInfo& file, const EntryHeader& header, const SharedTarget& 
 void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {
   const EntryHeader& header = entry.header;
   const bool gap_before = header.flags & EntryHeader::kGapBefore;
-  Row& row = add(file, header, {header.partition, header.base_offset, gap_before}, position);
+  const SharedTarget target{header.partition, header.base_offset, gap_before};
+  Row& row = add(file, header, target, position);
+  keep_batch(header.shard_entry(), entry, {&target, 1});
   if (entry.body_intact) note_producer(row, header, entry.body);
 }
 
@@ -103,6 +138,7 @@ void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan
   if (const auto prefix = decode_prefix(entry.header, entry.body.span())) {
     for (const ShardEntry& group : prefix->groups) count_entry(group);
     for (const SharedTarget& target : prefix->targets) add(file, entry.header, target, position);
+    if (prefix->groups.size() == 1) keep_batch(prefix->groups.front(), entry, prefix->targets);
     return;
   }
   // The list is damaged as well: only the first target is known, from the header. Whether something was before it does
@@ -199,6 +235,13 @@ void Replay::entry(FileInfo& file, std::uint32_t position, const FileScan::Entry
     case EntryKind::erase:
       erased(file, header.partition, header.shard, header.base_offset, header.last_offset());
       break;
+    case EntryKind::replica_entry:
+      if (entry.body_intact)
+        store_.shards.restore_tail(header.shard, {header.term, header.index, entry.body.compact()});
+      break;
+    case EntryKind::shard_position:
+      shard_position(file, entry);
+      break;
     case EntryKind::note:
       break;
   }
@@ -272,8 +315,9 @@ void Replay::finish() {
     if (!row.used) continue;
     if (row.producers) row.producers->truncate(row.end);
     // What was written before entries had indexes stands for the first: no replica can be made from the entries alone.
-    if (const ShardEntry first{row.shard, Term(0), RaftIndex(1)};
-        !row.segments.empty() && first.is_possible() && store_.shards.position(row.shard).last.value == 0)
+    if (const ShardEntry first{row.shard, Term(0), RaftIndex(1)}; !row.segments.empty() && first.is_possible() &&
+                                                                  !store_.shards.is_replicated(row.shard) &&
+                                                                  store_.shards.position(row.shard).last.value == 0)
       store_.shards.restore(first);
     // Batches with durability memory are gone, and what lies before the first that is left with them. What was erased
     // leaves the start where it was.
@@ -283,7 +327,8 @@ void Replay::finish() {
       move_start(store_, row, std::min(row.segments.front().first_offset, row.end));
     row.log_start = std::min(row.log_start, row.end);
     if (!row.producers) continue;
-    row.producers->transactions().settle(row.end);
+    if (TransactionIndex& transactions = row.producers->transactions(); !transactions.empty())
+      transactions.settle(store_.shards.committed_end(row.shard, row.partition, row.end));
     // Markers may have gone with the batches, and an empty log has nothing to hold back.
     if (row.log_start == row.end) row.producers->transactions().restore({});
   }

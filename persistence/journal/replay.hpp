@@ -33,12 +33,17 @@ class Replay {
   void expect_index(ShardId, RaftIndex last);
   void count_entry(const ShardEntry&);
   void shard_table(const FileScan::Entry&);
+  void shard_position(FileInfo&, const FileScan::Entry&);
+  /// Of a replicated shard the entry may be in the tail.
+  void keep_batch(const ShardEntry&, const FileScan::Entry&, std::span<const SharedTarget>);
   void log_start(FileInfo&, ShardId, const LogStart&);
   /// Fences the offsets between a log's end and where its next batch begins.
   void expect(Row&, FileInfo&, Offset base_offset, bool gap_before);
   /// Whether the fence around this offset still stands.
   bool is_missing(const Row&, Offset);
   void cut(Row&, Offset end);
+  /// A footer leaves out what was cut off since, so the batches behind it were taken for the log's first.
+  void take_guess_back(PartitionId, Offset end);
   void batch(FileInfo&, std::uint32_t position, const FileScan::Entry&);
   void shared_batch(FileInfo&, std::uint32_t position, const FileScan::Entry&);
   /// A new place of batches that the log had before.

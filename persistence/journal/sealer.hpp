@@ -36,7 +36,10 @@ class Sealer {
  private:
   /// The file that is being sealed.
   FileInfo& file() { return *store_.files.find(queue_.front()); }
-  std::uint64_t failures() const { return store_.statistics.failed_writes + store_.statistics.failed_syncs; }
+  /// Whatever has taken appends back.
+  std::uint64_t failures() const {
+    return store_.statistics.failed_writes + store_.statistics.failed_syncs + store_.cuts;
+  }
   void build();
   void write();
   void adopt_places();

@@ -7,11 +7,14 @@
 //   ... ... ... ... ... | first ... ... committed | tail ... last
 //
 // In a quorum of one nobody asks for old entries, so the first index follows the files as they are closed.
+//
+// Of a replicated shard the table is told what Raft has decided: it gives out no index, and commits nothing by itself.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "model/byte_io.hpp"
@@ -35,10 +38,22 @@ class ShardTable {
   /// Recovery has met these, or an entry.
   void restore(const ShardPositions&);
   void restore(const ShardEntry&);
+  void restore(const ShardPosition&);
+  /// What recovery has read of a replicated shard: kept while nothing says that it is committed.
+  void restore_tail(ShardId, ReplicatedEntry);
+  std::vector<ReplicatedEntry> take_tail(ShardId shard) { return std::exchange(slot_of(shard).tail, {}); }
+  /// Where the partition's part of that begins; `end` if there is none.
+  Offset committed_end(ShardId, PartitionId, Offset end) const;
+  /// For a node that has left its cluster.
+  void end_replication();
   /// All that recovery found is committed. From now on entries have this term, unless there has been a higher one.
   void begin_term(Term);
 
-  /// Gives out a shard's next index.
+  bool has_replicated() const { return has_replicated_; }
+  bool is_replicated(ShardId shard) const { return shard.value < slots_.size() && !slots_[shard.value].mark.empty(); }
+  void note_commit(ShardId, Term, RaftIndex, Bytes mark);
+
+  /// Gives out a shard's next index; 0 of a replicated one.
   ShardEntry next_entry(ShardId);
   /// The entry is on the disk, and so are all before it. Index 0 is none.
   void commit(ShardId, RaftIndex);
@@ -53,12 +68,16 @@ class ShardTable {
  private:
   struct Slot {
     RaftIndex first{1}, committed, last;
-    ShardEntry recovered;  ///< the last of an earlier term
+    ShardEntry recovered;  ///< the last of an earlier term; of a replicated shard the last
+    Term committed_term;
+    Bytes mark;
+    std::vector<ReplicatedEntry> tail;
   };
   Slot& slot_of(ShardId);
 
   std::vector<Slot> slots_;  ///< by shard
   Term term_;
+  bool has_replicated_ = false;
   std::uint32_t passed_file_ = 0;
 };
 

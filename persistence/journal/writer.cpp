@@ -185,7 +185,7 @@ void Writer::note_control(Pending& pending, EntryKind kind) {
   ++open_->index_size;
 }
 
-void Writer::barrier(AppendDone done) {
+void Writer::sync_barrier(AppendDone done) {
   Pending& pending = gathering().entries.emplace_back();
   pending.done = std::move(done);
   pending.file = groups_.back().file;
@@ -309,7 +309,7 @@ void Writer::schedule_flush() {
 
 void Writer::flush() {
   Callbacks callbacks = std::exchange(answers_, {});
-  while (!writing_ && !write_failed_ && !sync_failed_ && !held_ && !groups_.empty()) {
+  while (!writing_ && !write_failed_ && !sync_failed_ && !held_ && !halted_ && !groups_.empty()) {
     Group& group = groups_.front();
     if (group.begin == group.end) {  // nothing of it goes to the disk
       auto entries = std::move(group.entries);

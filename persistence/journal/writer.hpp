@@ -17,6 +17,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <utility>
@@ -43,8 +44,21 @@ class Writer {
   void write_log_starts(std::span<const std::uint32_t> rows, AppendDone);
   /// Without a shard if none has an entry of the partition: then this is not one either.
   void write_drop(PartitionId, std::optional<ShardId>, AppendDone);
-  /// Done when everything that was appended so far is on the disk.
+  /// Done when everything that was appended so far is on the disk; and, of replicated shards, that it is committed.
   void barrier(AppendDone);
+
+  // Replicated shards, as in journal.hpp: writer_replica.cpp.
+  void append_entry(ShardId, const ReplicatedEntry&, AppendDone);
+  void write_position(ShardPosition, std::span<const LogCut>, AppendDone);
+  void note_commit(ShardId, Term, RaftIndex, Bytes mark);
+  void halt() {
+    halted_ = true;
+    end_commits();
+  }
+  bool is_halted() const { return halted_; }
+  /// Nothing more will be committed: barriers that wait for it fail.
+  void end_commits();
+
   struct Position {
     std::uint32_t file = 0;
     std::uint32_t offset = 0;
@@ -103,6 +117,17 @@ class Writer {
     bool is_of_shard = true;
   };
 
+  /// A barrier that waits for commits.
+  struct CommitBarrier {
+    std::map<ShardId, RaftIndex> open;  ///< how far these shards have to come
+    AppendDone done;
+  };
+
+  void sync_barrier(AppendDone);
+  void pass_commit_barriers(ShardId);
+  void pass_commit_barrier(AppendDone);
+  void lay_out_batch(const ShardEntry&, const ShardBatch&, AppendDone);
+
   Row* row_of(const Pending&) const;
   /// Gives an append of this row its number.
   static void expect_answer(Row&, Pending&);
@@ -149,6 +174,7 @@ class Writer {
   void fail_queue();
   void fail_unsynced();
   void give_up(std::uint32_t file, std::uint32_t end, std::vector<Failed> failed);
+  void halt_behind(std::vector<Failed> failed);
   std::vector<Salvage> collect_salvage(std::vector<Failed>&);
   std::optional<Salvage> salvage_of(const Pending&);
   std::optional<Salvage> find_batch_of(const Pending&, const Row&);
@@ -186,6 +212,8 @@ class Writer {
   bool salvaging_ = false;
   bool held_ = false;                  ///< what is left after a failure waits for somebody to ask for something
   std::vector<std::string> given_up_;  ///< files to remove when their content is safe elsewhere
+  std::vector<CommitBarrier> commit_barriers_;
+  bool has_unwritten_commits_ = false, commits_ended_ = false, halted_ = false;
   bool flush_scheduled_ = false;
   Callbacks answers_;
   std::deque<Callbacks::value_type> due_;  ///< answers that wait for the next turns

@@ -51,6 +51,7 @@ void Writer::fail_unsynced() {
 }
 
 void Writer::give_up(std::uint32_t file, std::uint32_t end, std::vector<Failed> failed) {
+  if (store_.shards.has_replicated()) return halt_behind(std::move(failed));
   pending_bytes_ = 0;
   open_ = nullptr;
   const std::vector<Salvage> salvage = collect_salvage(failed);
@@ -83,6 +84,18 @@ void Writer::give_up(std::uint32_t file, std::uint32_t end, std::vector<Failed> 
       if (!entry.pending.acknowledged) count_answer(*row, entry.pending);
     }
     if (!entry.pending.acknowledged) callbacks.emplace_back(std::move(entry.pending.done), entry.error);
+  }
+  run(std::move(callbacks));
+}
+
+/// The tables stay as they are, ahead of the disk: the next start reads that as it would behind a crash.
+void Writer::halt_behind(std::vector<Failed> failed) {
+  halt();
+  Callbacks callbacks = std::exchange(answers_, {});
+  for (Failed& entry : failed) {
+    if (entry.pending.acknowledged) continue;
+    if (Row* row = row_of(entry.pending)) count_answer(*row, entry.pending);
+    callbacks.emplace_back(std::move(entry.pending.done), entry.error);
   }
   run(std::move(callbacks));
 }

@@ -33,6 +33,7 @@ FileInfo& Writer::file_with_room(std::uint32_t bytes) {
 }
 
 void Writer::write_shard_table() {
+  has_unwritten_commits_ = false;
   ByteWriter out;
   encode_shards(store_.shards.positions(), out);
   const Bytes body = out.finish();

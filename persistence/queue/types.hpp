@@ -55,6 +55,12 @@ inline constexpr std::uint64_t session_queue_number(QueueId queue) {
   return queue.value & (kSessionQueueBit - 1);
 }
 
+/// Replicas tell logs apart by their ids alone, so a number whose log was dropped must not come back. In a replicated
+/// shard this log has no records, and ends behind the highest such number: of sessions' queues, or of the others.
+inline constexpr PartitionId spent_numbers_partition(ShardId shard, bool of_sessions) {
+  return queue_partition(session_queue(shard, 0), of_sessions ? 1 : 2);
+}
+
 /// What happens when a queue is at its limit.
 enum class Overflow : std::uint8_t {
   drop_head = 0,                   ///< the oldest ready messages go

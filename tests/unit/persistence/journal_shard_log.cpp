@@ -25,8 +25,8 @@ TEST_CASE("What is appended to a shard is in its tail until it is as durable as 
   for (const Durability durability : {Durability::sync, Durability::os, Durability::memory}) {
     JournalFixture fixture;
     fixture.open();
-    const auto one = open_sole_replica(ShardId(1), *fixture.journal),
-               other = open_sole_replica(ShardId(2), *fixture.journal);
+    const auto one = std::make_unique<ShardLog>(ShardId(1), *fixture.journal),
+               other = std::make_unique<ShardLog>(ShardId(2), *fixture.journal);
     CHECK_FALSE(one->knows(kFirst));
     CHECK(one->committed_end(kFirst) == Offset(0));
     std::vector<Offset> committed;
@@ -51,7 +51,7 @@ TEST_CASE("What is appended to a shard is in its tail until it is as durable as 
 TEST_CASE("The tail of a shard goes when the disk refuses it") {
   JournalFixture fixture;
   fixture.open();
-  const auto log = open_sole_replica(ShardId(1), *fixture.journal);
+  const auto log = std::make_unique<ShardLog>(ShardId(1), *fixture.journal);
   REQUIRE(log->append(append_to(*log, kFirst, Durability::sync), [](Errc) {}) == Errc::none);
   fixture.loop.run();
   fixture.disk.fail(SimDisk::Operation::sync);
@@ -72,4 +72,20 @@ TEST_CASE("The log of a queue has the shard that its id names, whatever entry it
   journal::PartitionTable table;
   CHECK(table[table.find_or_insert(queue_partition(queue, 9), ShardId(1))].shard == ShardId(200));
   CHECK(table[table.find_or_insert(PartitionId(5), ShardId(1))].shard == ShardId(1));
+}
+
+TEST_CASE("A log that begins anew behind its drop is read back as the new one, from a footer too") {
+  for (const bool has_footer : {false, true}) {
+    JournalFixture fixture(1, {.file_bytes = 4096});
+    fixture.open();
+    REQUIRE(fixture.append(kFirst, plain_batch(1), 10) == Errc::none);
+    REQUIRE(fixture.journal->set_log_start(kFirst, Offset(8), nullptr) == Errc::none);
+    REQUIRE(fixture.journal->drop(kFirst, nullptr) == Errc::none);
+    REQUIRE(fixture.append(kFirst, plain_batch(2), 5) == Errc::none);
+    if (has_footer) REQUIRE(fixture.append(kSecond, plain_batch(3, 5000)) == Errc::none);
+    fixture.crash();
+    fixture.open();
+    CHECK(fixture.journal->state(kFirst).end == Offset(5));
+    CHECK(fixture.read(kFirst, 0).batches == std::vector{plain_batch(2)});
+  }
 }
