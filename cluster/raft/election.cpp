@@ -23,6 +23,16 @@ void Replica::campaign() {
   if (may_stand()) open_ballot(Ballot::pre_vote);
 }
 
+void Replica::take_over() {
+  if (!leadership_ && may_stand()) open_ballot(Ballot::transfer);
+}
+
+void Replica::lead_alone() {
+  assert(log_.members() == Membership{{self_}} && role_ == Role::follower && synced_vote_ == (Vote{term(), self_}));
+  role_ = Role::candidate;
+  count_vote(self_, Ballot::election);
+}
+
 void Replica::open_ballot(Ballot ballot) {
   const bool binding = ballot != Ballot::pre_vote;
   if (binding) enter_term({Term{term().value + 1}, self_});

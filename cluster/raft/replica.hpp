@@ -40,6 +40,10 @@ class Replica {
   ReadTicket request_read() { return own_reads_.draw_ticket(); }
   /// As if the election timeout had run out.
   void campaign();
+  /// Stands at once, and is heard though the others have a leader: for one that the host knows to be wanted.
+  void take_over();
+  /// For the only voter of a group that has just been founded on what it wrote alone: it goes on in its term.
+  void lead_alone();
 
   /// Each also stands for those before it.
   void vote_synced(const Vote& vote);

@@ -9,6 +9,7 @@
 #include "cluster/nodes/roster.hpp"
 #include "cluster/raft/membership.hpp"
 #include "cluster/replica/spreading.hpp"
+#include "cluster/wire/parcel.hpp"
 #include "config/topic_settings.hpp"
 #include "persistence/catalog/state.hpp"
 #include "runtime/stream.hpp"
@@ -57,6 +58,8 @@ struct ReplicaOptions {
   Network* network = nullptr;
   /// Called on the replica's loop at each tick, and when the catalog or the leader has changed.
   std::function<void(const ReplicaStatus&)> watch{};
+  /// Likewise, with what another node's shards have sent to this node's.
+  std::function<void(NodeId, Parcel)> receive{};
 
   std::int64_t request_timeout_ms = 10'000;
   std::size_t compact_after_bytes = 8 << 20;  ///< of entries applied since the log's base

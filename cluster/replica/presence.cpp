@@ -131,8 +131,18 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
     return;
   }
+  if (auto* parcel = std::get_if<Parcel>(&frame.body)) {
+    if (context_.options.receive) context_.options.receive(peer.replica.node, std::move(*parcel));
+    return;
+  }
   host_.hear(peer.replica, std::move(frame.body));
   wake_();
+}
+
+void Presence::send(NodeId to, Parcel parcel) {
+  if (ending_) return;
+  for (const Hello* peer : mesh_.reached_peers())
+    if (peer->card.replica.node == to) return void(mesh_.send(peer->card.replica, std::move(parcel)));
 }
 
 void Presence::note_sighting(Sighting seen) {

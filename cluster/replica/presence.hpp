@@ -28,6 +28,7 @@ class Presence final : Mesh::Handler {
 
   void tick();
   void end_turn();
+  void send(NodeId to, Parcel parcel);
   /// From now on nothing is heard, said or written. The first reason counts.
   void end(Ending ending);
   const std::optional<Ending>& ending() const { return ending_; }

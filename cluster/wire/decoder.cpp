@@ -144,7 +144,35 @@ class Unpacker {
             list(it.seeds(), max_seeds),
             list(it.sightings(), max_sightings + Roster::max_rows)};
   }
+  /// Far enough from an overflow for any batch to follow.
+  Offset offset(std::int64_t value) { return Offset(require(value >= 0 && value < INT64_MAX / 2) ? value : 0); }
+  LogRange unpack(const wire::LogRange& it) {
+    require(it.start() <= it.end());
+    return {PartitionId(it.partition()), offset(it.start()), offset(it.end())};
+  }
+  CopiedBatch unpack(const wire::CopiedBatch& it) {
+    spend(sizeof(flatbuffers::uoffset_t));
+    return {offset(it.base_offset()), bytes(it.bytes())};
+  }
+  ShardMessage::Body body_of(const wire::ShardMessage& message) {
+    if (const auto* it = message.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
+    if (const auto* it = message.body_as_CopyOffer())
+      return CopyOffer{Term{it->term()}, {needed(it->last()), needed(it->members())}, list(it->logs(), SIZE_MAX)};
+    if (const auto* it = message.body_as_CopyFetch()) return CopyFetch{needed(it->wanted())};
+    if (const auto* it = message.body_as_CopyPiece())
+      return CopyPiece{needed(it->wanted()), offset(it->log_start()), offset(it->lost_until()),
+                       list(it->batches(), SIZE_MAX)};
+    if (message.body_as_CopyWanted()) return CopyWanted{};
+    if (message.body_as_CopyEnded()) return CopyEnded{};
+    require(message.body_as_Here() != nullptr);
+    return Here{};
+  }
+  ShardMessage unpack(const wire::ShardMessage& it) {
+    spend(sizeof(flatbuffers::uoffset_t));
+    return {ShardId(it.shard()), it.from(), it.to(), body_of(it)};
+  }
   FrameBody body_of(const wire::Frame& frame) {
+    if (const auto* it = frame.body_as_Parcel()) return Parcel{it->generation(), list(it->messages(), SIZE_MAX)};
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse()) return Pulse{text(it->leader()), it->in_force()};
     if (const auto* it = frame.body_as_Forward()) return Forward{list(it->proposals(), SIZE_MAX)};

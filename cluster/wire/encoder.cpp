@@ -28,6 +28,9 @@ wire::Mark flat(Mark mark) {
 wire::Sighting flat(Sighting seen) {
   return {flat(seen.replica), flat(seen.mark)};
 }
+wire::LogRange flat(LogRange range) {
+  return {range.partition.value, range.start.value, range.end.value};
+}
 
 /// Builders take structs by address; a temporary lives as long as the call that it is made for.
 template <class T>
@@ -147,6 +150,29 @@ class Packer {
   Offset<wire::SnapshotPiece> pack(const SnapshotPiece& it) {
     return wire::CreateSnapshotPiece(out_, it.term.value, it.offset, it.is_last, pack(it.bytes));
   }
+  Offset<wire::Here> pack(const Here&) { return wire::CreateHere(out_); }
+  Offset<wire::CopyWanted> pack(const CopyWanted&) { return wire::CreateCopyWanted(out_); }
+  Offset<wire::CopyOffer> pack(const CopyOffer& it) {
+    return wire::CreateCopyOffer(out_, it.term.value, address_of(flat(it.as_of.last)), pack(it.as_of.members),
+                                 structs(it.logs));
+  }
+  Offset<wire::CopyFetch> pack(const CopyFetch& it) { return wire::CreateCopyFetch(out_, address_of(flat(it.wanted))); }
+  Offset<wire::CopiedBatch> pack(const CopiedBatch& it) {
+    return wire::CreateCopiedBatch(out_, it.base_offset.value, pack(it.bytes));
+  }
+  Offset<wire::CopyPiece> pack(const CopyPiece& it) {
+    return wire::CreateCopyPiece(out_, address_of(flat(it.wanted)), it.log_start.value, it.lost_until.value,
+                                 tables(it.batches));
+  }
+  Offset<wire::CopyEnded> pack(const CopyEnded&) { return wire::CreateCopyEnded(out_); }
+  Offset<wire::ShardMessage> pack(const ShardMessage& it) {
+    const auto with = [&]<class Table>(Offset<Table> body) {
+      return wire::CreateShardMessage(out_, it.shard.value, it.from, it.to, wire::ShardBodyTraits<Table>::enum_value,
+                                      body.Union());
+    };
+    return std::visit([&](const auto& body) { return with(pack(body)); }, it.body);
+  }
+  Offset<wire::Parcel> pack(const Parcel& it) { return wire::CreateParcel(out_, it.generation, tables(it.messages)); }
   Offset<wire::Frame> pack(const Frame& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {
       return wire::CreateFrame(out_, it.writes, wire::BodyTraits<Table>::enum_value, body.Union());

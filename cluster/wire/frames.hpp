@@ -5,7 +5,7 @@
 #pragma once
 
 #include "cluster/nodes/roster.hpp"
-#include "cluster/raft/messages.hpp"
+#include "cluster/wire/parcel.hpp"
 #include "cluster/wire/sealed.hpp"
 
 namespace braid::cluster {
@@ -15,7 +15,7 @@ enum class Channel : std::uint8_t { control = 0, bulk = 1 };
 
 inline constexpr std::size_t max_command_bytes = 64 << 20;
 inline constexpr std::size_t max_control_frame_bytes = 64 << 10;  ///< also of any frame before the peer is admitted
-inline constexpr std::size_t max_bulk_frame_bytes = max_command_bytes + (1 << 20);
+inline constexpr std::size_t max_bulk_frame_bytes = 514 << 20;    ///< the largest batch that a journal takes, and more
 
 /// The first frame of each end.
 struct Hello {
@@ -36,11 +36,6 @@ struct Pulse {
   std::string leader{};
   std::uint64_t in_force = 0;  ///< the last entry that the sender's loops have; 0: none, or it does not say
 };
-/// A message of Raft between the replicas that greeted each other. Never a `raft::Snapshot`: that goes in pieces.
-struct RaftFrame {
-  Term term;
-  raft::Payload payload;
-};
 /// For the leader to append, in their order.
 struct Forward {
   std::vector<Proposal> proposals;
@@ -53,7 +48,8 @@ struct SnapshotPiece {
   Bytes bytes{};
 };
 
-using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece>;
+/// A `RaftFrame` by itself is between the catalog's replicas that greeted each other.
+using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece, Parcel>;
 struct Frame {
   std::uint64_t writes = 0;  ///< of the sender's mark: whatever the frame promises is among them
   FrameBody body;
@@ -63,7 +59,7 @@ Bytes encode_frame(const Frame& frame);
 std::optional<Frame> decode_frame(const Bytes& sealed);
 
 struct Versions {
-  std::uint16_t oldest = 1, newest = 1;
+  std::uint16_t oldest = 2, newest = 2;  ///< 1 knew no parcels
 };
 inline constexpr std::size_t versions_bytes = 8;
 Bytes encode_versions(Versions versions = {});

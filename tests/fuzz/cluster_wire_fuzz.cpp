@@ -4,6 +4,7 @@
 // Whatever is read can be written, is not much longer then, and reads the same again.
 #include <cstdlib>
 
+#include "cluster/shards/records.hpp"
 #include "cluster/wire/frames.hpp"
 #include "cluster/wire/records.hpp"
 
@@ -32,5 +33,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip(sealed, decode_base, encode_base);
   round_trip(sealed, decode_log_record, encode_log_record);
   round_trip(sealed, decode_vote_record, encode_vote_record);
+  round_trip(raw, decode_change, encode_change);
+  round_trip(raw, decode_mark, encode_mark);
+  if (const auto entry = from_journal({Term{1}, RaftIndex{1}, raw}); entry && !to_journal(*entry)) std::abort();
   return 0;
 }

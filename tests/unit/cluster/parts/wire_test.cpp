@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cluster/shards/records.hpp"
 #include "cluster/storage/vote_file.hpp"
 #include "cluster/wire/frames.hpp"
 #include "support/source_tree.hpp"
@@ -41,10 +42,23 @@ std::map<std::string, Bytes> wire_samples() {
                                             raft::ConfirmLeader{15},
                                             raft::LeaderConfirmed{16}};
   for (const auto& payload : payloads) bodies.push_back(RaftFrame{at.term, payload});
+  const LogRange range{PartitionId{20}, Offset{21}, Offset{22}};
+  Parcel parcel{23, {}};
+  for (const ShardMessage::Body& each :
+       std::vector<ShardMessage::Body>{RaftFrame{at.term, raft::Append{at, index, entries}}, Here{}, CopyWanted{},
+                                       CopyOffer{at.term, {at, members}, {range}}, CopyFetch{range},
+                                       CopyPiece{range, Offset{24}, Offset{25}, {{Offset{26}, body}}}, CopyEnded{}})
+    parcel.messages.push_back({ShardId{27}, 28, 29, each});
+  bodies.push_back(parcel);
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},
       {"base", encode_base({{at, members}, {{{card, Standing::replaced, ticket}}}, body})},
+      {"change",
+       seal(encode_change(
+                ShardBatch{{{range.partition, range.start}, {PartitionId{30}, range.end}}, body, 31, Timestamp{32}})
+                .span())},
+      {"mark", seal(encode_mark({33, 34, 35, {at.term, two}, members, true, at}).span())},
       {"log", encode_log_record({17, entries})},
       {"votes",
        encode_vote_record({{one, card.address, charter, {card.mark}}, {at.term, two}, 18, {{two, card.mark}}})}};
@@ -55,6 +69,8 @@ std::map<std::string, Bytes> wire_samples() {
 Bytes recoded(const std::string& name, const Bytes& sealed) {
   if (name == "proposal") return encode_proposal(decode_proposal(sealed).value());
   if (name == "base") return encode_base(decode_base(sealed).value());
+  if (name == "change") return seal(encode_change(decode_change(*unseal(sealed)).value()).span());
+  if (name == "mark") return seal(encode_mark(decode_mark(*unseal(sealed)).value()).span());
   if (name == "log") return encode_log_record(decode_log_record(sealed).value());
   if (name == "votes") return encode_vote_record(decode_vote_record(sealed).value());
   return encode_frame(decode_frame(sealed).value());

@@ -1,0 +1,135 @@
+// Braid, Apache-2.0.
+#include "cluster/shards/copy.hpp"
+
+#include <algorithm>
+
+#include "model/byte_io.hpp"
+#include "model/crc32c.hpp"
+#include "model/record_batch.hpp"
+#include "persistence/journal/format.hpp"
+
+namespace braid::cluster {
+namespace {
+
+constexpr std::uint32_t piece_bytes = 1 << 20;
+
+Bytes batch_without_records(Offset at) {
+  constexpr std::size_t checksum_at = 17, checked_from = 21;
+  ByteWriter out(kBatchHeaderBytes);
+  std::uint8_t* bytes = out.grow(kBatchHeaderBytes);
+  write_batch_header(bytes, {.base_offset = at, .batch_length = kBatchHeaderBytes - kBatchPrefixBytes});
+  out.patch(checksum_at, crc32c(out.view().substr(checked_from)));
+  return out.finish();
+}
+
+}  // namespace
+
+std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
+  std::vector<PartitionId> partitions = journal.partitions_of(shard);
+  std::sort(partitions.begin(), partitions.end());
+  std::vector<LogRange> logs;
+  for (const PartitionId partition : partitions) {
+    const LogState log = journal.state(partition);
+    if (const Offset end = std::max(log.disk_end, log.log_start); end.value > 0)
+      logs.push_back({partition, log.log_start, end});
+  }
+  return logs;
+}
+
+void read_piece(Journal& journal, const LogRange& wanted, std::function<void(CopyPiece)> done) {
+  // A log that was dropped since is as one whose start has passed all.
+  const Offset start = journal.knows(wanted.partition) ? journal.state(wanted.partition).log_start : wanted.end;
+  if (start > wanted.start) return done({wanted, start, {}, {}});
+  journal.read({.partition = wanted.partition,
+                .from = wanted.start,
+                .limit = wanted.end,
+                .max_bytes = piece_bytes,
+                .with_base_offsets = true},
+               [&journal, wanted, start, done = std::move(done)](ReadResult read) {
+                 // The start has moved meanwhile; a read that is cut short by that does not look like an end.
+                 if (!journal.knows(wanted.partition) || journal.state(wanted.partition).log_start > wanted.start)
+                   return read_piece(journal, wanted, done);
+                 CopyPiece piece{wanted, start, {}, {}};
+                 for (std::size_t i = 0; i < read.batches.size(); ++i)
+                   piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
+                 if (read.error != Errc::none && piece.batches.empty())
+                   piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
+                 done(std::move(piece));
+               });
+}
+
+ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write)
+    : journal_(journal), shard_(shard), offer_(std::move(offer)), write_(std::move(write)) {
+  std::ranges::sort(offer_.logs, {}, &LogRange::partition);
+  for (const PartitionId partition : journal_.partitions_of(shard_))
+    if (!std::ranges::binary_search(offer_.logs, partition, {}, &LogRange::partition))
+      journal_.drop(partition, nullptr);
+  open_logs();
+}
+
+std::optional<LogRange> ShardCopy::wanted() const {
+  if (current_ == offer_.logs.size()) return std::nullopt;
+  return LogRange{offer_.logs[current_].partition, next_, offer_.logs[current_].end};
+}
+
+void ShardCopy::open_logs() {
+  for (; current_ < offer_.logs.size(); finish_log()) {
+    const LogState own = journal_.state(log().partition);
+    next_ = own.end;
+    is_resumed_ = own.end.value > 0;
+    has_taken_ = false;
+    if (own.end < log().start || own.end > log().end || own.log_start > log().start) begin_log_anew();
+    if (is_resumed_) journal_.advance_start(shard_, {log().partition, log().start});  // room first
+    if (next_ < log().end) return;
+  }
+}
+
+/// The start comes last, since it may lie within the first batch.
+void ShardCopy::finish_log() {
+  journal_.advance_start(shard_, {log().partition, log().start});
+  ++current_;
+}
+
+void ShardCopy::begin_log_anew() {
+  if (journal_.knows(log().partition)) journal_.drop(log().partition, nullptr);
+  next_ = log().start;
+  is_resumed_ = has_taken_ = false;
+}
+
+void ShardCopy::fill_to(Offset end) {
+  const Offset last(end.value - 1);
+  write_({{{log().partition, last}}, batch_without_records(last)});
+  next_ = end;
+  has_taken_ = true;
+}
+
+bool ShardCopy::take(const CopyPiece& piece) {
+  if (piece.wanted != wanted()) return true;  // asked twice
+  if (piece.log_start > next_) {
+    log().start = std::min(piece.log_start, log().end);
+    begin_log_anew();
+  } else if (piece.lost_until > next_) {
+    fill_to(std::min(piece.lost_until, log().end));
+  } else if (piece.batches.empty()) {
+    is_resumed_ ? begin_log_anew() : fill_to(log().end);
+  } else {
+    for (const auto& [base_offset, bytes] : piece.batches) {
+      const auto header = read_batch_header(bytes);
+      if (!header || header->last_offset_delta < 0 || bytes.size() > journal::kMaxBodyBytes) return false;
+      const Offset behind(base_offset.value + header->last_offset_delta + 1);
+      if (behind > log().end || behind <= next_) return false;
+      // What compaction has taken out may be the end of a transaction, or of a key, that is still here.
+      const bool is_as_written = base_offset == next_ && header->record_count == behind.value - base_offset.value;
+      if (is_resumed_ ? !is_as_written : has_taken_ && base_offset < next_) return begin_log_anew(), true;
+      write_({{{log().partition, base_offset}}, bytes, header->last_offset_delta, header->max_timestamp});
+      next_ = behind;
+      has_taken_ = true;
+    }
+  }
+  if (next_ < log().end) return true;
+  finish_log();
+  open_logs();
+  return true;
+}
+
+}  // namespace braid::cluster

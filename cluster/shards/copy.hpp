@@ -1,0 +1,50 @@
+// Braid, Apache-2.0.
+//
+// A follower's way to its leader's logs, when the entries between them are gone: Raft's snapshot. What is committed is
+// the same everywhere, so only what lies behind the follower's own ends is fetched, and a copy that was broken off is
+// not lost. A log is fetched whole where the two may have parted: the leader's was compacted there, or merged.
+#pragma once
+
+#include "cluster/wire/parcel.hpp"
+#include "persistence/journal/journal.hpp"
+
+namespace braid::cluster {
+
+/// The leader's side: a shard's logs as the journal has them, ascending.
+std::vector<LogRange> list_logs(const Journal& journal, ShardId shard);
+/// `done` with about a megabyte of them.
+void read_piece(Journal& journal, const LogRange& wanted, std::function<void(CopyPiece)> done);
+
+class ShardCopy {
+ public:
+  using Write = std::function<void(ShardBatch)>;
+
+  /// All that the journal has of the shard is committed. Logs that the offer lacks are dropped.
+  ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write);
+
+  const CopyOffer& offer() const { return offer_; }
+  /// What to fetch; nothing when the logs are those of the offer.
+  std::optional<LogRange> wanted() const;
+  /// False if the leader's log has changed so that only a newer offer helps.
+  [[nodiscard]] bool take(const CopyPiece& piece);
+
+ private:
+  LogRange& log() { return offer_.logs[current_]; }
+  /// Up to the first log that lacks something.
+  void open_logs();
+  void finish_log();
+  void begin_log_anew();
+  /// A batch without records keeps the offsets before `end` used.
+  void fill_to(Offset end);
+
+  Journal& journal_;
+  const ShardId shard_;
+  CopyOffer offer_;
+  const Write write_;
+  std::size_t current_ = 0;
+  Offset next_;
+  bool is_resumed_ = false;  ///< the log had batches before this offer
+  bool has_taken_ = false;   ///< a batch of the log
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,306 @@
+// Braid, Apache-2.0.
+#include "cluster/shards/lane.hpp"
+
+#include "persistence/queue/types.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::cluster {
+namespace {
+
+constexpr std::int64_t lane_tick_ms = 250;
+constexpr std::uint32_t hung_journal_ticks = 40;
+/// A parcel is sent before it grows past this.
+constexpr std::size_t parcel_bytes = 1 << 20;
+/// Each has a megabyte on its way at most.
+constexpr std::size_t most_open_offers = 8;
+constexpr std::size_t answers_at_once = 2000;
+
+std::size_t weight_of(const ShardMessage& message) {
+  std::size_t bytes = 100;
+  if (const auto* frame = std::get_if<RaftFrame>(&message.body)) {
+    if (const auto* append = std::get_if<raft::Append>(&frame->payload))
+      for (const raft::Entry& entry : append->entries) bytes += entry.size_bytes();
+  } else if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
+    for (const CopiedBatch& batch : piece->batches) bytes += batch.bytes.size();
+  } else if (const auto* offer = std::get_if<CopyOffer>(&message.body)) {
+    bytes += offer->logs.size() * sizeof(LogRange);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+void LaneStatus::add(const LaneStatus& other) {
+  leads_all &= other.leads_all;
+  std::erase_if(voters, [&](NodeId node) { return !other.voters.contains(node); });
+  std::erase_if(in_sync, [&](NodeId node) { return !other.in_sync.contains(node); });
+  without_copy += other.without_copy;
+  damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
+  has_disk_failed |= other.has_disk_failed;
+  if (ending.empty()) ending = other.ending;
+}
+
+Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
+    : loop_(loop), options_(std::move(options)), serves_(options_.serves) {
+  assert(!shards.empty());
+  for (const auto& [log, is_whole] : shards) {
+    ShardReplica& replica = *replicas_.emplace_back(std::make_unique<ShardReplica>(*this, log, is_whole));
+    by_shard_.resize(std::max<std::size_t>(by_shard_.size(), log.shard().value + 1));
+    by_shard_[log.shard().value] = &replica;
+    journals_.insert(&log.journal());
+    if (!serves_) log.replicate(replica);
+  }
+}
+
+// -- from outside -----------------------------------------------------------------------------------------------------
+
+void Lane::follow(const LaneOrder& order) {
+  if (is_stopped_) return;
+  if (order_ && (order.generation != order_->generation || order.own != order_->own)) {
+    end("the shards begin anew");
+    return stop();
+  }
+  const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
+  order_ = order;
+  if (has_halted()) return;
+  if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
+  for (const auto& replica : replicas_) {
+    if (is_first) replica->log().replicate(*replica);
+    replica->follow_order(is_wanted_as_leader() && !was_wanted);
+  }
+  status_changed();
+  if (!is_first) return;
+  loop_.after(lane_tick_ms, [this] { tick(); });
+  read_suspects();
+}
+
+void Lane::read_suspects() {
+  for (Journal* journal : journals_)
+    for (const auto& [partition, first, last] : order_->suspects)
+      if (journal->knows(partition))
+        journal->read({partition, std::max(first, journal->state(partition).log_start), Offset(last.value + 1), 1},
+                      [](const ReadResult&) {});
+}
+
+LaneFigures Lane::figures() const {
+  LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes};
+  for (const auto& replica : replicas_) {
+    const LaneStatus shard = replica->status();
+    ++(shard.leads_all || !is_replicated() ? figures.led
+       : shard.without_copy                ? figures.without_copy
+                                           : figures.followed);
+    figures.under_replicated +=
+        shard.leads_all && order_->keepers.size() >= copies_of_a_shard && shard.in_sync.size() < copies_of_a_shard;
+  }
+  return figures;
+}
+
+void Lane::hear(NodeId from, const Parcel& parcel) {
+  if (!order_ || parcel.generation != order_->generation) return;
+  for (const ShardMessage& message : parcel.messages)
+    if (has(message.shard)) by_shard_[message.shard.value]->hear(from, message);
+}
+
+bool Lane::serve() {
+  serves_ = !is_stopped_ && order_ && is_wanted_as_leader() &&
+            std::ranges::all_of(replicas_, [](const auto& replica) { return replica->status().leads_all; });
+  if (!serves_) end("a term ended before the residents began");
+  return serves_;
+}
+
+Errc Lane::refusal_of(const Bytes& batch) const {
+  if (batch.empty() || batch.size() > max_batch_bytes) return Errc::batch_too_large;
+  return tail_bytes > 0 && tail_bytes + batch.size() > options_.tail_bytes ? Errc::overloaded : Errc::none;
+}
+
+Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
+  if (!serves_) return Errc::not_leader;
+  if (request.durability == Durability::memory) {
+    Journal& journal = by_shard_[request.shard.value]->log().journal();
+    if (shared_.empty()) return journal.append_shared(request, std::move(done));
+    const Errc taken = journal.append_shared(request, nullptr);
+    if (taken == Errc::none) shared_.push_back({0, Errc::none, std::move(done)});
+    return taken;
+  }
+  if (const Errc refused = refusal_of(request.batch); refused != Errc::none) return refused;
+  std::map<ShardId, std::vector<ShardBatch::Target>> targets;
+  for (auto& [partition, base_offset] : request.targets) {
+    const ShardId shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : request.shard;
+    base_offset = by_shard_[shard.value]->state(partition).end;
+    targets[shard].push_back({partition, base_offset});
+  }
+  SharedAppend& append = shared_.emplace_back(SharedAppend{targets.size(), Errc::none, std::move(done)});
+  for (auto& [shard, of_shard] : targets)
+    by_shard_[shard.value]->append_batch(
+        {std::move(of_shard), request.batch, request.last_offset_delta, request.max_timestamp, request.arrived},
+        [this, &append](Errc error) { finish_shared(append, error); });
+  return Errc::none;
+}
+
+void Lane::finish_shared(SharedAppend& append, Errc error) {
+  if (error != Errc::none) append.error = error;
+  --append.missing;
+  while (!shared_.empty() && shared_.front().missing == 0) {
+    const SharedAppend finished = std::move(shared_.front());
+    shared_.pop_front();
+    if (finished.done) finished.done(finished.error);
+  }
+}
+
+void Lane::stop() {
+  is_stopped_ = true;
+  if (!is_replicated()) return;
+  serves_ = false;
+  for (const auto& replica : replicas_) replica->stop();
+}
+
+void Lane::end(std::string why) {
+  if (ending_.empty()) ending_ = std::move(why);
+  serves_ = false;
+  for (const auto& replica : replicas_) replica->give_up_answers();
+  report();  // before any resident finds out
+}
+
+void Lane::make_way(std::string why) {
+  has_disk_failed_ = true;
+  end(std::move(why));
+}
+
+void Lane::fail_disk(std::string why) {
+  make_way(std::move(why));
+  stop();
+}
+
+// -- for the replicas -------------------------------------------------------------------------------------------------
+
+void Lane::wake(ShardReplica& replica) {
+  if (!std::exchange(replica.is_awake, true)) awake_.push_back(&replica);
+  schedule();
+}
+
+void Lane::send(NodeId to, ShardMessage message) {
+  Outbox& outbox = outboxes_[to];
+  const std::size_t bytes = weight_of(message);
+  if (outbox.bytes + bytes > parcel_bytes) send_parcel(to, outbox);
+  outbox.messages.push_back(std::move(message));
+  outbox.bytes += bytes;
+  schedule();
+}
+
+void Lane::send_parcel(NodeId to, Outbox& outbox) {
+  if (!outbox.messages.empty()) options_.send(to, {order_->generation, std::exchange(outbox, {}).messages});
+}
+
+void Lane::answer(AppendDone done, Errc error) {
+  if (done) answers_.push_back({std::move(done), error});
+  schedule();
+}
+
+void Lane::remember(ShardReplica& replica, RaftIndex index, std::size_t bytes) {
+  history_.push_back({&replica, index, bytes});
+  history_bytes_ += bytes;
+}
+
+void Lane::write_began(std::size_t bytes) {
+  unsynced_bytes_ += bytes;
+  ++unsynced_writes_;
+}
+
+bool Lane::write_ended(std::size_t bytes, Errc error) {
+  unsynced_bytes_ -= bytes;
+  --unsynced_writes_;
+  ticks_without_sync_ = 0;
+  if (error != Errc::none && !is_stopped_) fail_disk("the disk has refused a write of the journal");
+  return !is_stopped_;
+}
+
+void Lane::term_ended(ShardId shard) {
+  if (serves_) end(fmt::format("this node leads shard {} no more", shard.value));
+  offers_changed();
+  status_changed();
+}
+
+void Lane::offers_changed() {
+  are_offers_due_ = true;
+  schedule();
+}
+
+void Lane::status_changed() {
+  is_status_due_ = true;
+  schedule();
+}
+
+// -- turns ------------------------------------------------------------------------------------------------------------
+
+bool Lane::has_halted() {
+  if (std::ranges::none_of(journals_, &Journal::is_halted)) return false;
+  fail_disk("the disk has refused a write of the journal");
+  return true;
+}
+
+void Lane::tick() {
+  if (is_stopped_ || has_halted()) return;
+  if (unsynced_writes_ > 0 && ++ticks_without_sync_ >= hung_journal_ticks)
+    return fail_disk("the disk has not answered for ten seconds");
+  loop_.after(lane_tick_ms, [this] { tick(); });
+  for (const auto& replica : replicas_) replica->tick();
+  repair();
+  status_changed();
+}
+
+void Lane::repair() {
+  for (const Journal* journal : journals_) {
+    std::map<ShardId, std::vector<DamagedRange>> damaged;
+    for (const DamagedRange& range : journal->damaged_ranges())
+      damaged[journal->state(range.partition).shard].push_back(range);
+    for (const auto& [shard, ranges] : damaged)
+      if (has(shard)) by_shard_[shard.value]->repair(ranges);
+  }
+}
+
+void Lane::schedule() {
+  if (!std::exchange(is_scheduled_, true)) loop_.at_turn_end([this] { end_turn(); });
+}
+
+void Lane::end_turn() {
+  while (!awake_.empty())
+    for (ShardReplica* replica : std::exchange(awake_, {})) {
+      replica->is_awake = false;
+      replica->end_turn();
+    }
+  while (history_bytes_ > options_.history_bytes) {
+    const Remembered oldest = history_.pop_front();
+    history_bytes_ -= oldest.bytes;
+    oldest.replica->forget_through(oldest.index);
+  }
+  if (std::exchange(are_offers_due_, false)) make_offers();
+  for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);
+  if (std::exchange(is_status_due_, false)) report();
+  for (std::size_t left = std::min(answers_.size(), answers_at_once); left > 0; --left) {
+    const auto [done, error] = answers_.pop_front();
+    done(error);
+  }
+  is_scheduled_ = false;
+  if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty()) loop_.post([this] { schedule(); });
+}
+
+void Lane::make_offers() {
+  std::size_t open = 0;
+  for (const auto& replica : replicas_) open += replica->open_offers();
+  for (const auto& replica : replicas_)
+    while (open < most_open_offers && replica->make_offer()) ++open;
+}
+
+void Lane::report() {
+  if (!order_) return;
+  LaneStatus status = replicas_.front()->status();
+  for (std::size_t i = 1; i < replicas_.size(); ++i) status.add(replicas_[i]->status());
+  status.generation = order_->generation;
+  for (const Journal* journal : journals_)
+    std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));
+  status.has_disk_failed = has_disk_failed_;
+  status.ending = ending_;
+  if (reported_ != status) options_.report(*(reported_ = std::move(status)));
+}
+
+}  // namespace braid::cluster

@@ -1,0 +1,137 @@
+// Braid, Apache-2.0.
+//
+// The replicas of all shards of one loop. They share its journal's write and sync, a clock, a bound on their tails, a
+// budget for their history, and one parcel a turn for each other node. Everything but `has` and `loop` is for that
+// loop.
+#pragma once
+
+#include <deque>
+
+#include "cluster/shards/replica.hpp"
+#include "runtime/loop.hpp"
+
+namespace braid::cluster {
+
+struct LaneOptions {
+  std::function<void(NodeId, Parcel)> send;  ///< may drop it
+  std::function<void(LaneStatus)> report;    ///< when it has changed
+  /// Of a node that has been alone: residents are at work, and until its first order each shard is a quorum of one.
+  bool serves = false;
+  std::size_t history_bytes = 32 << 20;
+  /// Not committed, or one batch; past it residents are refused. Sessions hold their clients back long before.
+  std::size_t tail_bytes = 256 << 20;
+  std::size_t most_producers = SIZE_MAX;  ///< of a partition
+};
+
+class Lane {
+ public:
+  /// What an entry of the journal has room for, with the most targets.
+  static constexpr std::size_t max_batch_bytes = (512 << 20) - (16 << 10);
+  struct Shard {
+    ShardLog& log;
+    bool is_whole;  ///< as its journal's RecoveryReport says
+  };
+
+  /// Of one shard at least. The loop does not turn for it any more when it is destroyed; the journals outlive it.
+  Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options);
+  Lane(const Lane&) = delete;
+  Lane& operator=(const Lane&) = delete;
+
+  Loop& loop() const { return loop_; }
+  bool has(ShardId shard) const { return shard.value < by_shard_.size() && by_shard_[shard.value]; }
+  bool is_replicated() const { return order_.has_value() || !serves_; }
+  std::size_t memory_bytes() const { return tail_bytes + history_bytes_; }
+  LaneFigures figures() const;
+  /// Whether fewer replicas are in sync than this, and than there are.
+  bool lacks_in_sync(std::size_t least) const {
+    return reported_ && reported_->in_sync.size() < std::min(least, reported_->voters.size());
+  }
+
+  void follow(const LaneOrder& order);
+  /// Takes what is for its own shards.
+  void hear(NodeId from, const Parcel& parcel);
+  /// Lets residents write, for as long as it leads all shards in these terms. If it does not now, it has an ending.
+  bool serve();
+  /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
+  Errc append_shared(const SharedAppendRequest& request, AppendDone done);
+  /// Before the journals are closed.
+  void stop();
+
+  // For its replicas.
+
+  const LaneOptions& options() const { return options_; }
+  const LaneOrder& order() const { return *order_; }
+  bool serves() const { return serves_; }
+  bool is_wanted_as_leader() const { return order_->leader == order_->own.node && ending_.empty(); }
+  bool is_disk_behind() const { return unsynced_bytes_ > options_.tail_bytes / 4; }
+  Errc refusal_of(const Bytes& batch) const;
+  void wake(ShardReplica& replica);
+  void send(NodeId to, ShardMessage message);
+  /// At the end of the turn, or of a later one, in the order of the calls.
+  void answer(AppendDone done, Errc error);
+  void remember(ShardReplica& replica, RaftIndex index, std::size_t bytes);
+  void write_began(std::size_t bytes);
+  /// False if the lane has stopped, by this or before.
+  bool write_ended(std::size_t bytes, Errc error);
+  void term_ended(ShardId shard);
+  /// The disk is bad, and another node's may be better.
+  void make_way(std::string why);
+  void offers_changed();
+  void status_changed();
+  std::size_t tail_bytes = 0;
+  std::uint64_t terms_won = 0, copied_bytes = 0;
+
+ private:
+  struct Remembered {
+    ShardReplica* replica;
+    RaftIndex index;
+    std::size_t bytes;
+  };
+  struct SharedAppend {
+    std::size_t missing;
+    Errc error;
+    AppendDone done;
+  };
+  struct Outbox {
+    std::vector<ShardMessage> messages;
+    std::size_t bytes = 0;
+  };
+
+  /// Finds out, and stops if a journal has.
+  bool has_halted();
+  void tick();
+  void schedule();
+  void end_turn();
+  void send_parcel(NodeId to, Outbox& outbox);
+  void make_offers();
+  void read_suspects();
+  void repair();
+  void report();
+  void finish_shared(SharedAppend& append, Errc error);
+  /// The residents' time is over. The replicas go on, so that they can hand over what they have.
+  void end(std::string why);
+  void fail_disk(std::string why);
+
+  Loop& loop_;
+  const LaneOptions options_;
+  std::vector<std::unique_ptr<ShardReplica>> replicas_;
+  std::vector<ShardReplica*> by_shard_;
+  std::set<Journal*> journals_;
+  std::optional<LaneOrder> order_;
+  bool serves_;
+  bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
+  bool are_offers_due_ = false, is_status_due_ = false;
+  std::string ending_;
+  std::optional<LaneStatus> reported_;
+
+  std::vector<ShardReplica*> awake_;
+  std::map<NodeId, Outbox> outboxes_;
+  Fifo<std::pair<AppendDone, Errc>> answers_;
+  std::deque<SharedAppend> shared_;
+  Fifo<Remembered> history_;
+  std::size_t history_bytes_ = 0;
+  std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
+  std::uint32_t ticks_without_sync_ = 0;
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,54 @@
+// Braid, Apache-2.0.
+//
+// What a node's member tells its lanes, from the catalog; and what they tell it.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "cluster/raft/types.hpp"
+#include "persistence/journal/journal.hpp"
+
+namespace braid::cluster {
+
+/// So many nodes have each shard, if there are.
+inline constexpr std::size_t copies_of_a_shard = 3;
+
+struct LaneOrder {
+  /// What a journal has of other values of these two is nobody's word: its replicas begin anew.
+  std::uint64_t generation = 0;
+  raft::ReplicaId own{};
+
+  std::optional<NodeId> leader{};  ///< who is to lead all shards
+  bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
+  std::set<NodeId> keepers{};      ///< who is to have them; none: as it is
+  std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
+
+  friend bool operator==(const LaneOrder&, const LaneOrder&) = default;
+};
+
+/// Of a lane, or of all of a node's.
+struct LaneStatus {
+  std::uint64_t generation = 0;
+  bool leads_all = false;
+  /// While it leads all: who votes in every shard; and who of these answers, and needs no copy.
+  std::set<NodeId> voters{}, in_sync{};
+  std::size_t without_copy = 0;  ///< shards that have no whole replica here
+  std::vector<DamagedRange> damaged{};
+  bool has_disk_failed = false;
+  /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.
+  std::string ending{};
+
+  /// Two lanes as one.
+  void add(const LaneStatus& other);
+  friend bool operator==(const LaneStatus&, const LaneStatus&) = default;
+};
+
+/// For the metrics.
+struct LaneFigures {
+  std::uint64_t led = 0, followed = 0, without_copy = 0;  ///< shards
+  std::uint64_t under_replicated = 0;                     ///< of those that it leads
+  std::uint64_t terms_won = 0, tail_bytes = 0, copied_bytes = 0;
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,349 @@
+// Braid, Apache-2.0.
+//
+// Raft's output done (cluster/raft/README.md lists what a host owes), and the way back from the journal to Raft.
+#include "cluster/shards/replica.hpp"
+
+#include "cluster/shards/lane.hpp"
+#include "model/record_batch.hpp"
+#include "persistence/queue/types.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::cluster {
+namespace {
+
+/// The catalog says when a leader is gone, and within a second. These three to six are for when it cannot.
+constexpr raft::Limits shard_limits{
+    .election_ticks = 12, .probe_ticks = 1, .window_bytes = 4 << 20, .tail_bytes = SIZE_MAX / 4};  // the lane's bound
+constexpr std::uint32_t ballot_ticks = 4;
+
+}  // namespace
+
+ShardReplica::Written ShardReplica::Written::of(const ReplicatedEntry& entry, std::size_t bytes) {
+  Written written{{entry.term, entry.index}, {}, Offset{-1}, bytes};
+  const auto* batch = std::get_if<ShardBatch>(&entry.content);
+  if (!batch) return written;
+  written.targets = batch->targets;
+  if (const auto header = read_batch_header(batch->batch); header && header->is_control())
+    written.behind_marker = Offset(batch->targets.front().base_offset.value + 1);
+  return written;
+}
+
+raft::ReplicaId ShardReplica::id() const {
+  return {lane_.order().own.node, mark_.incarnation};
+}
+
+void ShardReplica::send(raft::ReplicaId to, ShardMessage::Body body) {
+  lane_.send(to.node, {shard(), mark_.incarnation, to.incarnation, std::move(body)});
+}
+
+// -- start ------------------------------------------------------------------------------------------------------------
+
+void ShardReplica::follow_order(bool is_newly_wanted) {
+  if (mark_.incarnation == 0) start();
+  if (lane_.order().founds && raft_ && mark_.members.voters.empty()) found(journal_.shard_position(shard()));
+  if (is_newly_wanted && raft_) raft_->take_over();
+  is_steering_due_ = true;
+  lane_.wake(*this);
+}
+
+void ShardReplica::start() {
+  const LaneOrder& order = lane_.order();
+  const ShardPosition stored = journal_.shard_position(shard());
+  auto tail = journal_.take_tail(shard());
+  const auto mark = decode_mark(stored.mark);
+  if (mark && mark->generation == order.generation && mark->node_incarnation == order.own.incarnation) {
+    mark_ = *mark;
+    if (is_whole_ && recover(stored, tail)) return;
+    BRAID_LOG_LIMITED(error, "cluster", {{"shard", shard().value}},
+                      "the journal has lost entries of the shard: its replica here is a new one, and gets a copy");
+  }
+  mark_ = {order.generation, order.own.incarnation, lane_.loop().random() | 1};
+  if (order.founds) return found(stored);
+  save({}, {}, {}, nullptr);
+  begin_raft({});
+}
+
+bool ShardReplica::recover(const ShardPosition& stored, const std::vector<ReplicatedEntry>& tail) {
+  const raft::Position applied{stored.committed_term, stored.committed};
+  if (mark_.members.is_valid() != (applied.index.value > 0)) return false;
+  if (tail.size() != stored.last.value - applied.index.value || (applied.index.value == 0 && !tail.empty()))
+    return false;
+  raft::StoredLog log{{applied}, {applied, mark_.members}};
+  Fifo<Written> written;
+  raft::Position last = applied;
+  for (const ReplicatedEntry& each : tail) {
+    auto entry = from_journal(each);
+    if (!entry || each.index != raft::index_after(last.index) || each.term < last.term) return false;
+    last = entry->position;
+    written.push_back(Written::of(each, 0));
+    log.tail.push_back(std::move(*entry));
+  }
+  if (last.term > mark_.vote.term) return false;
+  tail_ = std::move(written);
+  begin_raft(std::move(log));
+  return true;
+}
+
+/// Residents may be at work: the replica leads before this returns, and what they have appended is its first state.
+void ShardReplica::found(const ShardPosition& stored) {
+  const raft::Position last{std::max({stored.term, mark_.vote.term, Term{1}}), std::max(stored.last, RaftIndex{1})};
+  mark_.vote = {last.term, id()};
+  mark_.members = {{id()}};
+  mark_.is_copying = false;
+  begin_raft(raft::StoredLog::founded_on({last, mark_.members}));
+  save(last, last, {}, nullptr);
+  raft_->lead_alone();
+}
+
+void ShardReplica::begin_raft(raft::StoredLog stored) {
+  applied_ = stored.applied.last;
+  history_.clear();
+  when_written_.clear();
+  raft_ = std::make_unique<raft::Replica>(id(), 0, mark_.vote, std::move(stored), shard_limits);
+  if (!is_standing()) raft_->disk_refused();
+}
+
+bool ShardReplica::is_standing() const {
+  return !mark_.is_copying && raft_->log().last() >= mark_.floor;
+}
+
+void ShardReplica::stop() {
+  give_up_answers();
+  raft_.reset();
+  copy_.reset();
+  led_term_.reset();
+  offers_.clear();
+  when_written_.clear();
+}
+
+// -- inputs -----------------------------------------------------------------------------------------------------------
+
+void ShardReplica::hear(NodeId node, const ShardMessage& message) {
+  if (!raft_) return;
+  const raft::ReplicaId from{node, message.from};
+  lane_.wake(*this);
+  if (message.to != mark_.incarnation) {
+    if (!std::holds_alternative<Here>(message.body)) send(from, Here{});
+  } else if (const auto* frame = std::get_if<RaftFrame>(&message.body)) {
+    step(from, *frame);
+  } else if (const auto* offer = std::get_if<CopyOffer>(&message.body)) {
+    hear_offer(from, *offer);
+  } else if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
+    if (!copy_ || from != source_ || piece->wanted != copy_->wanted()) return;
+    stalled_ticks_ = 0;
+    copy_->take(*piece) ? go_on_copying() : end_copy(false);
+  } else if (raft_->leadership()) {
+    hear_follower(from, message.body);
+  }
+}
+
+void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
+  const auto* request = std::get_if<raft::VoteRequest>(&frame.payload);
+  if (request && request->last < mark_.floor) return;
+  if (const auto* append = std::get_if<raft::Append>(&frame.payload)) {
+    if (mark_.is_copying || lane_.is_disk_behind()) return;
+    if (!std::ranges::all_of(append->entries, [](const raft::Entry& entry) { return to_journal(entry).has_value(); })) {
+      BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}}, "a shard's entry cannot be read");
+      return;
+    }
+  }
+  if (raft_->step({from, id(), frame.term, frame.payload}) != raft::Receipt::taken)
+    BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
+                      "a message contradicts the shard's log here");
+  // Who is to lead lacks entries, and only a leader can give them to it.
+  if (request && from.node == lane_.order().leader && request->last < raft_->log().last() && !raft_->leader() &&
+      raft_->role() != raft::Role::candidate)
+    raft_->campaign();
+  if (raft_->leadership() && !raft_->log().members().learners.empty())
+    is_steering_due_ |= lane_.order().keepers.size() >= copies_of_a_shard;
+}
+
+void ShardReplica::tick() {
+  if (!raft_) return;
+  lane_.wake(*this);
+  raft_->tick(lane_.loop().random());
+  ticks_as_candidate_ = raft_->role() == raft::Role::candidate ? ticks_as_candidate_ + 1 : 0;
+  if (lane_.is_wanted_as_leader() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
+  if (raft_->leadership()) count_silence();
+  if (mark_.is_copying) tick_copying();
+}
+
+// -- outputs ----------------------------------------------------------------------------------------------------------
+
+void ShardReplica::end_turn() {
+  while (raft_) {
+    if (is_standing()) raft_->disk_recovered();
+    if (raft_->leadership()) lead();
+    raft::Output output = raft_->take_output();
+    if (output.term_ended) {
+      incarnations_.clear();
+      offers_.clear();
+      led_term_.reset();
+      lane_.term_ended(shard());
+    }
+    if (output.vote) {
+      mark_.vote = *output.vote;
+      save(tail_.empty() ? applied_ : tail_.back().position, applied_, {},
+           [this, vote = *output.vote] { raft_->vote_synced(vote); });
+    }
+    if (output.write) {
+      write_entries(output.write->entries);
+      when_written([this, number = output.write->number] { raft_->log_synced(number); });
+    }
+    for (raft::Message& message : output.messages) {
+      if (!message.is_a<raft::Snapshot>())
+        send(message.to, RaftFrame{message.term, std::move(message.payload)});
+      else if (offers_.try_emplace(message.to).second)
+        lane_.offers_changed();
+    }
+    for (const raft::LoadRequest& request : output.loads) load(request);
+    if (!output.committed.empty()) apply(output.committed);
+    if (output.term_began) {
+      led_term_ = output.term_began;
+      is_steering_due_ = true;
+      ++lane_.terms_won;
+      lane_.status_changed();
+    }
+    if (output.loads.empty() && !(is_steering_due_ && raft_->leadership())) return;
+  }
+}
+
+/// Those that are not there yet, in the place of others at their indexes.
+void ShardReplica::write_entries(const std::vector<raft::Entry>& entries) {
+  for (const raft::Entry& entry : entries) {
+    const RaftIndex index = entry.position.index;
+    if (const std::uint64_t before = index.value - applied_.index.value - 1; before < tail_.size()) {
+      if (tail_[before].position == entry.position) continue;
+      const std::vector<LogCut> cuts = take_back(raft::index_before(index));
+      save(tail_.empty() ? applied_ : tail_.back().position, applied_, cuts, nullptr);
+    }
+    ReplicatedEntry stored = *to_journal(entry);
+    tail_.push_back(Written::of(stored, entry.size_bytes()));
+    lane_.tail_bytes += entry.size_bytes();
+    if (auto* batch = std::get_if<ShardBatch>(&stored.content))
+      write_batch(entry.position, std::move(*batch));
+    else
+      journal_.append_entry(shard(), stored, count_write(entry.size_bytes()));
+  }
+}
+
+void ShardReplica::write_batch(raft::Position position, ShardBatch batch) {
+  // What this node had in memory only, when it led, has moved a start where the others have none.
+  for (const auto& [partition, base_offset] : batch.targets)
+    if (base_offset < journal_.state(partition).log_start) journal_.drop(partition, nullptr);
+  const Timestamp now = lane_.loop().wall_clock();
+  if (batch.arrived.value < 0) batch.arrived = now;
+  const ShardBatch::Target first = batch.targets.front();
+  const Bytes bytes = batch.batch;
+  journal_.append_entry(shard(), {position.term, position.index, std::move(batch)}, count_write(bytes.size()));
+  // Where residents are, it is the partition that does this.
+  const auto header = read_batch_header(bytes);
+  if (lane_.serves() || !header || !header->has_producer()) return;
+  ProducerStates& producers = journal_.producers(first.partition);
+  producers.appended(*header, bytes, first.base_offset, now);
+  producers.keep_at_most(lane_.options().most_producers);
+  if (position.index.value == 0) producers.transactions().settle(journal_.state(first.partition).end);
+}
+
+void ShardReplica::save(raft::Position last, raft::Position applied, std::span<const LogCut> cuts,
+                        std::function<void()> synced) {
+  journal_.write_position(
+      {shard(), last.term, RaftIndex{1}, applied.index, last.index, applied.term, encode_mark(mark_)}, cuts,
+      count_write(0));
+  if (synced) when_written(std::move(synced));
+}
+
+AppendDone ShardReplica::count_write(std::size_t bytes) {
+  ++writes_begun_;
+  lane_.write_began(bytes);
+  return [this, bytes](Errc error) {
+    if (!lane_.write_ended(bytes, error)) return;
+    ++writes_ended_;
+    while (!when_written_.empty() && when_written_.front().first <= writes_ended_) {
+      when_written_.pop_front().second();
+      lane_.wake(*this);
+    }
+  };
+}
+
+void ShardReplica::when_written(std::function<void()> synced) {
+  if (writes_ended_ < writes_begun_) return when_written_.push_back({writes_begun_, std::move(synced)});
+  synced();
+  lane_.wake(*this);
+}
+
+std::vector<LogCut> ShardReplica::take_back(RaftIndex kept) {
+  std::map<PartitionId, Offset> ends;
+  while (!tail_.empty() && tail_.back().position.index > kept) {
+    const Written gone = tail_.pop_back();
+    lane_.tail_bytes -= gone.bytes;
+    for (const auto& [partition, base_offset] : gone.targets) ends[partition] = base_offset;
+  }
+  std::vector<LogCut> cuts;
+  for (const auto& [partition, end] : ends)
+    if (journal_.knows(partition)) cuts.push_back(cut_at(partition, end));
+  return cuts;
+}
+
+LogCut ShardReplica::cut_at(PartitionId partition, Offset end) const {
+  return {partition, end < journal_.state(partition).log_start ? Offset{-1} : end};
+}
+
+/// After a start some are applied once more, since a commit gets to the disk late. That changes nothing.
+void ShardReplica::apply(const std::vector<raft::Entry>& entries) {
+  bool has_new_members = false;
+  for (const raft::Entry& entry : entries) {
+    const Written written = tail_.pop_front();
+    assert(written.position == entry.position);
+    lane_.tail_bytes -= written.bytes;
+    if (entry.members) {
+      mark_.members = *entry.members;
+      has_new_members = is_steering_due_ = true;
+    } else if (written.behind_marker.value >= 0 && !lane_.serves()) {
+      if (auto* transactions = journal_.transactions(written.targets.front().partition))
+        transactions->settle(written.behind_marker);
+    } else if (written.targets.empty() && !entry.body.empty()) {
+      const ShardChange change = *decode_change(entry.body);
+      if (const auto* dropped = std::get_if<DropLog>(&change))
+        drop_for_good(dropped->partition);
+      else
+        for (const LogStart& start : std::get<std::vector<LogStart>>(change))
+          if (journal_.knows(start.partition)) journal_.advance_start(shard(), start);
+      forget_applied(change);
+    }
+    history_.push_back(entry);
+    lane_.remember(*this, entry.position.index, entry.size_bytes());
+  }
+  applied_ = entries.back().position;
+  journal_.note_commit(shard(), applied_.term, applied_.index, has_new_members ? encode_mark(mark_) : Bytes());
+  if (has_new_members) lane_.status_changed();
+  while (!answers_.empty() && answers_.front().index <= applied_.index)
+    lane_.answer(answers_.pop_front().done, Errc::none);
+}
+
+void ShardReplica::drop_for_good(PartitionId partition) {
+  if (const QueueId queue = queue_of(partition); is_queue_partition(partition))
+    journal_.advance_start(shard(), {spent_numbers_partition(shard(), is_session_queue(queue)),
+                                     Offset(static_cast<std::int64_t>(session_queue_number(queue) + 1))});
+  journal_.drop(partition, nullptr);
+}
+
+void ShardReplica::load(const raft::LoadRequest& request) {
+  std::vector<raft::Entry> entries;
+  std::size_t bytes = 0;
+  if (!history_.empty() && history_.front().position.index <= request.first)
+    for (std::size_t i = request.first.value - history_.front().position.index.value; i < history_.size(); ++i) {
+      bytes += history_[i].size_bytes();
+      if (history_[i].position.index > request.last || (bytes > request.max_bytes && !entries.empty())) break;
+      entries.push_back(history_[i]);
+    }
+  raft_->entries_loaded(request, std::move(entries));
+}
+
+void ShardReplica::forget_through(RaftIndex index) {
+  if (history_.empty() || history_.front().position.index > index) return;
+  while (!history_.empty() && history_.front().position.index <= index) history_.pop_front();
+  if (raft_) raft_->forget_through(std::min(index, applied_.index));
+}
+
+}  // namespace braid::cluster

@@ -1,0 +1,157 @@
+// Braid, Apache-2.0.
+//
+// A shard on one node: Raft's replica, with the lane's journal as its log and its votes' file.
+//
+//   only state | history, in memory too | applied | tail: batches are in their logs, all else waits | last
+//
+// A follower that needs what the history has not any more gets a copy (copy.hpp).
+#pragma once
+
+#include <map>
+
+#include "cluster/raft/replica.hpp"
+#include "cluster/shards/copy.hpp"
+#include "cluster/shards/order.hpp"
+#include "cluster/shards/records.hpp"
+#include "persistence/journal/shard_log.hpp"
+
+namespace braid::cluster {
+
+class Lane;
+
+class ShardReplica final : public Quorum {
+ public:
+  /// `is_whole`: the journal has every entry that it ever had.
+  ShardReplica(Lane& lane, ShardLog& log, bool is_whole)
+      : lane_(lane), log_(log), journal_(log.journal()), is_whole_(is_whole) {}
+
+  ShardId shard() const { return log_.shard(); }
+  ShardLog& log() const { return log_; }
+
+  // replica.cpp
+  /// With the lane's first order, and each later one.
+  void follow_order(bool is_newly_wanted);
+  void hear(NodeId from, const ShardMessage& message);
+  void tick();
+  void end_turn();
+  void forget_through(RaftIndex index);
+  /// For good. What waits has an unknown outcome.
+  void stop();
+
+  // replica_residents.cpp
+  bool knows(PartitionId) const override;
+  LogState state(PartitionId) const override;
+  Offset committed_end(PartitionId) const override;
+  void read(ReadRequest, std::function<void(ReadResult)> done) override;
+  Errc append(AppendRequest, AppendDone done) override;
+  Errc set_log_starts(std::span<const LogStart>, AppendDone done) override;
+  Errc drop(PartitionId, AppendDone done) override;
+  /// The lane serves, and has room.
+  void append_batch(ShardBatch batch, AppendDone done);
+  void give_up_answers();
+
+  // replica_leading.cpp
+  /// It leads, and has applied all that others committed.
+  bool leads() const { return led_term_.has_value(); }
+  LaneStatus status() const;
+  /// Of copies that are on their way from here.
+  std::size_t open_offers() const;
+  /// To a follower that waits for one; false if there is none.
+  bool make_offer();
+
+  // replica_copying.cpp
+  /// A follower fetches these logs again from where they are damaged.
+  void repair(const std::vector<DamagedRange>& ranges);
+
+  bool is_awake = false;  ///< the lane's: it is to have an `end_turn`
+
+ private:
+  /// An entry of the tail.
+  struct Written {
+    raft::Position position;
+    std::vector<ShardBatch::Target> targets;  ///< none, if it is no batch
+    Offset behind_marker{-1};                 ///< if it ends a transaction
+    std::size_t bytes = 0;                    ///< as the lane has counted it
+
+    static Written of(const ReplicatedEntry& entry, std::size_t bytes);
+  };
+  /// A resident's request that is answered when this entry is applied.
+  struct Answer {
+    RaftIndex index;
+    AppendDone done;
+  };
+  struct Offer {
+    bool is_made = false;
+    std::uint32_t silent_ticks = 0, failed_reads = 0;
+  };
+
+  raft::ReplicaId id() const;
+  void send(raft::ReplicaId to, ShardMessage::Body body);
+  void start();
+  bool recover(const ShardPosition& stored, const std::vector<ReplicatedEntry>& tail);
+  void found(const ShardPosition& stored);
+  void begin_raft(raft::StoredLog stored);
+  void step(raft::ReplicaId from, const RaftFrame& frame);
+  bool is_standing() const;
+  void write_entries(const std::vector<raft::Entry>& entries);
+  void write_batch(raft::Position position, ShardBatch batch);
+  /// The mark as it is now, with where the log ends and what is applied. `synced` is dropped if Raft has begun anew.
+  void save(raft::Position last, raft::Position applied, std::span<const LogCut> cuts, std::function<void()> synced);
+  AppendDone count_write(std::size_t bytes);
+  void when_written(std::function<void()> synced);
+  /// Takes the entries behind `kept` from the tail; says what that means to the logs.
+  std::vector<LogCut> take_back(RaftIndex kept);
+  LogCut cut_at(PartitionId partition, Offset end) const;
+  void apply(const std::vector<raft::Entry>& entries);
+  void drop_for_good(PartitionId partition);
+  void load(const raft::LoadRequest& request);
+
+  void propose(const ShardChange& change, AppendDone done);
+  /// Behind all that was asked before.
+  void answer_in_turn(AppendDone done);
+  void forget_applied(const ShardChange& change);
+
+  void lead();
+  void steer_members();
+  void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
+  void end_offer(raft::ReplicaId follower);
+  void count_silence();
+
+  void hear_offer(raft::ReplicaId from, const CopyOffer& offer);
+  void begin_copying(std::vector<LogCut> cuts, std::function<void()> then);
+  void go_on_copying();
+  void end_copy(bool is_whole);
+  void tick_copying();
+
+  Lane& lane_;
+  ShardLog& log_;
+  Journal& journal_;
+  const bool is_whole_;
+  ReplicaMark mark_;
+  /// Null before the first order, while a mark that begins or ends a copy is on its way to the disk, and at the end.
+  std::unique_ptr<raft::Replica> raft_;
+  raft::Position applied_;
+  Fifo<Written> tail_;
+  Fifo<raft::Entry> history_;
+  std::uint64_t writes_begun_ = 0, writes_ended_ = 0;
+  Fifo<std::pair<std::uint64_t, std::function<void()>>> when_written_;
+  std::uint32_t ticks_as_candidate_ = 0;
+
+  // Of residents: what they have asked is in force for them at once.
+  Fifo<Answer> answers_;
+  std::map<PartitionId, Offset> moving_starts_;
+  std::set<PartitionId> dropping_;
+
+  // Of a leader.
+  std::optional<Term> led_term_;
+  std::map<NodeId, std::uint64_t> incarnations_;  ///< as the nodes have said in this term
+  std::map<raft::ReplicaId, Offer> offers_;
+  bool is_steering_due_ = false;
+
+  // Of a follower.
+  std::unique_ptr<ShardCopy> copy_;
+  raft::ReplicaId source_;
+  std::uint32_t stalled_ticks_ = 0;
+};
+
+}  // namespace braid::cluster

@@ -1,0 +1,102 @@
+// Braid, Apache-2.0.
+//
+// A follower while it gets a copy. The batches go into its logs as they come, and nobody sees half a copy for all that:
+// from the mark that begins it to the one that ends it the replica takes no entry and stands for no election. It still
+// votes, by the log that it has given up, since its leader may die meanwhile and the third node then needs it.
+#include "cluster/shards/lane.hpp"
+#include "cluster/shards/replica.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::cluster {
+namespace {
+
+constexpr std::uint32_t fetch_again_ticks = 2, ask_anew_ticks = 8;
+
+}  // namespace
+
+void ShardReplica::hear_offer(raft::ReplicaId from, const CopyOffer& offer) {
+  if (!raft::Message{from, id(), offer.term, offer.as_of}.is_well_formed()) return;
+  if (raft_->step({from, id(), offer.term, raft::Heartbeat{}}) != raft::Receipt::taken || offer.term != raft_->term())
+    return;
+  end_turn();  // a term that has ended with this
+  const raft::Log& log = raft_->log();
+  if (!mark_.is_copying && (offer.as_of.last.index <= log.commit() || log.contains(offer.as_of.last))) {
+    (void)raft_->step({from, id(), offer.term, offer.as_of});
+    return send(from, CopyEnded{});
+  }
+  const auto fetch = [this, from, offer] {
+    source_ = from;
+    stalled_ticks_ = 0;
+    copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
+      lane_.copied_bytes += batch.batch.size();
+      write_batch({}, std::move(batch));
+    });
+    go_on_copying();
+  };
+  if (mark_.is_copying) return fetch();
+  std::vector<LogCut> cuts;
+  // What a new replica finds is of another time, and may be anything.
+  if (mark_.members.voters.empty())
+    for (const PartitionId partition : journal_.partitions_of(shard())) cuts.push_back({partition, Offset{-1}});
+  begin_copying(std::move(cuts), fetch);
+}
+
+void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {
+  end_turn();
+  if (!raft_ || !raft_->leader() || raft_->leadership() || mark_.is_copying || mark_.members.voters.empty()) return;
+  std::vector<LogCut> cuts;
+  for (const DamagedRange& range : ranges) {
+    BRAID_LOG_LIMITED(warning, "damage", {{"node", raft_->leader()->node.value}},
+                      "partition {} is damaged from offset {} on, and is repaired from another replica",
+                      range.partition.value, range.first.value);
+    cuts.push_back(cut_at(range.partition, range.first));
+  }
+  begin_copying(std::move(cuts), [] {});
+}
+
+void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()> then) {
+  const raft::Position last = tail_.empty() ? applied_ : tail_.back().position;
+  for (const LogCut& cut : take_back(applied_.index)) cuts.push_back(cut);
+  if (raft_->term() > mark_.vote.term) mark_.vote = {raft_->term()};
+  mark_.is_copying = true;
+  mark_.floor = std::max(mark_.floor, last);
+  raft_.reset();
+  when_written_.clear();
+  lane_.status_changed();
+  save(last, last, cuts, [this, last, then = std::move(then)] {
+    begin_raft(raft::StoredLog::founded_on({last, mark_.members}));
+    then();
+  });
+}
+
+void ShardReplica::go_on_copying() {
+  const auto wanted = copy_->wanted();
+  if (!wanted) return end_copy(true);
+  if (!lane_.is_disk_behind()) send(source_, CopyFetch{*wanted});
+}
+
+void ShardReplica::end_copy(bool is_whole) {
+  const std::unique_ptr<ShardCopy> copy = std::move(copy_);
+  if (!is_whole) return send(source_, CopyEnded{});
+  const raft::Snapshot as_of = copy->offer().as_of;
+  if (raft_->term() > mark_.vote.term) mark_.vote = {raft_->term()};
+  mark_.is_copying = false;
+  mark_.members = as_of.members;
+  raft_.reset();
+  when_written_.clear();
+  save(as_of.last, as_of.last, {}, [this, as_of, term = copy->offer().term] {
+    begin_raft(raft::StoredLog::founded_on(as_of));
+    (void)raft_->step({source_, id(), term, as_of});
+    end_turn();  // its acceptance first, or the leader would offer again
+    send(source_, CopyEnded{});
+    lane_.status_changed();
+  });
+}
+
+void ShardReplica::tick_copying() {
+  if (copy_ && ++stalled_ticks_ % fetch_again_ticks == 0) go_on_copying();
+  if (raft_ && raft_->leader() && (!copy_ || stalled_ticks_ >= ask_anew_ticks || raft_->leader() != source_))
+    send(*raft_->leader(), CopyWanted{});
+}
+
+}  // namespace braid::cluster

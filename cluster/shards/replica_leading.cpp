@@ -1,0 +1,140 @@
+// Braid, Apache-2.0.
+//
+// What a leader does beside appending: it brings the members to what the catalog wants, gives copies to those who need
+// one, and makes way for the node that is to lead.
+#include "cluster/nodes/steering.hpp"
+#include "cluster/shards/lane.hpp"
+#include "cluster/shards/replica.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::cluster {
+namespace {
+
+/// A second, and two.
+constexpr raft::Limits answers_soon{.election_ticks = 4};
+constexpr std::uint32_t offer_ticks = 8;
+/// A follower asks twice a second, and a disk may only be busy.
+constexpr std::uint32_t reads_before_loss = 10;
+
+}  // namespace
+
+void ShardReplica::lead() {
+  if (!std::exchange(is_steering_due_, false) || !leads()) return;
+  if (!lane_.order().keepers.empty()) steer_members();
+  if (lane_.is_wanted_as_leader()) return;
+  for (const auto& [follower, progress] : raft_->leadership()->followers())
+    if (follower.node == lane_.order().leader && progress.is_alive(answers_soon) && !offers_.contains(follower))
+      (void)raft_->transfer_leadership(follower);
+}
+
+void ShardReplica::steer_members() {
+  const raft::Membership& members = raft_->log().members();
+  std::map<NodeId, std::uint64_t> known = incarnations_;
+  for (const auto member : members.everybody()) known.try_emplace(member.node, member.incarnation);
+  Roster wanted;
+  for (const NodeId node : lane_.order().keepers) {
+    if (known.contains(node))
+      wanted.rows.push_back({{{node, known.at(node)}, {}, {}}});
+    else
+      send({node, 0}, RaftFrame{raft_->term(), raft::Heartbeat{}});  // for nobody, so it says who is there
+  }
+  const auto is_alive = [&](raft::ReplicaId member) {
+    return member == id() || (known.at(member.node) == member.incarnation &&
+                              raft_->leadership()->followers().at(member).is_alive(answers_soon));
+  };
+  for (const MemberStep& step : steps_towards(wanted, members, is_alive))
+    if (step.replica != id() && raft_->change_members(step.change, step.replica)) return;
+}
+
+void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body& body) {
+  if (std::holds_alternative<Here>(body)) {
+    is_steering_due_ |= std::exchange(incarnations_[from.node], from.incarnation) != from.incarnation;
+    return;
+  }
+  if (!raft_->leadership()->followers().contains(from)) return;
+  if (std::holds_alternative<CopyWanted>(body)) {
+    if (offers_.try_emplace(from).second) lane_.offers_changed();
+    return;
+  }
+  const auto offer = offers_.find(from);
+  if (offer == offers_.end() || !offer->second.is_made) return;
+  const auto* fetch = std::get_if<CopyFetch>(&body);
+  if (!fetch) return end_offer(from);
+  offer->second.silent_ticks = 0;
+  read_piece(journal_, fetch->wanted, [this, from](CopyPiece piece) {
+    const auto open = offers_.find(from);
+    if (open == offers_.end()) return;
+    if (piece.lost_until > piece.wanted.start) {
+      if (!lane_.is_wanted_as_leader())  // else the catalog sees to it
+        for (const auto voter : mark_.members.voters)
+          if (status().in_sync.contains(voter.node)) (void)raft_->transfer_leadership(voter);
+      // A voter that is away may have it. The shard rather stands still.
+      const auto lacks_it_too = [this](raft::ReplicaId voter) { return voter == id() || offers_.contains(voter); };
+      if (++open->second.failed_reads < reads_before_loss || !std::ranges::all_of(mark_.members.voters, lacks_it_too))
+        return;
+      BRAID_LOG_LIMITED(error, "damage", {{"node", from.node.value}},
+                        "partition {}, offsets {} to {} cannot be read here: the copy is made without them",
+                        piece.wanted.partition.value, piece.wanted.start.value, piece.lost_until.value - 1);
+    }
+    send(from, std::move(piece));
+  });
+}
+
+std::size_t ShardReplica::open_offers() const {
+  return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.is_made; }));
+}
+
+bool ShardReplica::make_offer() {
+  if (!raft_ || !raft_->leadership()) return false;
+  const auto& followers = raft_->leadership()->followers();
+  for (auto& [follower, offer] : offers_) {
+    // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
+    if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
+    std::map<PartitionId, Offset> ends;
+    for (const Written& written : tail_)
+      for (const auto& [partition, base_offset] : written.targets) ends.try_emplace(partition, base_offset);
+    std::vector<LogRange> logs = list_logs(journal_, shard());
+    for (LogRange& log : logs) {
+      if (const auto end = ends.find(log.partition); end != ends.end()) log.end = std::min(log.end, end->second);
+      log.start = std::min(log.start, log.end);
+    }
+    send(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs)});
+    return offer.is_made = true;
+  }
+  return false;
+}
+
+void ShardReplica::end_offer(raft::ReplicaId follower) {
+  offers_.erase(follower);
+  raft_->snapshot_ended(follower, raft_->term());
+  is_steering_due_ = true;
+  lane_.offers_changed();
+}
+
+void ShardReplica::count_silence() {
+  is_steering_due_ = true;
+  std::vector<raft::ReplicaId> over;
+  for (auto& [follower, offer] : offers_)
+    if (offer.is_made ? ++offer.silent_ticks > offer_ticks : !raft_->leadership()->followers().contains(follower))
+      over.push_back(follower);
+  for (const auto follower : over) end_offer(follower);
+  if (!offers_.empty()) lane_.offers_changed();
+}
+
+LaneStatus ShardReplica::status() const {
+  LaneStatus status{.leads_all = leads() && raft_->leadership()};
+  status.without_copy = mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
+  if (!status.leads_all) return status;
+  const auto& followers = raft_->leadership()->followers();
+  for (const auto voter : mark_.members.voters) {
+    status.voters.insert(voter.node);
+    const auto progress = followers.find(voter);
+    if (voter == id() || (progress != followers.end() && progress->second.is_alive(answers_soon) &&
+                          !offers_.contains(voter) && progress->second.match() >= raft_->leadership()->first_index() &&
+                          progress->second.match() >= raft_->log().base().index))
+      status.in_sync.insert(voter.node);
+  }
+  return status;
+}
+
+}  // namespace braid::cluster

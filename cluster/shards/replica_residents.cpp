@@ -1,0 +1,127 @@
+// Braid, Apache-2.0.
+//
+// The shard as its residents have it. Their batches are in the logs at once, as on a node alone. A log start or a drop
+// cannot be taken back, so the journal gets it only when it is committed; until then it is kept here, where they see
+// it.
+#include <fmt/core.h>
+
+#include "cluster/shards/lane.hpp"
+#include "cluster/shards/replica.hpp"
+
+namespace braid::cluster {
+
+bool ShardReplica::knows(PartitionId partition) const {
+  return journal_.knows(partition) && !dropping_.contains(partition);
+}
+
+LogState ShardReplica::state(PartitionId partition) const {
+  if (dropping_.contains(partition)) return {};
+  LogState log = journal_.state(partition);
+  if (const auto moving = moving_starts_.find(partition); moving != moving_starts_.end())
+    log.log_start = std::max(log.log_start, moving->second);
+  if (log.log_start == log.end) log.bytes = 0;
+  return log;
+}
+
+Offset ShardReplica::committed_end(PartitionId partition) const {
+  for (const Written& written : tail_)
+    for (const auto& target : written.targets)
+      if (target.partition == partition) return target.base_offset;
+  return journal_.state(partition).end;
+}
+
+void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> done) {
+  journal_.read(request, [this, done = std::move(done)](ReadResult result) {
+    if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
+      if (status().in_sync.size() > 1)
+        lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
+      if (!lane_.serves()) result.error = Errc::storage_failed;
+    }
+    done(std::move(result));
+  });
+}
+
+Errc ShardReplica::append(AppendRequest request, AppendDone done) {
+  if (!lane_.serves()) return Errc::not_leader;
+  if (dropping_.contains(request.partition)) return Errc::unknown_partition;
+  if (request.durability == Durability::memory) {
+    if (answers_.empty()) return journal_.append(std::move(request), std::move(done));
+    const Errc taken = journal_.append(std::move(request), nullptr);
+    if (taken == Errc::none) answer_in_turn(std::move(done));
+    return taken;
+  }
+  const std::int64_t delta = request.last_offset.value - request.base_offset.value;
+  if (request.base_offset != journal_.state(request.partition).end || delta < 0 || delta >= INT32_MAX)
+    return Errc::offset_out_of_range;
+  if (const Errc refused = lane_.refusal_of(request.batch); refused != Errc::none) return refused;
+  append_batch({{{request.partition, request.base_offset}},
+                std::move(request.batch),
+                static_cast<std::int32_t>(delta),
+                request.max_timestamp,
+                request.arrived},
+               std::move(done));
+  return Errc::none;
+}
+
+void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
+  // What was on its way to a queue that has ended. Behind the drop it would be there on some nodes only.
+  std::erase_if(batch.targets, [this](const ShardBatch::Target& it) { return dropping_.contains(it.partition); });
+  batch.targets.empty() ? answer_in_turn(std::move(done)) : propose(std::move(batch), std::move(done));
+}
+
+Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone done) {
+  if (!lane_.serves()) return Errc::not_leader;
+  for (const LogStart& start : starts) {
+    if (!knows(start.partition)) return Errc::unknown_partition;
+    if (start.offset.value < 0 || start.offset > journal_.state(start.partition).end) return Errc::offset_out_of_range;
+  }
+  std::vector<LogStart> replicated;
+  for (const LogStart& start : starts) {
+    if (journal_.state(start.partition).disk_end.value == 0) {  // no other node has anything of it
+      journal_.set_log_start(start.partition, start.offset, nullptr);
+      continue;
+    }
+    replicated.push_back(start);
+    Offset& moving = moving_starts_[start.partition];
+    moving = std::max(moving, start.offset);
+  }
+  replicated.empty() ? answer_in_turn(std::move(done)) : propose(std::move(replicated), std::move(done));
+  return Errc::none;
+}
+
+Errc ShardReplica::drop(PartitionId partition, AppendDone done) {
+  if (!lane_.serves()) return Errc::not_leader;
+  dropping_.insert(partition).second ? propose(DropLog{partition}, std::move(done)) : answer_in_turn(std::move(done));
+  return Errc::none;
+}
+
+void ShardReplica::propose(const ShardChange& change, AppendDone done) {
+  const auto position = raft_->propose(raft_->term(), encode_change(change));
+  // The term has ended in this turn, and the lane hears of it at its end.
+  if (!position) return lane_.term_ended(shard()), lane_.answer(std::move(done), Errc::unknown_outcome);
+  const RaftIndex written = tail_.empty() ? applied_.index : tail_.back().position.index;
+  write_entries(raft_->log().tail_from(raft::index_after(written), SIZE_MAX));
+  answers_.push_back({position->index, std::move(done)});
+  lane_.wake(*this);
+}
+
+void ShardReplica::answer_in_turn(AppendDone done) {
+  if (answers_.empty()) return lane_.answer(std::move(done), Errc::none);
+  answers_.push_back({answers_.back().index, std::move(done)});
+}
+
+void ShardReplica::forget_applied(const ShardChange& change) {
+  if (const auto* dropped = std::get_if<DropLog>(&change)) {
+    dropping_.erase(dropped->partition);
+    return;
+  }
+  for (const LogStart& start : std::get<std::vector<LogStart>>(change))
+    if (const auto at = moving_starts_.find(start.partition); at != moving_starts_.end() && at->second <= start.offset)
+      moving_starts_.erase(at);
+}
+
+void ShardReplica::give_up_answers() {
+  while (!answers_.empty()) lane_.answer(answers_.pop_front().done, Errc::unknown_outcome);
+}
+
+}  // namespace braid::cluster

@@ -1,0 +1,61 @@
+// Braid, Apache-2.0.
+//
+// What the replicas of shards say to each other. All that a turn of a lane has for one node is one frame.
+#pragma once
+
+#include "cluster/raft/messages.hpp"
+
+namespace braid::cluster {
+
+/// A message of Raft. Never a `raft::Snapshot`: the catalog's goes in pieces, a shard's is a copy.
+struct RaftFrame {
+  Term term;
+  raft::Payload payload;
+};
+
+/// The offsets from `start` to before `end`.
+struct LogRange {
+  PartitionId partition;
+  Offset start, end;
+  friend bool operator==(const LogRange&, const LogRange&) = default;
+};
+
+/// The answer to what was meant for another incarnation: its sender learns who is there now.
+struct Here {};
+/// From a follower that takes no entries before it has a copy.
+struct CopyWanted {};
+/// The leader's logs as of an entry that it has applied.
+struct CopyOffer {
+  Term term;
+  raft::Snapshot as_of;
+  std::vector<LogRange> logs;
+};
+struct CopyFetch {
+  LogRange wanted;
+};
+struct CopiedBatch {
+  Offset base_offset;
+  Bytes bytes;
+};
+struct CopyPiece {
+  LogRange wanted;
+  Offset log_start;
+  Offset lost_until;                 ///< with no batches: the leader cannot read what lies before it
+  std::vector<CopiedBatch> batches;  ///< from the one that has `wanted.start` on
+};
+/// Whole or not.
+struct CopyEnded {};
+
+struct ShardMessage {
+  using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded>;
+  ShardId shard;
+  std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
+  Body body;
+};
+
+struct Parcel {
+  std::uint64_t generation = 0;  ///< shards that were founded anew have nothing to say to those before
+  std::vector<ShardMessage> messages;
+};
+
+}  // namespace braid::cluster
