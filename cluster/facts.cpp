@@ -9,7 +9,7 @@ namespace {
 
 using FactTexts = std::map<std::string, std::string>;
 constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
-                     *invitations_key = "invitations";
+                     *invitations_key = "invitations", *brokers_key = "brokers";
 
 std::optional<Json> read_fact(const FactTexts& texts, const char* key) {
   if (!texts.contains(key)) return std::nullopt;
@@ -20,6 +20,26 @@ template <class Number>
 Number number_in(const Json& object, std::string_view name) {
   const Json* member = object.find(name);
   return static_cast<Number>(member && member->get<std::int64_t>() ? *member->get<std::int64_t>() : 0);
+}
+
+std::set<NodeId> nodes_in(const Json& object, std::string_view name) {
+  std::set<NodeId> nodes;
+  for (const Json& each : object.items(name))
+    if (const auto* id = each.get<std::int64_t>()) nodes.emplace(static_cast<std::int32_t>(*id));
+  return nodes;
+}
+Json::Array fact_of(const std::set<NodeId>& nodes) {
+  Json::Array all;
+  for (const NodeId node : nodes) all.emplace_back(node.value);
+  return all;
+}
+
+KafkaEndpoints endpoints_in(const Json& it) {
+  return {NodeId{number_in<std::int32_t>(it, "node")}, LeaderEpoch{number_in<std::int32_t>(it, "epoch")},
+          it.text("plain"), it.text("tls")};
+}
+Json::Object fact_of(const KafkaEndpoints& it) {
+  return {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
 }
 
 Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value) {
@@ -43,24 +63,40 @@ std::optional<DataNode> Facts::data_node() const {
   const auto it = read_fact(texts_, data_node_key);
   if (!it) return std::nullopt;
   return DataNode{{NodeId{number_in<std::int32_t>(*it, "node")}, number_in<std::uint64_t>(*it, "incarnation")},
-                  number_in<bool>(*it, "heir")};
+                  number_in<bool>(*it, "heir"),
+                  number_in<std::uint64_t>(*it, "generation"),
+                  nodes_in(*it, "copies"),
+                  nodes_in(*it, "in sync")};
 }
 Bytes Facts::note(const DataNode& it) const {
   return replace_fact(texts_, data_node_key,
                       {{"node", it.replica.node.value},
                        {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
-                       {"heir", std::int32_t{it.is_heir}}});
+                       {"heir", std::int32_t{it.is_heir}},
+                       {"generation", static_cast<std::int64_t>(it.generation)},
+                       {"copies", fact_of(it.copies)},
+                       {"in sync", fact_of(it.in_sync)}});
 }
 
 std::optional<KafkaEndpoints> Facts::kafka() const {
   const auto it = read_fact(texts_, kafka_key);
   if (!it) return std::nullopt;
-  return KafkaEndpoints{NodeId{number_in<std::int32_t>(*it, "node")},
-                        LeaderEpoch{number_in<std::int32_t>(*it, "epoch")}, it->text("plain"), it->text("tls")};
+  return endpoints_in(*it);
 }
 Bytes Facts::note(const KafkaEndpoints& it) const {
-  return replace_fact(texts_, kafka_key,
-                      {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}});
+  return replace_fact(texts_, kafka_key, fact_of(it));
+}
+
+std::vector<KafkaEndpoints> Facts::brokers() const {
+  std::vector<KafkaEndpoints> all;
+  if (const auto list = read_fact(texts_, brokers_key))
+    for (const Json& it : list->items("all")) all.push_back(endpoints_in(it));
+  return all;
+}
+Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers) const {
+  Json::Array all;
+  for (const KafkaEndpoints& it : brokers) all.push_back(fact_of(it));
+  return replace_fact(texts_, brokers_key, {{"all", std::move(all)}});
 }
 
 std::optional<NodeAuthority> Facts::authority() const {
@@ -88,7 +124,7 @@ Bytes Facts::note(const std::vector<Invitation>& invitations) const {
 
 Bytes Facts::forget_all() {
   AlterDefinitions command;
-  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key})
+  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key, brokers_key})
     command.edits.push_back({DefinitionKind::cluster, Bytes::copy(key), {}});
   return encode(command);
 }

@@ -3,21 +3,28 @@
 // What a cluster notes of itself in the catalog: definitions of the kind `cluster`, each a JSON object.
 #pragma once
 
+#include <set>
+
 #include "cluster/raft/types.hpp"
 #include "persistence/catalog/results.hpp"
 
 namespace braid::cluster {
 
-/// The one node that has the data shards.
+/// The node that leads all data shards, and has their residents.
 struct DataNode {
   raft::ReplicaId replica;
-  bool is_heir = false;  ///< another had them before, and nothing was handed over
+  bool is_heir = false;          ///< it has founded them anew, since a majority of their replicas was given up
+  std::uint64_t generation = 0;  ///< another with each founding
+  /// Who votes in every shard, as a data node has last said; nobody until they are founded.
+  std::set<NodeId> copies{};
+  std::set<NodeId> in_sync{};  ///< of these
+  friend bool operator==(const DataNode&, const DataNode&) = default;
 };
 
-/// Where the other nodes send Kafka's clients.
+/// Where Kafka's clients find a node.
 struct KafkaEndpoints {
   NodeId node;
-  LeaderEpoch epoch{0};
+  LeaderEpoch epoch{0};        ///< of the data node's partitions
   std::string plain{}, tls{};  ///< "host:port"; empty: it has no such port
   friend bool operator==(const KafkaEndpoints&, const KafkaEndpoints&) = default;
 };
@@ -38,13 +45,17 @@ class Facts {
   void follow(const CatalogChange& change);
 
   std::optional<DataNode> data_node() const;
+  /// Of the data node that served last.
   std::optional<KafkaEndpoints> kafka() const;
+  /// Of all nodes.
+  std::vector<KafkaEndpoints> brokers() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
 
   /// Commands. Each is refused if another node has changed that fact meanwhile.
   Bytes note(const DataNode& node) const;
   Bytes note(const KafkaEndpoints& endpoints) const;
+  Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
   /// A command after which the catalog is that of a node alone.

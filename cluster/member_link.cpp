@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include "cluster/shards/lane.hpp"
+
 namespace braid::cluster {
 
 std::vector<std::string> MemberStatus::problems() const {
@@ -17,7 +19,10 @@ std::vector<std::string> MemberStatus::problems() const {
     all.push_back(
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
                     "`braid node remove {0} --force`",
-                    data_node->value));
+                    data_node()->value));
+  if (data && replica.roster.enrolled().size() >= copies_of_a_shard && data->in_sync.size() < copies_of_a_shard)
+    all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync",
+                              data->in_sync.size(), copies_of_a_shard));
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
     const auto is_there = [&](const RosterRow& row) { return row.card.address == each.first; };
@@ -30,7 +35,7 @@ std::vector<std::string> MemberStatus::problems() const {
     if (row.standing != Standing::enrolled || node == replica.replica.node || replica.peers.contains(node)) continue;
     const auto why = replica.unreached.find(row.card.address);
     all.push_back(fmt::format("node {} at {}{} is not reached{}", node.value, row.card.address,
-                              node == data_node ? ", which has the messages," : "",
+                              node == data_node() ? ", which leads the shards," : "",
                               why == replica.unreached.end() ? "" : ": " + why->second));
   }
   return all;
@@ -39,6 +44,46 @@ std::vector<std::string> MemberStatus::problems() const {
 void MemberLink::lead_to(Loop* home) {
   const std::lock_guard lock(mutex_);
   home_ = home;
+  if (!home) lanes_.clear();
+}
+
+void MemberLink::open_lanes(std::vector<Lane*> lanes) {
+  const std::lock_guard lock(mutex_);
+  lanes_ = std::move(lanes);
+  post_order();
+}
+
+void MemberLink::order_lanes(const LaneOrder& order) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(order_, order) != order) post_order();
+}
+
+void MemberLink::post_order() {
+  if (!order_) return;
+  for (Lane* lane : lanes_) lane->loop().post([lane, order = *order_] { lane->follow(order); });
+}
+
+void MemberLink::deliver(NodeId from, Parcel parcel) {
+  const auto shared = std::make_shared<const Parcel>(std::move(parcel));
+  const std::lock_guard lock(mutex_);
+  for (Lane* lane : lanes_)
+    if (std::ranges::any_of(shared->messages, [&](const ShardMessage& it) { return lane->has(it.shard); }))
+      lane->loop().post([lane, from, shared] { lane->hear(from, *shared); });
+}
+
+void MemberLink::report(const Lane* lane, LaneStatus status) {
+  std::unique_lock lock(mutex_);
+  reports_[lane] = std::move(status);
+  lock.unlock();
+  visit([](MemberRequests& member) { member.look_at_lanes(); });
+}
+
+std::optional<LaneStatus> MemberLink::lanes() const {
+  const std::lock_guard lock(mutex_);
+  if (reports_.empty() || reports_.size() != lanes_.size()) return std::nullopt;
+  LaneStatus all = reports_.begin()->second;
+  for (auto other = std::next(reports_.begin()); other != reports_.end(); ++other) all.add(other->second);
+  return all;
 }
 
 void MemberLink::post_to_node(Loop* loop, std::function<void()> work) {
@@ -54,10 +99,19 @@ void MemberLink::open(Publish publish) {
 void MemberLink::apply(std::vector<Bytes> commands, Answer answer) {
   visit(
       [self = shared_from_this(), commands = std::move(commands), answer = std::move(answer)](MemberRequests& member) {
-        member.apply(commands, [self, answer](std::vector<ApplyResult> results) {
-          self->post_to_node(nullptr, [answer, results = std::move(results)]() mutable { answer(std::move(results)); });
-        });
+        const std::uint64_t number = ++self->batches_;
+        self->unanswered_[number] = {commands.size(), answer};
+        if (self->is_released_) return self->release();
+        member.apply(commands,
+                     [self, number](std::vector<ApplyResult> results) { self->answer(number, std::move(results)); });
       });
+}
+
+void MemberLink::answer(std::uint64_t batch, std::vector<ApplyResult> results) {
+  if (auto waiting = unanswered_.extract(batch))
+    post_to_node(nullptr, [reply = std::move(waiting.mapped().second), results = std::move(results)]() mutable {
+      reply(std::move(results));
+    });
 }
 
 void MemberLink::close(std::function<void()> closed) {
@@ -119,7 +173,12 @@ void MemberLink::note_seen() {
 }
 
 void MemberLink::release() {
+  is_released_ = true;
   while (!unseen_.empty()) note_seen();
+  // Their answers would wait until the next node has seen them, and that for this one to end.
+  while (!unanswered_.empty())
+    answer(unanswered_.begin()->first, std::vector(unanswered_.begin()->second.first,
+                                                   refused_command(Errc::unknown_outcome, "the node starts anew")));
 }
 
 }  // namespace braid::cluster

@@ -11,15 +11,18 @@
 #include "cluster/catalog_backend.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
+#include "cluster/shards/order.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid::cluster {
 
-/// What a node does. It is started anew for another one.
+class Lane;
+
+/// What a node does. It goes from `catalog` to `data` while it runs; for any other change it is started anew.
 enum class Duty : std::uint8_t {
   waiting,  ///< says on its admin port whom it waits for
-  catalog,  ///< answers from the catalog and changes it; sends Kafka's clients to the data node
-  data,     ///< has all data shards, and serves every protocol
+  catalog,  ///< answers from the catalog and changes it; follows the shards; sends Kafka's clients to the data node
+  data,     ///< leads all shards, and serves every protocol
 };
 
 struct MemberAnswer {
@@ -35,11 +38,14 @@ class MemberRequests {
   virtual void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) = 0;
   /// Read index: `done` when the node's loops have every change that anybody was told of before, on any node.
   virtual void catch_up(Done done) = 0;
-  /// The one that has the messages only by force.
+  /// Only by force if the messages would have to begin anew on another node.
   virtual void remove_node(NodeId node, bool by_force, Done done) = 0;
   virtual void make_join_token(std::int64_t lifetime_ms, Done done) = 0;
-  /// The data node listens.
+  /// The node listens; with an epoch as the data node.
   virtual void announce(KafkaEndpoints endpoints) = 0;
+  virtual void send(NodeId to, Parcel parcel) = 0;
+  /// `MemberLink::lanes` may have changed.
+  virtual void look_at_lanes() = 0;
   /// The node stops: nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
   virtual void leave(std::function<void()> left) = 0;
@@ -51,9 +57,12 @@ class MemberRequests {
 struct MemberStatus {
   ReplicaStatus replica;
   std::string address;
-  std::optional<NodeId> data_node;
-  std::string awaited;      ///< why the node does not serve yet; empty when it does
-  bool lacks_data = false;  ///< the replica that had the messages is no more, and none has taken its place
+  std::optional<DataNode> data;
+  std::string awaited;                    ///< why the node does not serve yet; empty when it does
+  bool lacks_data = false;                ///< the only replica that had the messages is no more
+  std::vector<KafkaEndpoints> brokers{};  ///< of all nodes
+
+  std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
 
   /// What needs a person, a sentence each.
   std::vector<std::string> problems() const;
@@ -77,6 +86,10 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void open(Publish publish) override;
   void apply(std::vector<Bytes> commands, Answer answer) override;
   void close(std::function<void()> closed) override;
+  /// Once, before the node's loops turn. They are reached as long as the home is.
+  void open_lanes(std::vector<Lane*> lanes);
+  /// From that lane's loop.
+  void report(const Lane* lane, LaneStatus status);
 
   /// For the next node of the process.
   std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
@@ -97,7 +110,13 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void show(MemberStatus status);
   /// As `Publish`. What comes before the service is open waits for it.
   void carry(CatalogUpdate update, std::function<void()> seen);
-  /// The node at this link ends, and is not waited for any more.
+  /// The last one waits for lanes that are not open yet.
+  void order_lanes(const LaneOrder& order);
+  void deliver(NodeId from, Parcel parcel);
+  /// Nothing until each has said something.
+  std::optional<LaneStatus> lanes() const;
+  /// The node at this link ends, and is not waited for any more. Nor does it wait: what it has asked has an unknown
+  /// outcome.
   void release();
 
  private:
@@ -105,10 +124,16 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void post_to_node(Loop* loop, std::function<void()> work);
   void publish_carried();
   void note_seen();
+  void post_order();
+  void answer(std::uint64_t batch, std::vector<ApplyResult> results);
 
   const Grow grow_;
-  Publish publish_;                           ///< the home loop's
-  std::deque<std::function<void()>> unseen_;  ///< the member's
+  Publish publish_;  ///< the home loop's
+  // The member's.
+  std::deque<std::function<void()>> unseen_;
+  std::map<std::uint64_t, std::pair<std::size_t, Answer>> unanswered_;  ///< by batch: how many commands
+  std::uint64_t batches_ = 0;
+  bool is_released_ = false;
 
   mutable std::mutex mutex_;  ///< for the rest
   Loop* home_ = nullptr;
@@ -116,6 +141,9 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   std::vector<Visit> early_visits_;
   std::vector<CatalogUpdate> carried_;
   std::shared_ptr<const MemberStatus> status_;
+  std::vector<Lane*> lanes_;
+  std::optional<LaneOrder> order_;
+  std::map<const Lane*, LaneStatus> reports_;
 };
 
 }  // namespace braid::cluster

@@ -23,7 +23,7 @@ struct Reason {
 constexpr Reason files{"files of a partition, which has none of its own here",
                        "Changes nothing here: how Kafka lays out a partition's files."};
 constexpr Reason tiers{"a second store for old records", "Changes nothing here: old records are not moved elsewhere."};
-constexpr Reason replication{"replicas, of which there is one", "Changes nothing here: there is one replica."};
+constexpr Reason replication{"replicas", "Changes nothing here: replication is the cluster's, not a topic's."};
 constexpr Reason flushes{"syncs to the disk, which come as `durability` says",
                          "Changes nothing here: writes are made durable as the setting durability says."};
 
@@ -77,7 +77,6 @@ constexpr std::array plain_configs{
     row("leader.replication.throttled.replicas", Type::list, "", some_replicas, replicas, replication),
     row("local.retention.bytes", Type::int64, "-2", tier_size, whole_number<-2, largest_long>, tiers),
     row("local.retention.ms", Type::int64, "-2", tier_size, whole_number<-2, largest_long>, tiers),
-    row("min.insync.replicas", Type::int32, "1", "1 to 2147483647", whole_number<1, largest_int>, replication),
     row("preallocate", Type::boolean, "false", yes_or_no, boolean, files),
     row("remote.log.copy.disable", Type::boolean, "false", yes_or_no, boolean, tiers),
     row("remote.log.delete.on.disable", Type::boolean, "false", yes_or_no, boolean, tiers),

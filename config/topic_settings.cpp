@@ -87,7 +87,7 @@ constexpr auto int64_min = std::numeric_limits<std::int64_t>::min();
 constexpr auto int64_max = std::numeric_limits<std::int64_t>::max();
 constexpr auto int32_max = std::numeric_limits<std::int32_t>::max();
 
-constexpr std::array<Row, 16> rows{{
+constexpr std::array<Row, 17> rows{{
     {{"cleanup.policy", Type::list, "`delete`, `compact`, both, or nothing (records are kept for ever)", "`delete`",
       "What becomes of old records: they go by age and size, or when their key has a newer one."},
      set_cleanup_policy,
@@ -151,6 +151,11 @@ constexpr std::array<Row, 16> rows{{
       "How old a record must be before compaction may take it."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.min_compaction_lag_ms, text, 0, int64_max); },
      [](const TopicSettings& s) { return std::to_string(s.min_compaction_lag_ms); }},
+    {{"min.insync.replicas", Type::int32, "1 to 2147483647", "`1`",
+      "With fewer replicas in sync than this, and than there are, Kafka's acks=all is refused. A majority is always "
+      "waited for."},
+     [](TopicSettings& s, std::string_view text) { return set_number(s.min_in_sync_replicas, text, 1, int32_max); },
+     [](const TopicSettings& s) { return std::to_string(s.min_in_sync_replicas); }},
     {{"retention.bytes", Type::int64, "below 0 (no limit), 0 to 9223372036854775807",
       "`topic_defaults.retention_bytes`", "How much each partition keeps."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.retention_bytes, text, int64_min, int64_max); },

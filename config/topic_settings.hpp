@@ -56,6 +56,7 @@ struct TopicSettings {
   std::int64_t max_compaction_lag_ms = std::numeric_limits<std::int64_t>::max();
   double min_dirty_ratio = 0.5;  ///< of a log that has not been compacted yet, before it is worth while
   std::int32_t max_message_bytes = 5 << 20;
+  std::int32_t min_in_sync_replicas = 1;
   TimestampType timestamp_type = TimestampType::create_time;
   /// How far a producer's timestamps may lie behind and before the broker's clock.
   std::int64_t timestamp_before_max_ms = std::numeric_limits<std::int64_t>::max();

@@ -2,6 +2,7 @@
 #include "actors/access/kafka_access.hpp"
 
 #include "actors/groups/coordinator_of.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/names.hpp"
 
 namespace braid::kafka {
@@ -101,6 +102,10 @@ std::optional<Interface<Answers<WriteMarker, TransactionAnswer>>> Access::write_
 std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs() {
   if (!allow(Verb::describe, kCluster)) return {};
   return {services_.hosts.begin(), services_.hosts.end()};
+}
+
+bool Access::has_fewer_in_sync(const Topic& topic) const {
+  return services_.lane && services_.lane->lacks_in_sync(static_cast<std::size_t>(topic.settings.min_in_sync_replicas));
 }
 
 bool Access::can_catch_up() const {

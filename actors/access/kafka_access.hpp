@@ -191,6 +191,8 @@ class Access final : public ConnectionAccess {
   std::optional<std::int64_t> count_connection_us(const std::string& ip) {
     return services_.quota_buckets->count_connection_us(*services_.directory.quotas(), ip, services_.loop.now_us());
   }
+  /// Than its min.insync.replicas asks for. All shards have the same, so this loop's speak for them.
+  bool has_fewer_in_sync(const Topic& topic) const;
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }

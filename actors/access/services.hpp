@@ -24,7 +24,7 @@ struct Services final : SessionServices, VhostServices {
   std::vector<TransactionCoordinator> transaction_coordinators;  ///< likewise
   std::shared_ptr<QuotaBuckets> quota_buckets;                   ///< of all loops
   std::shared_ptr<ClientTelemetry> telemetry;                    ///< likewise
-  cluster::Duty duty = cluster::Duty::data;  ///< with any other there are only catalog, directory and health
+  cluster::Duty duty = cluster::Duty::data;                      ///< with any other there are no residents
   std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;
 };

@@ -273,7 +273,7 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
   // No other loop is asked: it may be the one that does not turn.
   HealthReport report = services_.health->report(probe, services_.loop.now_ms());
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
-    const bool counts = probe == Probe::healthy || services_.duty == cluster::Duty::waiting;
+    const bool counts = probe == Probe::healthy || !status->awaited.empty();
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
   }
   reply(report);

@@ -13,10 +13,11 @@ class AdminAgent;
 
 class NodeAdmin : public AdminApi {
  public:
-  /// The services of all loops and the one whose connections ask; they outlive this. A node without data has no
-  /// `registry`.
-  NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings, SchemaRegistry registry)
-      : all_(all), services_(own), own_settings_(own_settings), registry_(std::move(registry)) {}
+  /// The services of all loops and the one whose connections ask; they outlive this.
+  NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings)
+      : all_(all), services_(own), own_settings_(own_settings) {}
+  /// When the node gets its residents.
+  void set_registry(SchemaRegistry registry) { registry_ = std::move(registry); }
 
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override;
   void delete_topic(const std::string& name, AdminReply<std::monostate> reply) override;

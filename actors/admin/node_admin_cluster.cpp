@@ -12,13 +12,20 @@ using cluster::MemberAnswer;
 using cluster::MemberRequests;
 using cluster::MemberStatus;
 
-Json node_json(NodeId id, const std::string& address, const char* role, const char* state, bool has_data,
+Json node_json(NodeId id, const std::string& address, const char* role, const char* state, const MemberStatus* status,
                std::optional<std::uint64_t> index, const std::string& note) {
+  const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
+  const bool leads = !status || (id == status->data_node() && !status->lacks_data);
+  const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
   return Json::Object{{"id", id.value},
                       {"address", address},
                       {"role", role},
                       {"state", state},
-                      {"has_messages", has_data},
+                      {"has_messages", has_copy},
+                      {"shards", leads                        ? "leader"
+                                 : !has_copy                  ? "none"
+                                 : data->in_sync.contains(id) ? "in sync"
+                                                              : "behind"},
                       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
                       {"note", note}};
 }
@@ -38,14 +45,13 @@ Json::Array nodes_of(const MemberStatus& status, NodeId own) {
     if (standing != cluster::Standing::enrolled && (nodes.contains(id) || !it.members.is_member(card.replica)))
       continue;
     const bool is_up = it.peers.contains(id);
-    nodes[id] =
-        node_json(id, card.address, role_of(card.replica), is_up ? "up" : "unreachable",
-                  id == status.data_node && !status.lacks_data, is_up ? std::optional(it.peers.at(id)) : std::nullopt,
-                  !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "");
+    nodes[id] = node_json(id, card.address, role_of(card.replica), is_up ? "up" : "unreachable", &status,
+                          is_up ? std::optional(it.peers.at(id)) : std::nullopt,
+                          !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "");
   }
   const std::string& note = status.awaited.empty() ? it.sentence : status.awaited;
-  nodes[own] = node_json(own, status.address, role_of(it.replica), note.empty() ? "up" : "waiting",
-                         own == status.data_node && !status.lacks_data, it.catalog.applied_index, note);
+  nodes[own] = node_json(own, status.address, role_of(it.replica), note.empty() ? "up" : "waiting", &status,
+                         it.catalog.applied_index, note);
   Json::Array all;
   for (auto& [id, node] : nodes) all.push_back(std::move(node));
   return all;
@@ -70,8 +76,8 @@ void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
 AdminError NodeAdmin::data_is_elsewhere() const {
   const auto status = services_.member->status();
   return {Errc::not_leader, !status->awaited.empty() ? status->awaited
-                                                     : fmt::format("node {} has the messages, and answers this",
-                                                                   status->data_node.value_or(NodeId{}).value)};
+                                                     : fmt::format("node {} leads the shards, and answers this",
+                                                                   status->data_node().value_or(NodeId{}).value)};
 }
 
 Json NodeAdmin::describe_cluster() {
@@ -89,7 +95,7 @@ Json NodeAdmin::describe_cluster() {
       {"asked", own.value},
       {"leader", leader ? Json(leader->node.value) : Json()},
       {"term", status ? Json(static_cast<std::int64_t>(status->replica.term.value)) : Json()},
-      {"nodes", status ? nodes_of(*status, own) : Json::Array{node_json(own, "", "leader", "up", true, {}, "")}},
+      {"nodes", status ? nodes_of(*status, own) : Json::Array{node_json(own, "", "leader", "up", nullptr, {}, "")}},
       {"problems", Json::Array(problems.begin(), problems.end())}};
 }
 

@@ -33,7 +33,7 @@ struct LoopServices {
   MemoryBudget& budget;
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::string cluster_id;
-  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set on a node of a cluster that has only the catalog
+  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.
   StartGate clients_may_come;

@@ -27,14 +27,14 @@ class AuditTopic : public Pinned<AuditWriter::base> {
  protected:
   behavior_type make_behavior() override {
     return {[this](const WriteAudit& request) {
-      if (services_.journals.empty()) return write_to_log(request.batches);
+      if (!services_.has_residents) return write_to_log(request.batches);
       waiting_.insert(waiting_.end(), request.batches.begin(), request.batches.end());
       if (!creating_) services_.directory.find(kAuditTopic) ? append() : create_topic();
     }};
   }
 
  private:
-  /// On a node of a cluster that has no data shard.
+  /// On a node of a cluster that leads no shard.
   static void write_to_log(const std::vector<Bytes>& batches) {
     for (const Bytes& batch : batches) {
       auto walker = BatchWalker::open(batch, batch.size());

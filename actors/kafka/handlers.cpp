@@ -173,7 +173,10 @@ bool needs_only_catalog(ApiKey key) {
                            get_telemetry_subscriptions,
                            push_telemetry,
                            list_config_resources,
-                           describe_topic_partitions};
+                           describe_topic_partitions,
+                           list_groups,
+                           list_transactions,
+                           describe_log_dirs};
   return std::find(all.begin(), all.end(), key) != all.end();
 }
 

@@ -73,6 +73,7 @@ Session::behavior_type Session::make_behavior() {
   peer_ = stream().peer().text();
   peer_ip_ = stream().peer().ip;
   endpoint_ = endpoint_for(settings(), stream());
+  is_encrypted_ = static_cast<bool>(stream().tls());
   services_.sessions.add(id(), DrainTarget(SessionActor(this)));
   registered_ = true;
   ++services_.metrics.connections;
@@ -184,14 +185,15 @@ bool Session::has_room_for(std::string_view frame) {
   return false;
 }
 
-/// Metadata does not list this node, so clients only begin here. The rest ends as it does at a controller of Kafka.
+/// This node leads no partition and coordinates nothing. Who asks it all the same finds the connection closed, and asks
+/// for metadata.
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto there = parse_host_port(stream().tls() ? data.tls : data.plain);
-  if (there) endpoint_ = {there->host, there->port};
+  if (there) leader_endpoint_ = {there->host, there->port};
   if (there && needs_only_catalog(key)) return true;
-  end_after_protocol_error(fmt::format("{} is for node {}, which has the messages{}", to_string(key), data.node.value,
-                                       there ? "" : " and no such port as this"));
+  end_after_protocol_error(fmt::format("{} is for node {}, which leads the shards{}", to_string(key), data.node.value,
+                                       there ? "" : " and has no such port as this"));
   return false;
 }
 

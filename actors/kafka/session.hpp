@@ -67,12 +67,14 @@ class Session : public ConnectionActor<SessionActor::base> {
   const Access& access() const { return access_; }
   FetchSessions& fetch_sessions() const { return fetch_sessions_; }
   const KafkaSettings& settings() const { return services_.settings.kafka_protocol; }
-  /// Of the one broker that clients are told of.
+  /// Of the broker that leads all partitions and coordinates all groups.
   std::int32_t node_id() const {
     return services_.data_elsewhere ? services_.data_elsewhere->node.value : services_.settings.node_id;
   }
+  const Endpoint& endpoint() const { return services_.data_elsewhere ? leader_endpoint_ : endpoint_; }
   /// The address that the client dialled, unless the settings name another.
-  const Endpoint& endpoint() const { return endpoint_; }
+  const Endpoint& own_endpoint() const { return endpoint_; }
+  bool is_encrypted() const { return is_encrypted_; }
   const std::string& peer_ip() const { return peer_ip_; }
   std::uint16_t peer_port() { return stream().peer().port; }
   /// What the client has said of its library, in ApiVersions.
@@ -269,7 +271,8 @@ class Session : public ConnectionActor<SessionActor::base> {
   Access access_;
   FetchSessions& fetch_sessions_;
   BudgetShare budget_;
-  Endpoint endpoint_;
+  Endpoint endpoint_, leader_endpoint_;
+  bool is_encrypted_ = false;
   std::string peer_, peer_ip_, client_id_, software_name_, software_version_;
   ResponseQueue queue_;
   std::map<std::uint64_t, std::shared_ptr<PartsOfRequest>> parts_;  ///< by the number of their request

@@ -2,6 +2,7 @@
 #include "actors/log/services.hpp"
 
 #include "actors/log/health/node_health.hpp"
+#include "cluster/shards/lane.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid {
@@ -23,6 +24,15 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
     else
       home.journal = nullptr;
   }
+}
+
+bool LogServices::is_replicated() const {
+  return lane && lane->is_replicated();
+}
+
+Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {
+  if (is_replicated()) return lane->append_shared(request, std::move(done));
+  return journal.append_shared(request, std::move(done));
 }
 
 std::optional<ShardId> LogServices::find_shard(PartitionId partition) const {

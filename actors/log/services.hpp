@@ -26,6 +26,9 @@
 namespace braid {
 
 class NodeHealth;
+namespace cluster {
+class Lane;
+}
 
 /// Where a shard lives.
 struct ShardHome {
@@ -55,6 +58,9 @@ struct LogServices : LoopServices {
   std::vector<Journal*> journals;
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
+  cluster::Lane* lane = nullptr;                      ///< their replicas; null where there are none
+  /// False on a node that follows the shards: it keeps their logs, and has no residents.
+  bool has_residents = true;
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
@@ -87,6 +93,9 @@ struct LogServices : LoopServices {
   /// The logs of a shard of this loop, and the journal that they are in.
   ShardLog& log_of(ShardId shard) const { return *shard_logs.at(shard.value); }
   Journal& journal_of(ShardId shard) const { return *shard_homes.at(shard.value).journal; }
+  bool is_replicated() const;
+  /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
+  Errc append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const;
 
   /// Whether a publisher has its answer only when sessions have stored the message.
   bool waits_for_sessions() const {

@@ -6,7 +6,9 @@
 
 #include "actors/door/follower.hpp"
 #include "actors/log/partition/interface.hpp"
+#include "actors/member/appointment.hpp"
 #include "actors/member/join_token.hpp"
+#include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "config/check.hpp"
 #include "runtime/log.hpp"
@@ -20,24 +22,25 @@ using cluster::Duty;
 constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs = 1000;
 /// Longer than an election takes.
 constexpr std::int64_t kNoMajorityAfterMs = 5000;
-constexpr int kRoundsToLeave = 100;
+/// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
+constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
+constexpr std::int64_t kStartAnewAfterMs = 1000;
+constexpr int kRoundsToLeave = 100, kRoundsToMakeWay = 10;
 constexpr std::size_t kMostInvitations = 100;
 
 class Member final : public Pinned<caf::event_based_actor>, cluster::MemberRequests {
  public:
   Member(caf::actor_config& config, Loop& loop, const Settings& settings, NodeNetwork& network, MemberOptions options)
-      : Pinned(config, loop),
-        own_(settings),
-        in_force_(settings),
-        network_(network),
-        options_(std::move(options)),
-        has_new_epoch_(options_.duty == Duty::data) {}
+      : Pinned(config, loop), own_(settings), in_force_(settings), network_(network), options_(std::move(options)) {}
   const char* name() const override { return "member"; }
 
  protected:
   caf::behavior make_behavior() override {
     options_.place.network = &network_;
     options_.place.watch = [this](const cluster::ReplicaStatus& status) { watch(status); };
+    options_.place.receive = [this](NodeId from, cluster::Parcel parcel) {
+      options_.link->deliver(from, std::move(parcel));
+    };
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
     connect_link();
     refresh_trust();
@@ -69,6 +72,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const CatalogChange& change = *update.change;
     state_ = update.state;
     facts_.follow(change);
+    if (!change.facts.empty() || change.is_whole) follow_facts();
     if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
     if (change.settings || !change.facts.empty()) refresh_trust();
     if (options_.duty != Duty::waiting) return;
@@ -77,21 +81,40 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       if (*wanted && (*wanted)->is_in(accounts_)) options_.made_administrator(*std::exchange(*wanted, std::nullopt));
   }
 
+  void follow_facts() {
+    const auto before = std::exchange(noted_, facts_.data_node());
+    brokers_ = facts_.brokers();
+    if (before && noted_ && before->replica != noted_->replica)
+      data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
+    look_soon();
+  }
+
   void watch(const cluster::ReplicaStatus& status) {
-    status_ = status;
+    if (std::exchange(status_, status).leader != status.leader) look_soon();
     if (status.leader) led_at_ms_ = loop().now_ms();
-    const auto noted = facts_.data_node();
-    options_.link->show({status_, options_.place.address, data_node(), awaited(),
-                         noted && status_.roster.find(noted->replica) && !status_.roster.is_enrolled(noted->replica)});
+    if (status.phase != cluster::Phase::member)
+      data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs;
+    else if (noted_ && status.peers.contains(noted_->replica.node))
+      data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
+    const bool lacks_data = noted_ && noted_->copies.size() <= 1 && status_.roster.find(noted_->replica) &&
+                            !status_.roster.is_enrolled(noted_->replica);
+    options_.link->show({status_, options_.place.address, noted_, awaited(), lacks_data, brokers_});
+    order_lanes();
     if (status.phase == cluster::Phase::stopped) end(status.sentence);
   }
 
   std::string awaited() const {
+    if (options_.duty == Duty::catalog && is_noted_for_data() && is_only_voter_broken(*noted_, lanes()))
+      return "this node alone votes in the shards, and its journals have lost entries: `braid node remove --force` "
+             "this node, and another goes on with its copy; or remove the others, and this one goes on with what it "
+             "has";
+    if (options_.duty == Duty::catalog && is_noted_for_data())
+      return "this node is to lead the shards, and waits for a majority of their replicas";
     if (options_.duty != Duty::waiting) return {};
     if (!status_.sentence.empty()) return status_.sentence;
     if (status_.phase == cluster::Phase::member && !status_.leader)
       return "waiting for a majority of the cluster's voters";
-    if (status_.leader && !facts_.kafka() && !takes_data())
+    if (status_.leader && !is_start_due() && !is_founder())
       return fmt::format("waiting for the first start of node {}, which is to have the messages", data_node()->value);
     return "the catalog is being read";
   }
@@ -119,33 +142,26 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   // -- what the node owes the catalog
   // ----------------------------------------------------------------------------------
 
-  std::optional<NodeId> data_node() const {
-    const auto noted = facts_.data_node();
-    return noted ? noted->replica.node : status_.founder;
-  }
-  bool is_noted_for_data() const {
-    const auto noted = facts_.data_node();
-    return noted && noted->replica == status_.replica;
-  }
-  /// A node that has the data node's id and nothing else: its volume is not mounted, or it has forgotten to say its
-  /// own.
-  bool is_namesake() const {
-    return data_node() == options_.place.node && !is_noted_for_data() && facts_.kafka() && !options_.has_journals &&
-           options_.duty != Duty::data;
-  }
-  /// The founder, until an operator removes it; then whoever leads.
-  bool takes_data() const {
-    const auto node = data_node();
+  std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
+  bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
+  /// Somebody has served, or could.
+  bool have_shards_begun() const { return facts_.kafka() || (noted_ && noted_->copies.size() > 1); }
+  /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
+  bool is_founder() const {
     const auto all = status_.roster.enrolled();
-    const bool is_there = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == node; });
-    return status_.roster.is_enrolled(status_.replica) &&
-           (is_there ? node == options_.place.node && !is_namesake() : status_.leader == status_.replica);
+    const bool is_there = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == data_node(); });
+    return !have_shards_begun() && status_.roster.is_enrolled(status_.replica) &&
+           (is_there ? data_node() == options_.place.node : status_.leader == status_.replica);
+  }
+  std::optional<cluster::LaneStatus> lanes() const {
+    const auto told = options_.link->lanes();
+    return told && noted_ && told->generation == noted_->generation ? told : std::nullopt;
   }
 
-  /// The next one, or none. The data node is noted last: other nodes wait for that.
+  /// The next one, or none. The data node is noted behind what it starts with: other nodes wait for that.
   Bytes owed_command() {
-    const bool takes = takes_data();
-    if (!takes && !facts_.data_node()) return {};
+    const bool takes = is_noted_for_data() || is_founder();
+    if (!takes && !noted_) return {};
     if (Bytes command = takes ? share_settings(own_, shared_) : Bytes(); !command.empty()) return command;
     if (!facts_.authority()) return facts_.note(network_.drafted_authority());
     if (options_.duty == Duty::waiting) {
@@ -157,14 +173,64 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     // Users are the cluster's: a node on loopback must not stay open beside one that is not.
     if (in_force_.security.authentication == Authentication::automatic && needs_login(in_force_))
       return encode(SetClusterSettings{{{"security.authentication", "required"}}});
-    if (!takes) return {};
-    if (!is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, facts_.kafka().has_value()});
-    return endpoints_ && endpoints_ != facts_.kafka() ? facts_.note(*endpoints_) : Bytes();
+    if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
+    if (Bytes command = owed_appointment(); !command.empty()) return command;
+    return owed_endpoints();
   }
 
-  Duty due_duty() const {
-    if (is_noted_for_data()) return Duty::data;
-    return facts_.kafka() && (data_node() != options_.place.node || is_namesake()) ? Duty::catalog : options_.duty;
+  Bytes owed_appointment() {
+    if (!noted_ || (!is_noted_for_data() && !have_shards_begun())) return {};
+    const cluster::DataNode next =
+        next_appointment({status_, *noted_, lanes(), options_.duty == Duty::data,
+                          loop().now_ms() >= data_node_missed_at_ms_, makes_way_, loop().random()});
+    return next == *noted_ ? Bytes() : facts_.note(next);
+  }
+
+  Bytes owed_endpoints() const {
+    if (!endpoints_) return {};
+    if (is_noted_for_data() && endpoints_->epoch.value != 0 && endpoints_ != facts_.kafka())
+      return facts_.note(*endpoints_);
+    const cluster::KafkaEndpoints own{endpoints_->node, {}, endpoints_->plain, endpoints_->tls};
+    if (std::ranges::count(brokers_, own) > 0) return {};
+    const auto enrolled = status_.roster.enrolled();
+    auto all = brokers_;
+    std::erase_if(all, [&](const cluster::KafkaEndpoints& each) {
+      return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
+    });
+    all.push_back(own);
+    return facts_.note(all);
+  }
+
+  // -- what the node is to do -----------------------------------------------------------------------------------------
+
+  /// A node that merely remembers being the data node would disturb the one that is.
+  void order_lanes() {
+    if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
+    const bool is_own = noted_->replica.node == options_.place.node;
+    const bool leads = is_noted_for_data() && (is_confirmed_ || options_.duty == Duty::data);
+    options_.link->order_lanes({noted_->generation, status_.replica,
+                                is_own && !leads ? std::nullopt : std::optional(noted_->replica.node),
+                                leads && noted_->copies.empty(), choose_keepers(status_, *noted_), suspects_});
+  }
+
+  /// Why the node that runs cannot go on; or nothing.
+  std::string ending() const {
+    if (options_.duty == Duty::data && noted_ && !is_noted_for_data())
+      return fmt::format("node {} leads the shards now", noted_->replica.node.value);
+    const auto told = options_.link->lanes();
+    return told ? told->ending : "";
+  }
+  bool is_start_due() const {
+    return options_.duty == Duty::waiting &&
+           (is_noted_for_data() || facts_.kafka() || (noted_ && !noted_->copies.empty()));
+  }
+  bool is_promotion_due() const {
+    const auto told = lanes();
+    if (options_.duty != Duty::catalog || !is_noted_for_data() || !told || !told->leads_all || !told->ending.empty())
+      return false;
+    // The first message of a cluster that was formed of three is on a majority of them, too.
+    const std::size_t nodes = std::min(status_.roster.enrolled().size(), cluster::copies_of_a_shard);
+    return facts_.kafka() || 2 * noted_->copies.size() > cluster::voters_among(nodes);
   }
 
   /// A round lasts as long as a callback holds this.
@@ -172,8 +238,25 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void begin_round() {
     next_round_ = after(kRoundMs, [this] { begin_round(); });
-    if (!round_.expired() || !is_at_work() || !status_.leader) return;
-    if (due_duty() == options_.duty && owed_command().empty()) return;
+    look();
+  }
+  /// Clients may be waiting for what has just happened.
+  void look_soon() {
+    if (std::exchange(looks_soon_, true)) return;
+    loop().post(guard([this] {
+      looks_soon_ = false;
+      look();
+    }));
+  }
+
+  void look() {
+    if (!is_at_work()) return;
+    order_lanes();
+    if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
+    // This needs no majority, and must not wait behind a round that does.
+    if (!ending().empty()) start_anew();
+    const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
+    if (!round_.expired() || !status_.leader || (owes_nothing && owed_command().empty())) return;
     const Round round = std::make_shared<char>();
     round_ = round;
     replica_->read(guard([this, round](const ApplyResult& read) {
@@ -185,15 +268,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void go_on(const Round& round) {
     if (!is_at_work()) return;
-    if (const auto noted = facts_.data_node();
-        is_namesake() && !(status_.roster.find(noted->replica) &&
-                           status_.roster.find(noted->replica)->card.address == options_.place.address))
-      return end(
-          fmt::format("node {} is elsewhere, and has the messages: give this one another node.id, or give them up "
-                      "(`braid node remove`)",
-                      options_.place.node.value));
+    is_confirmed_ = is_noted_for_data();
+    order_lanes();
     Bytes command = owed_command();
-    const bool begins_epoch = command.empty() && due_duty() == Duty::data && !has_new_epoch_;
+    // Any command makes the index grow, and the index is the epoch.
+    const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
     if (begins_epoch) command = create_own_topics(own_, state_.shards, loop());
     if (!command.empty())
       return replica_->propose(command, guard([this, round, begins_epoch](const ApplyResult& result) {
@@ -202,20 +281,41 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                                  has_new_epoch_ |= begins_epoch;
                                  go_on(round);
                                }));
-    if (const Duty due = due_duty(); due != options_.duty)
-      replica_->load_published(guard([this, round, due](CatalogContents contents) {
-        if (due == due_duty() && is_at_work()) hand_over(due, std::move(contents));
-      }));
+    if (!is_start_due() && !is_promotion_due()) return;
+    replica_->load_published(guard([this, round](CatalogContents contents) {
+      if (!is_at_work()) return;
+      if (is_start_due()) return hand_over(std::move(contents));
+      if (!is_promotion_due() || !std::exchange(has_new_epoch_, false)) return;
+      options_.duty = Duty::data;
+      watch(status_);
+      options_.promote({Duty::data, options_.link, std::move(contents)});
+    }));
   }
 
-  void hand_over(Duty duty, CatalogContents contents) {
+  void start_anew() {
+    if (!starting_.expired() || loop().now_ms() < started_node_at_ms_ + kStartAnewAfterMs) return;
+    const Round starting = std::make_shared<char>();
+    starting_ = starting;
+    replica_->load_published(guard([this, starting](CatalogContents contents) {
+      if (!is_at_work() || ending().empty()) return;
+      log::warning("cluster", "{}: clients are let go, and the node starts again from its journals", ending());
+      hand_over(std::move(contents));
+    }));
+  }
+
+  void hand_over(CatalogContents contents) {
+    options_.duty = Duty::catalog;
+    is_confirmed_ = has_new_epoch_ = false;
+    order_lanes();  // so that residents do not wait for answers
+    suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
     options_.link->release();
     options_.link = options_.link->successor();
-    options_.duty = duty;
     accounts_ = {};
+    endpoints_.reset();
+    started_node_at_ms_ = loop().now_ms();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
-    options_.hand_over({duty, options_.link, std::move(contents)});
+    options_.hand_over({Duty::catalog, options_.link, std::move(contents)});
   }
 
   void connect_link() {
@@ -233,20 +333,35 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     // Else all who stand behind this batch wait for its time to run out, too.
     if (!status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs)
       return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
-    replica_->apply(std::move(commands), std::move(answer));
+    if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
+    // A successor reads AMQP's definitions once, and would not know of those that were committed behind that.
+    replica_->apply(std::move(commands), [this, answer = std::move(answer)](std::vector<ApplyResult> results) {
+      if (noted_ && !is_noted_for_data() && !left_)
+        std::ranges::fill(results, refused_command(Errc::unknown_outcome, "another node leads the shards now"));
+      answer(std::move(results));
+    });
   }
   void catch_up(Done reply) override {
     replica_->read([reply](const ApplyResult& read) { reply({read.error, read.reason}); });
   }
-  void announce(cluster::KafkaEndpoints endpoints) override { endpoints_ = std::move(endpoints); }
+  void announce(cluster::KafkaEndpoints endpoints) override {
+    endpoints_ = std::move(endpoints);
+    look_soon();
+  }
+  void send(NodeId to, cluster::Parcel parcel) override { replica_->send(to, std::move(parcel)); }
+  void look_at_lanes() override {
+    if (const auto told = options_.link->lanes(); told && told->has_disk_failed) makes_way_ = true;
+    look_soon();
+  }
 
   void remove_node(NodeId node, bool by_force, Done reply) override {
     replica_->read(guard([=, this](const ApplyResult& read) {
       if (read.error != Errc::none) return reply({read.error, read.reason});
-      if (node == data_node() && !by_force)
-        return reply({Errc::invalid_setting, fmt::format("node {} alone has the messages, queues and sessions: with "
-                                                         "--force they are lost, and another node begins empty",
-                                                         node.value)});
+      if (!by_force && may_lose_messages_with(node))
+        return reply({Errc::invalid_setting,
+                      fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
+                                  "another node goes on with what it has of them, and the rest is lost",
+                                  node.value)});
       if (!can_do_without(node))
         return reply(
             {Errc::invalid_setting,
@@ -257,6 +372,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                                                      : reply({result.error, result.reason});
                         }));
     }));
+  }
+
+  bool may_lose_messages_with(NodeId node) const {
+    if (!noted_ || has_majority_of_copies(status_.roster, *noted_, node)) return false;
+    if (node == data_node()) return true;
+    // Who has served last has all that was committed.
+    const auto served = facts_.kafka();
+    return noted_->copies.contains(node) &&
+           !(served && served->node == data_node() && status_.roster.is_enrolled(noted_->replica));
   }
 
   bool can_do_without(NodeId node) const {
@@ -312,9 +436,20 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void leave(std::function<void()> left) override {
     options_.ended = nullptr;
-    next_round_.cancel();
     left_ = std::move(left);
-    replica_->close(guard([this] { quit(); }));
+    makes_way_ = true;
+    make_way(kRoundsToMakeWay);
+  }
+
+  /// A data node that stops names its successor, so that nobody has to miss it first.
+  void make_way(int rounds) {
+    const Bytes command = status_.leader && rounds > 0 && is_noted_for_data() ? owed_appointment() : Bytes();
+    if (command.empty()) {
+      next_round_.cancel();
+      return replica_->close(guard([this] { quit(); }));
+    }
+    replica_->propose(command, [](const ApplyResult&) {});
+    next_round_ = after(kRoundMs, [this, rounds] { make_way(rounds - 1); });
   }
 
   const Settings& own_;
@@ -328,14 +463,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   CatalogState state_;
   SharedSettings shared_;
   cluster::Facts facts_;
+  std::optional<cluster::DataNode> noted_;  ///< these two as the facts have them
+  std::vector<cluster::KafkaEndpoints> brokers_;
   security::Accounts accounts_;  ///< only while the node waits
 
   std::optional<Administrator>
       first_administrator_;  ///< the same in each round: any of them may be the one that counts
   std::optional<cluster::KafkaEndpoints> endpoints_;
-  bool has_new_epoch_;
+  std::vector<DamagedRange> suspects_;
+  bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
+  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
+  std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms();
-  std::weak_ptr<void> round_;
+  std::weak_ptr<void> round_, starting_;
   std::map<std::string, int> problems_;  ///< and how often in a row they were seen
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;

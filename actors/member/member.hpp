@@ -23,11 +23,12 @@ struct MemberOptions {
   /// Of the node that runs now: it waits, or it has been alone.
   cluster::Duty duty;
   std::shared_ptr<cluster::MemberLink> link;
-  bool has_journals;
   std::optional<Administrator> reset;  ///< whom `braid user reset` has asked for
 
-  /// The node has another duty: the one that runs is to end, and one to start from this.
+  /// The node that runs is to end, and one to start from this.
   std::function<void(Handover)> hand_over;
+  /// The node at that link leads all shards, and is to be the data node. Its directories have `contents` already.
+  std::function<void(Handover)> promote;
   std::function<void(const Administrator&)> made_administrator;
   /// It is no member and will be none: removed, refused, or broken.
   std::function<void(const std::string& why)> ended;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/log/services.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid {
@@ -40,6 +41,7 @@ LoopFigures figures_of(const LogServices& services) {
   LoopFigures figures{services.metrics, {}, {}};
   if (const LoopTimes* const times = times_of(services.loop)) figures.times = *times;
   for (const auto* journal : services.journals) add(figures.journal, journal->statistics());
+  if (services.lane) figures.shards = services.lane->figures();
   return figures;
 }
 

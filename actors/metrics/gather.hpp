@@ -8,6 +8,7 @@
 
 #include "actors/core/metrics.hpp"
 #include "actors/metrics/client_figures.hpp"
+#include "cluster/shards/order.hpp"
 #include "persistence/journal/journal.hpp"
 #include "runtime/loop_times.hpp"
 
@@ -20,6 +21,7 @@ struct LoopFigures {
   LoopMetrics counted;
   LoopTimes times;
   Journal::Statistics journal;  ///< of all journals of the loop
+  cluster::LaneFigures shards{};
 };
 
 /// Of the node as a whole.

@@ -47,6 +47,12 @@ void write_pushed(PrometheusText& text, const NodeFigures& node) {
   for (const auto& client : node.pushed.clients)
     for (const std::string& sample : *client.*samples) text.written_sample(sample);
 }
+template <std::uint64_t cluster::LaneFigures::*figure>
+void write_of_shards(PrometheusText& text, const NodeFigures& node) {
+  std::uint64_t all = 0;
+  for (const LoopFigures& loop : node.loops) all += loop.shards.*figure;
+  text.sample(all);
+}
 void write_not_kept(PrometheusText& text, const NodeFigures& node) {
   text.sample(node.pushed.dropped);
 }
@@ -217,6 +223,21 @@ const Metric kTable[] = {
     {"journal", kBytes, kGauge, "", "What journals take on the disk", &Journal::Statistics::disk_bytes},
     {"journal_memory", kBytes, kGauge, "", "The latest records, which journals keep in memory",
      &Journal::Statistics::memory_bytes},
+    {"shards_led", kNone, kGauge, "", "Shards that this node leads: in a cluster all or none, but for a moment",
+     &write_of_shards<&cluster::LaneFigures::led>},
+    {"shards_followed", kNone, kGauge, "", "Shards of which it has a whole replica, and that it does not lead",
+     &write_of_shards<&cluster::LaneFigures::followed>},
+    {"shards_without_copy", kNone, kGauge, "", "Shards that it is getting a copy of, or does not keep",
+     &write_of_shards<&cluster::LaneFigures::without_copy>},
+    {"shards_under_replicated", kNone, kGauge, "",
+     "Of those that it leads among three nodes or more: with fewer than three replicas in sync",
+     &write_of_shards<&cluster::LaneFigures::under_replicated>},
+    {"shard_terms_won", kNone, kCounter, "", "Elections of shards that it has won",
+     &write_of_shards<&cluster::LaneFigures::terms_won>},
+    {"shard_tails", kBytes, kGauge, "", "Entries that it has and does not know to be committed",
+     &write_of_shards<&cluster::LaneFigures::tail_bytes>},
+    {"shard_copied", kBytes, kCounter, "", "Batches that it has fetched from a leader to catch up",
+     &write_of_shards<&cluster::LaneFigures::copied_bytes>},
     {"disk_operation", kSeconds, kHistogram, "operation=\"write\"", "How long the disk took", &LoopTimes::writes},
     {"disk_operation", kSeconds, kHistogram, "operation=\"sync\"", "", &LoopTimes::syncs},
     {"disk_free", kBytes, kGauge, "",

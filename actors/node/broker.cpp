@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The process's own thread. It runs one node after the other: in a cluster first one that only says whom it waits for,
-// then one for the duty that the member has found. What blocks, and what must not happen at once (stopping, growing, a
-// new duty), is a chore of this thread.
+// then one that follows the shards and may come to lead them, and another whenever that has lost them. What blocks, and
+// what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
 #include "actors/node/broker.hpp"
 
 #include <sys/prctl.h>
@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <future>
+#include <latch>
 
 #include "actors/log/disk_watch.hpp"
 #include "actors/member/place.hpp"
@@ -181,20 +182,50 @@ class Broker {
         chores_.add([this] { is_stopping_ = true; });
       });
     });
-    auto addresses =
-        node.listen([&runtime](std::size_t loop, const std::function<void()>& work) { runtime.run_on(loop, work); });
+    return listen();
+  }
+
+  Node::RunOn run_on() {
+    return [&runtime = running_->runtime](std::size_t loop, const auto& work) { runtime.run_on(loop, work); };
+  }
+
+  bool listen() {
+    const auto addresses = running_->node->listen(run_on());
     if (!addresses) return fail("listen", addresses.error());
-    running_->addresses = std::move(*addresses);
-    for (const auto& [protocol, address] : running_->addresses.listeners)
+    for (const auto& [protocol, address] : addresses->listeners) {
+      running_->addresses.listeners.emplace_back(protocol, address);
       log::info("broker", "{} on {}", protocol, address.text());
-    const Duty duty = node.services(0).duty;
-    if (duty == Duty::data && member_) announce();
-    if (duty == Duty::catalog && !link_->status()->lacks_data)
-      log::info("broker",
-                "the messages are on node {}: Kafka's clients are sent there, MQTT's and AMQP's have to dial it",
-                link_->status()->data_node.value_or(NodeId{}).value);
-    if (duty != Duty::waiting) log::info("broker", "data in {}; ready", settings_.storage.path);
+    }
+    const Duty duty = running_->node->services(0).duty;
+    if (duty == Duty::waiting) return true;
+    if (member_) announce();
+    if (const auto status = link_->status(); duty == Duty::catalog) {
+      if (!status->awaited.empty()) return true;
+      if (!status->lacks_data)
+        log::info("broker",
+                  "node {} leads the shards: Kafka's clients are sent there, MQTT's and AMQP's have to dial it",
+                  status->data_node().value_or(NodeId{}).value);
+    }
+    log::info("broker", "data in {}; ready", settings_.storage.path);
     return true;
+  }
+
+  void promote(member::Handover promotion) {
+    if (promotion.link != link_ || next_) return;
+    const auto run_alone = [&runtime = running_->runtime](const std::function<void()>& work) {
+      const auto resting = std::make_shared<std::latch>(runtime.loops()), done = std::make_shared<std::latch>(1);
+      for (std::size_t i = 0; i < runtime.loops(); ++i)
+        runtime.loop(i).post([resting, done] {
+          resting->count_down();
+          done->wait();
+        });
+      resting->wait();
+      work();
+      done->count_down();
+    };
+    if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
+    log::info("broker", "this node leads the shards, and serves every protocol");
+    listen();
   }
 
   /// All that can fail, before anything is changed.
@@ -224,8 +255,10 @@ class Broker {
     if (const std::string& secret = settings_.cluster.secret; !secret.empty() && secret.size() < kShortSecretBytes)
       log::warning("cluster", "cluster.secret is short enough to be guessed");
     Loop& loop = member_->runtime.loop(0);
-    const bool has_journals = loop.disk().list(settings_.storage.path + "/journal/0").has_value();
-    member::MemberOptions options{place, duty, link_, has_journals, directory_->noted_reset(loop.disk()), {}, {}, {}};
+    member::MemberOptions options{place, duty, link_, directory_->noted_reset(loop.disk()), {}, {}, {}, {}};
+    options.promote = [this](member::Handover promotion) {
+      chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
+    };
     options.hand_over = [this](member::Handover next) {
       chores_.add([this, next = std::move(next)]() mutable { next_ = std::move(next); });
     };
@@ -265,7 +298,9 @@ class Broker {
       return {};
     };
     const KafkaSettings& kafka = settings_.kafka_protocol;
-    const cluster::KafkaEndpoints own{member_->place.node, running_->node->services(0).start_epoch,
+    const Services& services = running_->node->services(0);
+    const cluster::KafkaEndpoints own{member_->place.node,
+                                      services.has_residents ? services.start_epoch : LeaderEpoch{0},
                                       endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
     link_->visit([own](cluster::MemberRequests& member) { member.announce(own); });
   }

@@ -32,6 +32,7 @@
 #include "actors/transactions/coordinator.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "cluster/catalog_service.hpp"
+#include "cluster/shards/lane.hpp"
 #include "config/address.hpp"
 #include "config/ports.hpp"
 #include "runtime/log.hpp"
@@ -54,7 +55,8 @@ websocket::Policy websocket_policy(const Settings& settings, const Stream& strea
 /// Starts the session of a client, as soon as what it publishes finds all who are to have it.
 void let_in(Services& services, const std::function<void(Services&, std::unique_ptr<Stream>, Admission)>& start,
             std::unique_ptr<Stream> stream, Admission admission) {
-  if (services.clients_may_come.is_open()) return start(services, std::move(stream), std::move(admission));
+  if (services.clients_may_come.is_open() || !services.has_residents)
+    return start(services, std::move(stream), std::move(admission));
   struct Waiting {
     std::unique_ptr<Stream> stream;
     Admission admission;
@@ -101,6 +103,8 @@ Outcome<std::string> Node::open() {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
     services_.back()->duty = start_.duty;
+    services_.back()->has_residents = has_data();
+    if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
     services_.back()->member = start_.link;
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
@@ -116,19 +120,47 @@ Outcome<std::string> Node::open() {
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
   if (auto opened = open_tls(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
-  if (auto opened = has_data() ? open_data() : ok; !opened) return opened;
+  if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
-  spawn_actors();
   open_admin_ports();
+  spawn_actors();
   start_.contents = {};
   return ok;
+}
+
+bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone) {
+  bool leads = true;
+  for (std::size_t i = 0; i < loops_.size() && leads; ++i)
+    run_on(i, [&, &services = *services_[i]] {
+      leads = !services.lane || services.lane->serve();
+      if (leads) tidy_logs(services);
+    });
+  if (!leads) return false;
+  // Residents take each other's handles for granted, so none may run before all are there.
+  run_alone([&] {
+    start_.duty = cluster::Duty::data;
+    start_.contents = std::move(contents);
+    for (auto& services : services_) {
+      services->duty = start_.duty;
+      services->has_residents = true;
+      services->start_epoch = epoch_at(start_.contents.state);
+      // Kafka's clients that are connected already have to wait as new ones do.
+      services->clients_may_come.when_open([&own = *services] { own.data_elsewhere.reset(); });
+    }
+    spawn_residents();
+    report_heir();
+    start_.contents = {};
+  });
+  return true;
 }
 
 Outcome<std::string> Node::open_data() {
   if (auto opened = open_journals(); !opened) return opened;
   if (auto forgotten = forget_deleted_partitions(); !forgotten) return forgotten;
   if (auto placed = place_shards(); !placed) return placed;
-  empty_spill();
+  open_lanes();
+  if (has_data())
+    for (auto& services : services_) tidy_logs(*services);
   return ok;
 }
 
@@ -161,18 +193,6 @@ void Node::start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admiss
   mqtt::spawn_session(std::move(access), std::move(stream));
 }
 
-void Node::empty_spill() {
-  services_.front()->directory.for_each([this](const TopicRef& topic) {
-    if (!is_spill_topic(*topic)) return;
-    for (const auto& placement : topic->partitions) {
-      ShardLog& log = services_[services_.front()->loop_of(placement.shard)]->log_of(placement.shard);
-      if (!log.knows(placement.id)) continue;
-      const auto state = log.state(placement.id);
-      if (state.log_start < state.end) log.set_log_start(placement.id, state.end, [](Errc) {});
-    }
-  });
-}
-
 template <class Handle>
 void Node::guard_against_failure(std::string name, const Handle& actor) {
   caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
@@ -181,6 +201,7 @@ void Node::guard_against_failure(std::string name, const Handle& actor) {
         if (!reason || reason == caf::exit_reason::kill || reason == caf::exit_reason::normal ||
             reason == caf::exit_reason::user_shutdown)
           return;
+        if (has_lost_term_) return;  // their writes are refused, and the node is about to start anew
         log::error("node", "{} has failed: {}", name, describe(reason));
         if (broken_) broken_(name);
       });
@@ -192,6 +213,7 @@ void Node::spawn_actors() {
   if (doors.front()->accounts()->ever_had_users()) has_secrets_();
   const auto accounts = spawn_account_follower(std::move(doors), has_secrets_);
   const auto catalog = spawn_catalog(accounts);
+  if (has_journals()) spawn_hosts();
   if (has_data()) spawn_residents();
   HealthWatchActor health;
   std::vector<LogServices*> all;
@@ -200,7 +222,6 @@ void Node::spawn_actors() {
     if (!health) health = watch;
     services->catalog = catalog;
     services->health_watch = health;
-    if (!has_data()) services->clients_may_come.open(services->loop);
     all.push_back(services.get());
   }
   if (settings_.limits.disk_free_bytes != 0 && start_.duty != cluster::Duty::waiting) spawn_disk_watch(all);
@@ -214,15 +235,23 @@ void Node::spawn_actors() {
   guard_against_failure("the catalog service", catalog);
 }
 
-void Node::spawn_residents() {
+/// Also where there are no residents: they look after the journals.
+void Node::spawn_hosts() {
   std::vector<PartitionHost> hosts;
+  for (auto& services : services_) {
+    hosts.push_back(spawn_on<PartitionHostActor>(services->loop, *services));
+    guard_against_failure("the partition host", hosts.back());
+  }
+  for (auto& services : services_) services->hosts = hosts;
+}
+
+void Node::spawn_residents() {
   std::vector<RouterActor> routers;
   std::vector<GroupCoordinator> coordinators;
   std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
   std::vector<QueueHost> queues;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    hosts.push_back(spawn_on<PartitionHostActor>(*loops_[i], *services_[i]));
     routers.push_back(spawn_router(*loops_[i], *services_[i]));
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
@@ -232,7 +261,6 @@ void Node::spawn_residents() {
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    guard_against_failure("the partition host", hosts[i]);
     guard_against_failure("the router", routers[i]);
     guard_against_failure("the registry of MQTT clients", clients[i]);
     guard_against_failure("the group coordinator", coordinators[i]);
@@ -249,17 +277,24 @@ void Node::spawn_residents() {
   guard_against_failure("the pool of partitions for queues", pool);
   for (auto& services : services_) {
     services->partition_pool = pool;
-    services->hosts = hosts;
     services->set_routing(routers, retained);
     services->coordinators = coordinators;
     services->transaction_coordinators = transactions;
     services->clients = clients;
     services->queues = queues;
   }
+  const SchemaRegistry registry = spawn_schema_registry(*all.front());
+  guard_against_failure("the schema registry", registry);
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    admins_[i]->set_registry(registry);
+    if (settings_.mqtt.enabled)
+      admin_ports_[i].take_mqtt = [this, i](std::unique_ptr<Stream> stream) {
+        take_websocket(*services_[i], std::move(stream));
+      };
+  }
 }
 
-Result<NodeAddresses, std::string> Node::listen(
-    const std::function<void(std::size_t, const std::function<void()>&)>& run_on) {
+Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
   struct Protocol {
     std::string name;
     cluster::Duty least_duty;
@@ -323,10 +358,12 @@ Result<NodeAddresses, std::string> Node::listen(
     }
     return ok;
   };
-  for (const auto& protocol : protocols)
+  for (const auto& protocol : protocols) {
+    if (start_.duty < protocol.least_duty || listens_for_ >= protocol.least_duty) continue;
     for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
-      if (const auto opened = start_.duty < protocol.least_duty ? ok : open_port(protocol, port); !opened)
-        return Unexpected{opened.error()};
+      if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
+  }
+  listens_for_ = start_.duty;
   services_.front()->health->listens();
   return addresses;
 }
@@ -334,16 +371,10 @@ Result<NodeAddresses, std::string> Node::listen(
 void Node::open_admin_ports() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
-  const SchemaRegistry registry = has_data() ? spawn_schema_registry(*all.front()) : SchemaRegistry();
-  if (registry) guard_against_failure("the schema registry", registry);
   for (Services* services : all) {
-    admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_, registry));
+    admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
     AdminPort port{*admins_.back()};
     port.local_only = is_loopback(settings_.http.bind);
-    if (settings_.mqtt.enabled && has_data())
-      port.take_mqtt = [this, services](std::unique_ptr<Stream> stream) {
-        take_websocket(*services, std::move(stream));
-      };
     admin_ports_.push_back(std::move(port));
   }
 }
@@ -401,17 +432,20 @@ void Node::stop(std::function<void(bool)> done) {
           [finished](const caf::error&) { finished(); });
     });
   });
-  if (!has_data()) return terminator_->run(std::move(done));
-  terminator_->add("settle queues", kDrainPartitionsMs,
-                   everywhere([](Services& services, std::function<void()> finished) {
-                     drain_queues(services, std::move(finished));
-                   }));
+  if (!has_journals()) return terminator_->run(std::move(done));
+  if (has_data())
+    terminator_->add(
+        "settle queues", kDrainPartitionsMs, everywhere([](Services& services, std::function<void()> finished) {
+          services.is_replicated() && !services.lane->serves() ? finished()
+                                                               : drain_queues(services, std::move(finished));
+        }));
   terminator_->add("finish appends", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.drain_partitions(std::move(finished));
                    }));
   terminator_->add("close journals", kCloseJournalsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
+                     if (services.lane) services.lane->stop();
                      auto left = std::make_shared<std::size_t>(1);
                      auto one_less = [left, finished] {
                        if (--*left == 0) finished();

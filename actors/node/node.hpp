@@ -4,6 +4,7 @@
 // It knows loops by their interface only, so the simulated world runs the same node as production.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -28,6 +29,7 @@
 
 namespace braid {
 
+class NodeAdmin;
 namespace kafka {
 class FetchSessions;
 }
@@ -54,9 +56,15 @@ class Node {
   /// Reads catalog and journals, blocking, and spawns the actors. Before the loops run, from one thread. The error is
   /// a sentence.
   Outcome<std::string> open();
-  /// Binds the listeners of all loops. `run_on(i, work)` runs work on loop i and waits for it.
-  Result<NodeAddresses, std::string> listen(
-      const std::function<void(std::size_t, const std::function<void()>&)>& run_on);
+  /// Runs work on the loop with that number, and waits for it.
+  using RunOn = std::function<void(std::size_t, const std::function<void()>&)>;
+  /// Runs work while no loop turns.
+  using RunAlone = std::function<void(const std::function<void()>&)>;
+  /// Binds the listeners of all loops: those that its duty has, and that were not bound before.
+  Result<NodeAddresses, std::string> listen(const RunOn& run_on);
+  /// For a node that has followed the shards, and leads them now: it gets their residents, and is to `listen` again.
+  /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
+  bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
   /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, syncs and closes the
   /// journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
   void stop(std::function<void(bool in_time)> done);
@@ -85,12 +93,16 @@ class Node {
   };
 
   bool has_data() const { return start_.duty == cluster::Duty::data; }
+  bool has_journals() const { return start_.duty != cluster::Duty::waiting; }
+  /// Of the partitions, for residents that begin behind this state of the catalog.
+  static LeaderEpoch epoch_at(const CatalogState& state);
   Outcome<std::string> open_tls();
   /// Puts a handshake on that loop in front of `start`.
   SessionFactory behind_tls(std::size_t loop, SessionFactory start);
   Outcome<std::string> read_store();
   Outcome<std::string> open_catalog();
   void follow(std::size_t loop, const CatalogChange& change);
+  void report_heir();
   CatalogActor spawn_catalog(DirectoryActor accounts);
   /// Users and rules; an administrator if one is needed and there is none.
   Outcome<std::string> open_doors();
@@ -101,11 +113,13 @@ class Node {
   /// storage.file_bytes, and less on a small volume.
   std::uint64_t journal_file_bytes(std::size_t journals) const;
   Outcome<std::string> forget_deleted_partitions();
+  void open_lanes();
   /// Each shard lives where its records are, and one without any wherever there is room (shard_places.hpp).
   Outcome<std::string> place_shards();
-  /// What queues of an earlier process put on the log belongs to nobody.
-  void empty_spill();
+  /// What belongs to nobody when a loop's residents begin: the spills of those before, topics that were deleted since.
+  void tidy_logs(Services& services);
   void spawn_actors();
+  void spawn_hosts();
   void spawn_residents();
   void open_admin_ports();
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
@@ -125,16 +139,20 @@ class Node {
   ConnectionGate gate_, admin_gate_;                 ///< who steers the broker gets in when it is full of clients
   std::vector<std::unique_ptr<Journal>> journals_;   ///< number i is on loop i modulo the number of loops
   std::vector<std::unique_ptr<Services>> services_;  ///< by loop
+  std::set<const Journal*> with_lost_entries_;
+  std::vector<std::shared_ptr<cluster::Lane>> lanes_;  ///< of the loops that have shards
   Gatehouse gatehouse_{settings_};
   std::vector<std::unique_ptr<Door>> doors_;                           ///< by loop
   std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop
-  std::vector<std::unique_ptr<AdminApi>> admins_;                      ///< by loop
+  std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
   std::vector<AdminPort> admin_ports_;                                 ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
   std::string first_password_;
   bool first_start_ = false;
+  std::optional<cluster::Duty> listens_for_;
+  std::atomic<bool> has_lost_term_ = false;
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
   std::function<void()> has_secrets_ = [] {};

@@ -35,17 +35,20 @@ Outcome<std::string> Node::read_store() {
   return ok;
 }
 
+/// Residents begin behind a command, so this grows each time. Past the largest epoch it stands still, and clients don't
+/// notice any more.
+LeaderEpoch Node::epoch_at(const CatalogState& state) {
+  return LeaderEpoch{static_cast<std::int32_t>(
+      std::min<std::uint64_t>(state.applied_index, std::numeric_limits<std::int32_t>::max()))};
+}
+
 Outcome<std::string> Node::open_catalog() {
   if (auto read = store_ ? read_store() : ok; !read) return read;
   const CatalogChange& whole = start_.contents.whole;
   const CatalogState& state = start_.contents.state;
-  // Every start applies a command, so this grows with every start. Past the largest epoch it stands still, and clients
-  // don't notice restarts any more.
-  const LeaderEpoch start_epoch{static_cast<std::int32_t>(
-      std::min<std::uint64_t>(state.applied_index, std::numeric_limits<std::int32_t>::max()))};
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     services_[i]->cluster_id = state.cluster_id;
-    services_[i]->start_epoch = start_epoch;
+    services_[i]->start_epoch = epoch_at(state);
     follow(i, whole);
     services_[i]->directory.apply(whole);
   }
@@ -72,18 +75,21 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   }
   if (change.facts.empty()) return;
   view.facts.follow(change);
-  if (start_.duty == cluster::Duty::catalog) {
+  if (services.duty == cluster::Duty::catalog) {
     services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
     services.start_epoch = services.data_elsewhere->epoch;
   }
-  if (const auto noted = view.facts.data_node(); loop == 0 && has_data() && noted && noted->is_heir) {
-    const std::string text =
-        "this node has taken the place of the replica that had the messages: those that its own journals lack are "
-        "lost, and so are queues, sessions and offsets";
-    if (services.health->damage.report("heir " + std::to_string(noted->replica.incarnation),
-                                       {.text = text, .since_ms = services.loop.now_ms()}))
-      log::error("damage", "{}", text);
-  }
+}
+
+void Node::report_heir() {
+  const auto noted = views_.front().facts.data_node();
+  if (!noted || !noted->is_heir) return;
+  const std::string text =
+      "this node has taken the place of a majority that was given up: the messages, queues, sessions and offsets that "
+      "its own journals lack are lost";
+  if (services_.front()->health->damage.report("heir " + std::to_string(noted->generation),
+                                               {.text = text, .since_ms = loops_.front()->now_ms()}))
+    log::error("damage", "{}", text);
 }
 
 Outcome<std::string> Node::open_doors() {

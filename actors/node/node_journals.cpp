@@ -5,7 +5,9 @@
 
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/shard_places.hpp"
+#include "actors/log/spill/partition_pool.hpp"
 #include "actors/node/node.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/crc32c.hpp"
 #include "model/max_loops.hpp"
 #include "persistence/queue/types.hpp"
@@ -62,6 +64,7 @@ Outcome<std::string> Node::open_journals() {
                                  {.directory = journal_directory(settings_, number),
                                   .owner = owner,
                                   .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
+                                  .is_in_cluster = !store_,
                                   .file_bytes = file_bytes,
                                   .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
                                   .memory_bytes = std::min(JournalOptions().memory_bytes, memory_bytes),
@@ -83,12 +86,14 @@ Outcome<std::string> Node::open_journals() {
     for (const LostEntries& lost : report.lost)
       log::error("journal", "journal {}: shard {} has lost its entries {} to {}", number, lost.shard.value,
                  lost.first.value, lost.last.value);
+    if (!report.is_whole) with_lost_entries_.insert(journal->get());
     journals_.push_back(std::move(*journal));
   }
   return ok;
 }
 
 Outcome<std::string> Node::forget_deleted_partitions() {
+  if (!store_) return ok;  // in a cluster the catalog may be behind the journals, and only an entry drops a log
   // A crash may come between the deletion of a topic in the catalog and in the journal. But a partition that the
   // catalog has never heard of means that the catalog is not the one of these journals: dropping it would destroy a
   // live log.
@@ -118,6 +123,7 @@ Outcome<std::string> Node::place_shards() {
   for (std::size_t i = 0; i < journals_.size(); ++i) {
     for (const PartitionId partition : journals_[i]->partitions()) {
       const auto shard = services_.front()->find_shard(partition);
+      if (!shard && !store_) continue;
       if (!shard || shard->value >= shards)
         return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
                           std::to_string(partition.value) +
@@ -137,7 +143,8 @@ Outcome<std::string> Node::place_shards() {
   // A shard whose records have all gone stays, too: its log goes on where it ended.
   for (std::uint32_t shard = 0; shard < shards; ++shard)
     for (std::size_t i = 0; i < journals_.size() && !found[shard]; ++i)
-      if (journals_[i]->shard_position(ShardId(shard)).last.value != 0) found[shard] = i;
+      if (const auto at = journals_[i]->shard_position(ShardId(shard)); at.last.value != 0 || !at.mark.empty())
+        found[shard] = i;
   const std::vector<std::size_t> places = braid::place_shards(found, loops_.size());
   for (const EmptyLog& log : empty)
     if (places[log.shard.value] != log.journal) journals_[log.journal]->drop(log.partition, [](Errc) {});
@@ -149,6 +156,51 @@ Outcome<std::string> Node::place_shards() {
     services_[loop]->open_shards(std::move(own), homes);
   }
   return ok;
+}
+
+/// On a node alone too, since it may grow while it runs.
+void Node::open_lanes() {
+  std::vector<cluster::Lane*> all;
+  for (auto& services : services_) {
+    std::vector<cluster::Lane::Shard> shards;
+    for (const auto& log : services->shard_logs)
+      if (log) shards.push_back({*log, !with_lost_entries_.contains(&log->journal())});
+    if (shards.empty()) continue;
+    cluster::LaneOptions options;
+    options.send = [this](NodeId to, cluster::Parcel parcel) {
+      start_.link->visit([to, held = std::make_shared<cluster::Parcel>(std::move(parcel))](auto& member) {
+        member.send(to, std::move(*held));
+      });
+    };
+    options.report = [this, &own = *services](cluster::LaneStatus status) {
+      if (!status.ending.empty()) has_lost_term_ = true;
+      start_.link->report(own.lane, std::move(status));
+    };
+    options.serves = has_data();
+    options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
+    options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
+    services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
+    all.push_back(services->lane);
+  }
+  start_.link->open_lanes(std::move(all));
+}
+
+void Node::tidy_logs(Services& services) {
+  if (services.is_replicated())
+    for (const Journal* journal : services.journals)
+      for (const PartitionId partition : journal->partitions())
+        if (const ShardId shard = journal->state(partition).shard;
+            !services.find_shard(partition) && services.has(shard))
+          services.log_of(shard).drop(partition, nullptr);
+  services.directory.for_each([&](const TopicRef& topic) {
+    if (!is_spill_topic(*topic)) return;
+    for (const auto& placement : topic->partitions) {
+      if (!services.has(placement.shard)) continue;
+      ShardLog& log = services.log_of(placement.shard);
+      if (const auto state = log.state(placement.id); state.log_start < state.end)
+        log.set_log_start(placement.id, state.end, nullptr);
+    }
+  });
 }
 
 }  // namespace braid

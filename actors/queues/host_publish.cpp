@@ -126,7 +126,8 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
       parts.push_back({rows[i]->id, rows[i]->active->serial, level});
       targets.push_back({queue_partition(rows[i]->id, level)});
     }
-    const Errc taken = journal.append_shared(
+    const Errc taken = services_.append_shared(
+        journal,
         {.shard = rows[from]->shard->id,
          .batch = batch,
          .targets = targets,

@@ -17,6 +17,13 @@ namespace braid {
 namespace {
 /// To drop the log of a session (RequestGate).
 constexpr std::size_t kStepsPerDrop = 10;
+bool spans_shards(const StoreForSessions& request) {
+  const ShardId first = request.names.front().first;
+  return std::ranges::any_of(request.parts, [&](const StoreForSessions::Part& part) {
+    return std::ranges::any_of(part.queues, [&](QueueId queue) { return shard_of(queue) != first; });
+  });
+}
+
 }  // namespace
 
 /// An entry of the journal: a batch for up to 256 sessions, whatever their shards.
@@ -37,6 +44,7 @@ struct QueueHostActor::StoreJob {
   std::size_t part = 0, queue = 0;  ///< the next
   std::vector<QueueId> queues;      ///< of that part, by shard
   std::vector<SessionBatch> last;   ///< by journal: names are noted with the last entry, so it waits for the others
+  std::function<void()> name_afterwards;
 
   std::vector<SessionBatch>::iterator last_in(const Journal& journal) {
     return std::find_if(last.begin(), last.end(), [&](const SessionBatch& batch) { return batch.journal == &journal; });
@@ -46,7 +54,9 @@ struct QueueHostActor::StoreJob {
       reply.error = error == Errc::unknown_outcome ? QueueErrc::unknown_outcome
                     : error == Errc::overloaded    ? QueueErrc::overloaded
                                                    : QueueErrc::storage_failed;
-    if (--left == 0) promise.deliver(reply);
+    if (--left != 0) return;
+    if (name_afterwards && reply.error == QueueErrc::none) name_afterwards();
+    promise.deliver(reply);
   }
 };
 
@@ -67,7 +77,15 @@ void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSes
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request) {
   for (; job->part < request.parts.size(); ++job->part)
     if (!store_some(job, request, request.parts[job->part])) return false;
-  name_last(*job, request.names);
+  // Replicated shards commit each by itself, so a name in one says nothing of the message in another. Then it is noted
+  // when all have it: a change of leader in between repeats the message, and loses none.
+  if (services_.is_replicated() && !request.names.empty() && spans_shards(request))
+    job->name_afterwards = [this, names = request.names] {
+      StoreJob stored;
+      name_last(stored, names);
+    };
+  else
+    name_last(*job, request.names);
   for (SessionBatch& last : job->last) append_for_sessions(job, std::move(last), request.durability);
   job->finish_one();
   return true;
@@ -166,7 +184,8 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   const auto refused = [this, &log, names = std::move(entry.names)] {
     services_.publish_names.revoke(log, names, services_.expiry_clock.now());
   };
-  const Errc taken = entry.journal->append_shared(
+  const Errc taken = services_.append_shared(
+      *entry.journal,
       {.shard = log.shard(),
        .batch = entry.batch,
        .targets = targets,

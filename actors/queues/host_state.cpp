@@ -37,6 +37,12 @@ void QueueHostActor::adopt_shards() {
     shard.journal = &services_.journal_of(placement.shard);
     shard.logs = &services_.log_of(placement.shard);
     shard.partition = placement.id;
+    const auto unspent = [&](bool of_sessions) {
+      const Offset end = shard.logs->state(spent_numbers_partition(shard.id, of_sessions)).end;
+      return std::max<std::uint64_t>(1, static_cast<std::uint64_t>(end.value));
+    };
+    shard.next_queue = unspent(false);
+    shard.next_session = unspent(true);
   }
   for (auto& [id, shard] : shards_) load(shard);
   if (shards_.empty()) start();

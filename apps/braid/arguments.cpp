@@ -304,7 +304,7 @@ class Parser {
     auto* remove = command(*node, "remove", "Take a node out for good, dead or alive", Command::node_remove,
                            "  braid node remove 3");
     remove->add_option("ID", given.node, "Its node.id")->required()->type_name("");
-    remove->add_flag("--force", given.by_force, "Also the one that has the messages, which are lost with it");
+    remove->add_flag("--force", given.by_force, "Also the data node of shards that have no majority without it");
     for (auto* sub : {status, token, list, one, remove}) {
       add_broker(sub);
       add_output(sub);

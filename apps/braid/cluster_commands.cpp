@@ -16,10 +16,10 @@ std::string known_text(const Json& object, std::string_view name) {
 }
 
 void print_nodes(std::ostream& out, std::span<const Json> nodes) {
-  std::vector<Row> rows{{"NODE", "ADDRESS", "ROLE", "STATE", "CATALOG", "MESSAGES"}};
+  std::vector<Row> rows{{"NODE", "ADDRESS", "ROLE", "STATE", "CATALOG", "SHARDS"}};
   for (const Json& node : nodes)
     rows.push_back({text_of(node, "id"), known_text(node, "address"), node.text("role"), node.text("state"),
-                    known_text(node, "catalog_index"), text_of(node, "has_messages") == "true" ? "all" : "none"});
+                    known_text(node, "catalog_index"), text_of(node, "shards")});
   print_table(out, rows);
 }
 
@@ -61,8 +61,8 @@ int cluster_recover(const Arguments& arguments, std::ostream& out, std::ostream&
     return complain(
         err, {exit_code::error, "this makes " + path +
                                     " the data of a node alone. Changes of topics, users, rules and settings that had "
-                                    "not reached it are lost, and some that nobody was told of may take effect; unless "
-                                    "it is the node that has the messages, all of those are lost. The other nodes have "
+                                    "not reached it are lost, and some that nobody was told of may take effect; and so "
+                                    "it is with messages, queues and sessions. The other nodes have "
                                     "to be emptied before they start again. If that is meant, say --force"});
   if (const auto left = leave_lost_cluster(loaded->settings); !left)
     return complain(err, {exit_code::error, left.error()});

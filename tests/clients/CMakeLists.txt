@@ -120,13 +120,16 @@ foreach(part login login_sources rules access_table)
 endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
-# Three and more processes. `./dev test long goingon` kills them more often.
-foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test)
-  string(REGEX REPLACE "nodes_test.|_test" "" name ${part})
+# Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load.
+foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
+    shards_test.Failover shards_test.Copies shards_test.Faults)
+  string(REGEX REPLACE "nodes_test.|shards_test.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-    MODULES cluster_${part})
+    MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 endforeach()
-set_tests_properties("clients: python cluster GoingOn" PROPERTIES LABELS "clients;long" TIMEOUT 900)
+set_tests_properties("clients: python cluster GoingOn" "clients: python cluster Faults" PROPERTIES LABELS "clients;long"
+  TIMEOUT 900)
+set_tests_properties("clients: python cluster Faults" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java")
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
 # The matrix of docs/protocol-mapping.md.

@@ -2,6 +2,7 @@
 //
 // AlterPartitionReassignments: clients are told of one broker, so the only assignment that is possible is the one that
 // every partition has. Asking for it succeeds at once, and there is never one under way that could be taken back.
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
 
@@ -12,15 +13,17 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
   const auto work = std::make_shared<AlterPartitionReassignmentsResponse>();
   work->allow_replication_factor_change = request.allow_replication_factor_change;
   if (!session.access().allow(Verb::alter, kCluster)) work->error_code = ErrorCode::cluster_authorization_failed;
-  const Text only_broker("the only broker is " + std::to_string(session.node_id()) + ", and it has the only replica");
+  const Brokers brokers(session);
+  const Text only_broker(brokers.all.size() == 1 ? brokers.sentence() + ", and it has the only replica"
+                                                 : "the cluster places the replicas, of all partitions alike");
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {
         work->responses.push_back({asked.name, {}});
         return session.access().open_topic(Verb::describe, asked.name.view());
       },
-      [work, only_broker, own = std::vector{session.node_id()}](std::size_t t, std::size_t, const OpenTopic& known,
-                                                                const Asked::Partition& asked) {
+      [work, only_broker, own = brokers.replicas](std::size_t t, std::size_t, const OpenTopic& known,
+                                                  const Asked::Partition& asked) {
         auto& place = work->responses[t].partitions.emplace_back();
         place.partition_index = asked.partition_index;
         // It takes no rule of the topic, and without one does not tell whether there is such a topic.

@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/kafka/handlers/config_resources.hpp"
+#include "actors/kafka/brokers.hpp"
 
 #include "model/names.hpp"
 
@@ -9,9 +10,9 @@ namespace {
 
 ConfigRefusal check_broker(const Session& session, std::string_view name, bool may_be_empty) {
   if (name.empty() && may_be_empty) return {};
-  const std::string own = std::to_string(session.node_id());
-  if (name == own) return {};
-  return {ErrorCode::invalid_request, "the only broker is " + own};
+  const Brokers brokers(session);
+  if (std::ranges::any_of(brokers.all, [&](std::int32_t id) { return name == std::to_string(id); })) return {};
+  return {ErrorCode::invalid_request, brokers.sentence()};
 }
 
 ConfigRefusal check_name(const Session& session, std::int8_t type, std::string_view name) {

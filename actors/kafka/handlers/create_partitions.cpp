@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -33,15 +34,15 @@ struct CreatePartitionsWork {
 };
 
 /// One list per new partition, each naming this node and nobody else; empty when that is so, or when none are given.
-std::string assignment_problem(const CreatePartitionsRequest::Topic& wanted, const Topic& topic, std::int32_t node_id) {
+std::string assignment_problem(const CreatePartitionsRequest::Topic& wanted, const Topic& topic,
+                               const Brokers& brokers) {
   if (!wanted.assignments) return {};
   const std::int64_t added = std::int64_t{wanted.count} - static_cast<std::int64_t>(topic.partitions.size());
   if (added >= 1 && static_cast<std::int64_t>(wanted.assignments->size()) != added)
     return "there are " + std::to_string(added) + " new partitions and " + std::to_string(wanted.assignments->size()) +
            " assignments";
   for (const CreatePartitionsRequest::Assignment& assignment : *wanted.assignments)
-    if (assignment.broker_ids.size() != 1 || assignment.broker_ids.front() != node_id)
-      return "the only broker is " + std::to_string(node_id);
+    if (!brokers.can_hold(assignment.broker_ids)) return brokers.sentence();
   return {};
 }
 
@@ -64,7 +65,7 @@ void create_partitions(Session& session, const Call& call, CreatePartitionsReque
       work->refuse(i, ErrorCode::invalid_request, "the request names the topic twice");
     } else if (!topic) {
       work->refuse(i, topic.error(), topic.is_denied() ? "" : "there is no such topic");
-    } else if (const std::string problem = assignment_problem(wanted, *topic, session.node_id()); !problem.empty()) {
+    } else if (const std::string problem = assignment_problem(wanted, *topic, Brokers(session)); !problem.empty()) {
       work->refuse(i, ErrorCode::invalid_replica_assignment, problem);
     } else if (const auto added =
                    std::max<std::int64_t>(wanted.count - static_cast<std::int64_t>(topic->partitions.size()), 0);

@@ -5,6 +5,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/session.hpp"
@@ -22,15 +23,15 @@ struct Refusal {
   std::string reason;
 };
 
-/// Partitions 0 to n-1, each on this node and nowhere else; nothing more is possible on one node.
-Refusal check_assignments(const CreateTopicsRequest::Topic& wanted, std::int32_t node_id) {
+/// Partitions 0 to n-1. Replication is the cluster's, not a topic's: a wish that could be met is taken, and Metadata
+/// tells what is.
+Refusal check_assignments(const CreateTopicsRequest::Topic& wanted, const Brokers& brokers) {
   if (wanted.num_partitions != kDefault || wanted.replication_factor != kDefault)
     return {ErrorCode::invalid_request,
             "a topic has either assignments, or a number of partitions and a replication factor"};
   std::set<std::int32_t> indexes;
   for (const CreateTopicsRequest::Assignment& assignment : wanted.assignments) {
-    if (assignment.broker_ids.size() != 1 || assignment.broker_ids.front() != node_id)
-      return {ErrorCode::invalid_replica_assignment, "the only broker is " + std::to_string(node_id)};
+    if (!brokers.can_hold(assignment.broker_ids)) return {ErrorCode::invalid_replica_assignment, brokers.sentence()};
     indexes.insert(assignment.partition_index);
   }
   const auto count = static_cast<std::int32_t>(wanted.assignments.size());
@@ -39,14 +40,18 @@ Refusal check_assignments(const CreateTopicsRequest::Topic& wanted, std::int32_t
   return {};
 }
 
-Refusal check(const CreateTopicsRequest::Topic& wanted, std::int32_t node_id) {
+Refusal check(const CreateTopicsRequest::Topic& wanted, const Brokers& brokers) {
   for (const CreateTopicsRequest::Config& config : wanted.configs)
     if (!config.value) return {ErrorCode::invalid_config, "setting \"" + config.name.str() + "\" has no value"};
-  if (!wanted.assignments.empty()) return check_assignments(wanted, node_id);
+  if (!wanted.assignments.empty()) return check_assignments(wanted, brokers);
   if (wanted.num_partitions < 1 && wanted.num_partitions != kDefault)
     return {ErrorCode::invalid_partitions, "a topic has at least one partition"};
-  if (wanted.replication_factor != 1 && wanted.replication_factor != kDefault)
-    return {ErrorCode::invalid_replication_factor, "there is one broker, so the replication factor is 1"};
+  if (wanted.replication_factor != kDefault &&
+      (wanted.replication_factor < 1 || wanted.replication_factor > std::ssize(brokers.all)))
+    return {ErrorCode::invalid_replication_factor,
+            brokers.all.size() == 1
+                ? "there is one broker, so the replication factor is 1"
+                : "the replication factor is 1 to " + std::to_string(brokers.all.size()) + ": " + brokers.sentence()};
   return {};
 }
 
@@ -96,7 +101,7 @@ struct CreateWork {
     const CatalogActor* granted = session.access().create_topic(wanted.name.view());
     if (!granted) return refuse(i, ErrorCode::topic_authorization_failed, {});
     catalog = granted;
-    Refusal refusal = check(wanted, session.node_id());
+    Refusal refusal = check(wanted, Brokers(session));
     if (named[wanted.name.view()] > 1) refusal = {ErrorCode::invalid_request, "the request names the topic twice"};
     if (refusal.error != ErrorCode::none) return refuse(i, refusal.error, refusal.reason);
     NewTopic topic = translate(wanted, session.settings());
@@ -111,12 +116,12 @@ struct CreateWork {
 
 /// A created topic's place in the answer, with all of its settings.
 void describe(CreateTopicsResponse::Topic& topic, const TopicOutcome& outcome, std::int32_t partitions,
-              const TopicDefaults& defaults, const TopicConfig& cluster_defaults) {
+              std::size_t replicas, const TopicDefaults& defaults, const TopicConfig& cluster_defaults) {
   topic.error_code = ErrorCode::none;
   topic.error_message.reset();
   topic.topic_id = outcome.id;
   topic.num_partitions = partitions;
-  topic.replication_factor = 1;
+  topic.replication_factor = static_cast<std::int16_t>(replicas);
   const TopicConfig config = outcome.topic ? outcome.topic->config : TopicConfig{};
   topic.configs.emplace();
   for (const TopicConfigEntry& entry : describe_topic_config(config, defaults, cluster_defaults)) {
@@ -144,9 +149,10 @@ void respond(const std::shared_ptr<CreateWork>& work, const std::vector<std::int
   const LoopServices& services = work->session.services();
   respond_with(work->session, work->call, created.size() * topic_config_table().size(),
                [response = std::move(work->response), places = work->places, created = std::move(created), partitions,
-                &settings = services.settings, cluster = work->session.access().cluster_settings()]() mutable {
+                replicas = Brokers(work->session).replicas.size(), &settings = services.settings,
+                cluster = work->session.access().cluster_settings()]() mutable {
                  for (const auto& [i, outcome] : created)
-                   describe(response.topics[places[i]], outcome, partitions[i], settings.topic_defaults,
+                   describe(response.topics[places[i]], outcome, partitions[i], replicas, settings.topic_defaults,
                             cluster->topic_defaults);
                  return std::move(response);
                });

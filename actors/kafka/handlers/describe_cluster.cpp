@@ -2,6 +2,7 @@
 //
 // DescribeCluster: the nodes and what they are called. Clients of the broker port may not ask it about controllers:
 // there is no port of theirs.
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/authorized_operations.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
@@ -23,11 +24,13 @@ void describe_cluster(Session& session, const Call& call, DescribeClusterRequest
   }
   response.cluster_id = Text(session.services().cluster_id);
   response.controller_id = session.node_id();
-  DescribeClusterResponse::Broker broker;
-  broker.broker_id = session.node_id();
-  broker.host = Text(session.endpoint().host);
-  broker.port = session.endpoint().port;
-  response.brokers.push_back(std::move(broker));
+  const Brokers brokers(session);
+  for (const auto& [id, host, port] : brokers.reached) {
+    DescribeClusterResponse::Broker& broker = response.brokers.emplace_back();
+    broker.broker_id = id;
+    broker.host = Text(host);
+    broker.port = port;
+  }
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = authorized_operations(session.access().rights(), kCluster);
   session.respond(call, response);

@@ -4,6 +4,7 @@
 // cursor, the first partition of the next page, means the same in every request.
 #include <algorithm>
 
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/authorized_operations.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -49,7 +50,7 @@ DescribedTopics::Topic failed(std::string_view name, ErrorCode error) {
 }
 
 DescribedTopics::Topic describe(const Session& session, const Topic& topic, std::int32_t first, std::int32_t end) {
-  const std::int32_t node_id = session.node_id();
+  const Brokers brokers(session);
   DescribedTopics::Topic place;
   place.name = Text(session.access().name_of(topic));
   place.topic_id = topic.id;
@@ -59,10 +60,10 @@ DescribedTopics::Topic describe(const Session& session, const Topic& topic, std:
   for (std::int32_t index = first; index < end; ++index) {
     DescribedTopics::Partition& partition = place.partitions.emplace_back();
     partition.partition_index = index;
-    partition.leader_id = node_id;
+    partition.leader_id = session.node_id();
     partition.leader_epoch = session.access().leader_epoch(*topic.partition(PartitionIndex{index})).value;
-    partition.replica_nodes = {node_id};
-    partition.isr_nodes = {node_id};
+    partition.replica_nodes = brokers.replicas;
+    partition.isr_nodes = brokers.in_sync;
     partition.eligible_leader_replicas.emplace();
     partition.last_known_elr.emplace();
   }

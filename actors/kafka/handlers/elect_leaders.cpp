@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ElectLeaders: each partition has one replica, which leads. So there is never anything to elect, and that is what each
-// partition that is asked for answers.
+// ElectLeaders: the leader of a partition is its first replica. So there is never anything to elect, and that is what
+// each partition that is asked for answers.
 #include "actors/kafka/handlers/fan_out.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 

@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// Metadata: where partitions are. One node holds them all, at the address that the client dialled. A topic that does
+// Metadata: where partitions are. One node leads them all (brokers.hpp). A topic that does
 // not exist may be made on the way; then the answer waits for it, so that the client need not ask again.
 #include <map>
 #include <memory>
 
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/authorized_operations.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -27,7 +28,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   const MetadataRequest request;
   const security::Rights rights = session.access().rights();
   const LeaderEpoch start_epoch = session.access().start_epoch();
-  const std::int32_t node_id = session.node_id();
+  const Brokers brokers{session};
   TopicList all = {};  ///< that the answer is about, or else these:
   std::vector<OpenTopic> topics = {};
   std::map<std::string, ErrorCode> missing = {};  ///< to be created, and what came of it
@@ -62,13 +63,14 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
 
   void respond() {
     MetadataResponse response;
-    MetadataResponse::Broker broker;
-    broker.node_id = session.node_id();
-    broker.host = Text(session.endpoint().host);
-    broker.port = session.endpoint().port;
-    response.brokers.push_back(std::move(broker));
+    for (const auto& [id, host, port] : brokers.reached) {
+      MetadataResponse::Broker& broker = response.brokers.emplace_back();
+      broker.node_id = id;
+      broker.host = Text(host);
+      broker.port = port;
+    }
     response.cluster_id = Text(services.cluster_id);
-    response.controller_id = session.node_id();
+    response.controller_id = brokers.replicas.front();
     if (request.include_cluster_authorized_operations)
       response.cluster_authorized_operations = authorized_operations(rights, kCluster);
     std::size_t things = all.things() + topics.size();
@@ -100,10 +102,10 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = place.partitions[i];
       partition.partition_index = static_cast<std::int32_t>(i);
-      partition.leader_id = node_id;
+      partition.leader_id = brokers.replicas.front();
       partition.leader_epoch = std::max(topic.partitions[i].epoch, start_epoch).value;
-      partition.replica_nodes = {node_id};
-      partition.isr_nodes = {node_id};
+      partition.replica_nodes = brokers.replicas;
+      partition.isr_nodes = brokers.in_sync;
     }
     return place;
   }

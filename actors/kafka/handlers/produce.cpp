@@ -153,6 +153,9 @@ class Appender {
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
+    if (known_->settings.min_in_sync_replicas > 1 && request_.acks == kAllAcks &&
+        work_->session.access().has_fewer_in_sync(*known_))
+      return fail(ErrorCode::not_enough_replicas, "fewer replicas are in sync than min.insync.replicas");
     Bytes batch = data.records ? data.records->joined() : Bytes{};
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);

@@ -53,7 +53,10 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
     services_.health->damage.forget([this](ShardId shard, const DamagedRange& range) {
       if (!services_.has(shard)) return false;
       const ShardLog& log = services_.log_of(shard);
-      return !log.knows(range.partition) || log.state(range.partition).log_start > range.last;
+      if (!log.knows(range.partition) || log.state(range.partition).log_start > range.last) return true;
+      // It is fetched from another replica.
+      return services_.is_replicated() &&
+             std::ranges::count(log.journal().damaged_ranges(), range.partition, &DamagedRange::partition) == 0;
     });
     next_ = after(kLookMs, [this] { look(); });
   }
@@ -98,6 +101,7 @@ void report_damage(LogServices& services, ShardId shard, const DamagedRange& ran
   }
   DamageRegister::Damage damage;
   damage.text = whose + " cannot be read: " + std::string(loss);
+  if (services.is_replicated()) damage.text += ", unless another replica has them";
   damage.since_ms = services.loop.now_ms();
   damage.shard = shard;
   damage.range = range;

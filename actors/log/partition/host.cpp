@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/log/partition/partition.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 
@@ -72,7 +73,7 @@ PartitionOpened PartitionHostActor::start(PartitionId partition) {
   const auto place = services_.directory.find_partition(partition);
   if (!place) return {Errc::unknown_partition, {}};
   const auto& placement = *place->topic->partition(place->index);
-  if (!services_.has(placement.shard)) return {Errc::not_leader, {}};
+  if (!services_.has_residents || !services_.has(placement.shard)) return {Errc::not_leader, {}};
   services_.log_of(placement.shard).create(partition);
   const bool guest = active_.size() - guests_ >=
                      std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes);
@@ -211,6 +212,7 @@ void PartitionHostActor::count_memory_regularly() {
   memory_timer_ = after(kCountMemoryEveryMs, [this] {
     std::uint64_t bytes = active_.size() * kActorBytes + resting_readers_->memory_bytes();
     for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
+    if (services_.lane) bytes += services_.lane->memory_bytes();
     journal_memory_.set(bytes);
     count_memory_regularly();
   });
@@ -274,6 +276,7 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
     if (transactions->aborted_count() >= TransactionIndex::kManyAborted / (transactions_memory_.is_full() ? 100 : 1))
       compactor_.consider_aborted(*place->topic->partition(place->index), now);
   }
+  if (!services_.has_residents) return;  // the leader says where logs begin
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;

@@ -106,6 +106,12 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
       if (verdict.original.last_offset < high_watermark_)
         return Appended{Errc::none, verdict.original.base_offset, append_time_of(verdict.original), log_start(), {},
                         {}};
+      // It was given up with a shard's term, and stays in the log for the next leader to decide on.
+      if (pending_.empty()) {
+        refused.error = Errc::unknown_outcome;
+        refused.reason = to_string(refused.error);
+        return refused;
+      }
       // The first try is still on its way to the disk: its retry is acknowledged behind it.
       pending.base_offset = verdict.original.base_offset;
       pending.last_offset = verdict.original.last_offset;

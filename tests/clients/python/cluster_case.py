@@ -49,6 +49,9 @@ class Node(launch.Broker):
         except urllib.error.HTTPError as refusal:
             return refusal.code
 
+    def metrics(self):
+        return urllib.request.urlopen(f"http://{HOST}:{self.ports['http']}/metrics", timeout=PATIENCE_S).read().decode()
+
     def listens(self, protocol):
         with socket.socket() as probe:
             return probe.connect_ex((HOST, self.ports[protocol])) == 0
@@ -87,7 +90,7 @@ class ClusterCase(unittest.TestCase):
             shutil.rmtree(node.directory)
 
     def seeds(self, *settings):
-        """Three that do not run yet; the first is the one that will form the cluster, and have the messages."""
+        """Three that do not run yet; the first is the one that will form the cluster, and lead the shards."""
         nodes = sorted((self.node(number, *settings) for number in (1, 2, 3)), key=lambda node: node.address)
         self.seed_list = "cluster.seeds=" + ",".join(node.address for node in reversed(nodes))
         for node in nodes:
@@ -106,14 +109,22 @@ class ClusterCase(unittest.TestCase):
 
     def whole(self, *nodes):
         """Waits until each sees these and no others, and three of them vote."""
-        def is_whole(status):
+        def is_whole(asked):
+            if not asked.stdout:
+                return False  # it has just lost the shards, and starts anew
+            status = json.loads(asked.stdout)
             voters = [each for each in status["nodes"] if each["role"] in ("leader", "voter")]
             return (status["state"] == "healthy" and len(voters) == 3
                     and [each["id"] for each in status["nodes"]] == sorted(node.id for node in nodes))
 
         for node in nodes:
-            eventually(lambda: is_whole(node.braid("cluster", "status")), lambda: node.tries("cluster", "status").stdout)
+            eventually(lambda: is_whole(node.tries("cluster", "status", "-o", "json")), lambda: node.tries("cluster", "status").stdout)
         return nodes
+
+    def serving(self, *nodes):
+        """Waits until one of these leads the shards, and has its ports open."""
+        return eventually(lambda: [node for node in nodes if node.runs() and node.listens("amqp")],
+                          lambda: "\n".join(node.text()[-2000:] for node in nodes))[0]
 
     def kcat(self, node, *words, **options):
         done = run("kcat", "-b", f"{HOST}:{node.ports['kafka']}", *words, **options)

@@ -14,7 +14,6 @@ import subprocess
 import threading
 import time
 
-import pika
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer
 from kafka.admin import NewTopic
 
@@ -61,14 +60,13 @@ class Forming(ClusterCase):
         for node in others:
             node.says("waiting for a majority")
         eventually(lambda: one.braid("cluster", "status")["state"] == "no majority")
-        self.kcat(one, "-P", "-t", "kept", input="meanwhile")
         self.assertIn("in use by another process", one.on_data("cluster", "recover", "--force").stderr)
         self.assertEqual(one.stop(), 0)
         self.assertIn("are lost", one.on_data("cluster", "recover").stderr)
         self.assertEqual(one.on_data("cluster", "recover", "--force").returncode, 0)
         one.settings.remove(self.seed_list)
         one.start()
-        self.assertEqual(self.records(one, "kept"), ["before", "meanwhile"])
+        self.assertEqual(self.records(one, "kept"), ["before"])
         token = one.braid("cluster", "join-token")["token"]
         for node in others:
             node.empty()
@@ -142,8 +140,10 @@ class GoingOn(ClusterCase):
         group = KafkaConsumer("orders", bootstrap_servers=f"{HOST}:{three.ports['kafka']}", group_id="g", auto_offset_reset="earliest")
         self.assertEqual([next(group).value for _ in range(6)], [b"kcat", b"python"] * 3)
         group.close()
-        self.assertEqual([node.listens("mqtt") or node.listens("amqp") for node in nodes], [True, False, False])
-        self.assertIn(f"node {one.id} has the messages", two.tries("vhost", "list").stderr)
+        leader = self.serving(*nodes)
+        for node in set(nodes) - {leader}:
+            self.assertFalse(node.listens("mqtt") or node.listens("amqp"))
+            self.assertIn(f"node {leader.id} leads the shards", node.tries("vhost", "list").stderr)
         self.assertEqual([node.probe(path) for node in nodes for path in ("/healthz", "/metrics")], [200] * 6)
 
     def test_with_each_killed_in_turn(self):
@@ -181,56 +181,34 @@ class GoingOn(ClusterCase):
         four.braid("node", "remove", four.id)
         four.ends_with("was removed from the cluster")
 
-    def test_the_data_nodes_id_alone_takes_nothing_over(self):
+    def test_the_leaders_id_alone_takes_nothing_over(self):
         one, two, three = self.formed()
         self.kcat(one, "-P", "-t", "kept", input="before")
         one.kill()
-        namesake = self.node(one.id, self.seed_list)
-        namesake.launch()
-        namesake.ends_with("give this one another node.id")
         one.data.rename(one.directory / "not mounted")
-        self.start(one)
-        self.assertFalse(one.listens("mqtt"))
-        two.says("no node has the messages")
+        self.whole(*self.start(one), two, three)
+        self.assertIsNot(self.serving(one, two, three), one)
+        self.kcat(one, "-P", "-t", "kept", input="meanwhile")
         one.empty()
         (one.directory / "not mounted").rename(one.data)
         self.whole(*self.start(one), two, three)
-        self.assertEqual(self.records(two, "kept"), ["before"])
+        self.assertEqual(self.records(one, "kept"), ["before", "meanwhile"])
 
-    def test_without_a_majority_amqp_goes_on_with_what_is_there(self):
-        one, *others = self.formed()
-
-        def client(exchange):
-            with pika.BlockingConnection(pika.ConnectionParameters(HOST, one.ports["amqp"])) as connection:
-                channel = connection.channel()
-                channel.confirm_delivery()
-                channel.exchange_declare(exchange, "fanout", durable=True)
-                channel.queue_declare("work", durable=True)
-                for queue in ("work", channel.queue_declare("", exclusive=True).method.queue):
-                    channel.queue_bind(queue, exchange)
-                channel.basic_publish(exchange, "", b"job")
-                self.assertEqual(channel.basic_get("work", auto_ack=True)[2], b"job")
-
-        client("old")
-        for node in others:
-            node.kill()
-        for _ in range(2):
-            client("old")
-            self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "could not be stored", client, "new")
-        self.whole(one, *self.start(*others))
-        client("new")
-
-    def test_the_messages_are_given_up_only_by_force_and_loudly(self):
+    def test_a_majority_of_the_copies_is_given_up_only_by_force_and_loudly(self):
         one, two, three = self.formed()
-        self.kcat(one, "-P", "-t", "kept", input="lost")
+        self.kcat(one, "-P", "-t", "kept", input="before")
         one.kill()
-        self.assertIn("--force", two.tries("node", "remove", one.id).stderr)
-        two.braid("node", "remove", one.id, "--force")
-        heir, = eventually(lambda: [node for node in (two, three) if node.text().count("; ready") == 2])
+        two.braid("node", "remove", one.id)
+        leader = self.serving(two, three)
+        heir, = {two, three} - {leader}
+        eventually(lambda: heir.probe("/healthz") == 200, lambda: heir.tries("health").stderr)
+        self.kcat(heir, "-P", "-t", "kept", input="later")
+        self.assertIn("--force", heir.tries("node", "remove", leader.id).stderr)
+        heir.braid("node", "remove", leader.id, "--force")
+        leader.ends_with("was removed from the cluster")
+        self.serving(heir)
         self.assertRegex(heir.tries("health").stderr, "lost")
-        for node in (two, three):
-            self.kcat(node, "-P", "-t", "kept", input="new")
-        self.assertEqual(self.records(two, "kept"), ["new", "new"])
+        self.assertEqual(self.records(heir, "kept"), ["before", "later"])
 
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
         nodes, made, over = self.formed(SECRET), [], threading.Event()

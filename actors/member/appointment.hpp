@@ -1,0 +1,38 @@
+// Braid, Apache-2.0.
+//
+// Which node leads the shards, and which keep them: pure rules over what the catalog says. They are about being there
+// for clients only. That nothing acknowledged is lost is each shard's Raft's affair, whoever is appointed; but for a
+// new generation, which no rule begins while a majority of the copies belongs to the cluster.
+#pragma once
+
+#include "cluster/facts.hpp"
+#include "cluster/replica/options.hpp"
+#include "cluster/shards/order.hpp"
+
+namespace braid::member {
+
+/// What a node knows at one moment.
+struct Situation {
+  const cluster::ReplicaStatus& catalog;
+  const cluster::DataNode& noted;
+  std::optional<cluster::LaneStatus> lanes{};  ///< its own, of the noted generation
+  bool serves = false;                         ///< its duty is `data`
+  bool misses_data_node = false;               ///< for long enough
+  bool makes_way = false;                      ///< it stops, or its disk is bad
+  std::uint64_t chance = 0;
+};
+
+/// What this node would have the catalog say instead; or the same.
+cluster::DataNode next_appointment(const Situation& now);
+
+/// Of the data node's own `lanes`: it alone votes, and its journals have lost entries, so that nobody can be elected.
+bool is_only_voter_broken(const cluster::DataNode& noted, const std::optional<cluster::LaneStatus>& lanes);
+
+/// Those that have the shards stay; the catalog's voters come before others.
+std::set<NodeId> choose_keepers(const cluster::ReplicaStatus& catalog, const cluster::DataNode& noted);
+
+/// Whether the shards can go on as they are among the cluster's nodes, but for that one.
+bool has_majority_of_copies(const cluster::Roster& roster, const cluster::DataNode& noted,
+                            std::optional<NodeId> without = std::nullopt);
+
+}  // namespace braid::member

@@ -1,0 +1,440 @@
+# Braid, Apache-2.0.
+#
+# Messages, queues, sessions and offsets outlive the node that had them (docs/cluster.md). Real processes and clients.
+import itertools
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import statistics
+import subprocess
+import threading
+import time
+
+import confluent_kafka
+import confluent_kafka.admin
+import paho.mqtt.client as paho
+import pika
+
+from broker import HOST, eventually
+from cluster_case import ClusterCase
+from secured import Mqtt
+from tls_case import PATIENCE_S, run
+
+CACHE = os.environ["BRAID_CLIENTS_CACHE"]
+WITNESS = pathlib.Path(__file__).resolve().parents[1] / "java/Witness.java"
+PERSISTENT = pika.BasicProperties(delivery_mode=2)
+AMQP_ENDS = (pika.exceptions.AMQPError, OSError)
+
+
+def kafka_settings(nodes, **more):
+    return {"bootstrap.servers": ",".join(f"{HOST}:{node.ports['kafka']}" for node in nodes), "log_level": 0,
+            **{name.replace("_", "."): value for name, value in more.items()}}
+
+
+def amqp_channel(*nodes):
+    """The loop of pika's documentation: the first of the hosts that takes it."""
+    hosts = [pika.ConnectionParameters(HOST, node.ports["amqp"], heartbeat=4, socket_timeout=1, stack_timeout=2) for node in nodes]
+    channel = pika.BlockingConnection(hosts).channel()
+    channel.confirm_delivery()
+    return channel
+
+
+def drained(channel, name):
+    left = channel.queue_declare(name, passive=True).method.message_count
+    return [body.decode() for _, _, body in itertools.islice(channel.consume(name, auto_ack=True), left)]
+
+
+class ShardsCase(ClusterCase):
+    def killed(self, nodes):
+        """The one that leads is killed; its successor."""
+        dead = self.serving(*nodes)
+        dead.kill()
+        return dead, self.serving(*nodes)
+
+    def fill(self, node, topic, values, *words):
+        self.kcat(node, "-P", "-t", topic, *words, input="\n".join(values))
+
+    def only_with_what_it_has(self, node, nodes):
+        """The others are gone for good."""
+        for each in nodes:
+            each.kill()
+        self.assertEqual(node.on_data("cluster", "recover", "--force").returncode, 0)
+        node.settings.remove(self.seed_list)
+        node.start()
+
+
+class Failover(ShardsCase):
+    def test_kafka_keeps_records_producers_offsets_and_transactions(self):
+        nodes = self.formed()
+        admin = confluent_kafka.admin.AdminClient(kafka_settings(nodes[1:2]))
+        made = admin.create_topics([confluent_kafka.admin.NewTopic(name, 1, factor) for name, factor in [("orders", 3), ("more", 4)]])
+        made["orders"].result()
+        self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_REPLICATION_FACTOR", made["more"].result)
+        ids = sorted(node.id for node in nodes)
+        told = admin.list_topics("orders", PATIENCE_S)
+        place = told.topics["orders"].partitions[0]
+        self.assertEqual((sorted(told.brokers), sorted(place.replicas), sorted(place.isrs), place.leader), (ids, ids, ids, nodes[0].id))
+
+        producer = confluent_kafka.Producer(kafka_settings(nodes[:1], transactional_id="till"))
+        producer.init_transactions(PATIENCE_S)
+        group = kafka_settings(nodes, group_id="g", auto_offset_reset="earliest", enable_auto_commit=False)
+        for number, commits in enumerate([True, False, True]):
+            producer.begin_transaction()
+            producer.produce("orders", f"{number} before")
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+            dead, leader = self.killed(nodes)
+            producer.produce("orders", f"{number} after")
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+            (producer.commit_transaction if commits else producer.abort_transaction)(PATIENCE_S)
+            eventually(lambda: dead.id not in admin.list_topics("orders", PATIENCE_S).topics["orders"].partitions[0].isrs)
+            if commits:
+                consumer = confluent_kafka.Consumer(group)
+                consumer.subscribe(["orders"])
+                self.assertEqual([each.value().decode() for each in consumer.consume(2, PATIENCE_S)], [f"{number} before", f"{number} after"])
+                consumer.commit(asynchronous=False)
+                consumer.close()
+            self.start(dead)
+            self.whole(*nodes)
+        self.assertEqual([each.group_id for each in admin.list_consumer_groups().result().valid], ["g"])
+
+    def test_amqp_keeps_definitions_messages_and_what_was_acknowledged(self):
+        nodes = self.formed()
+        channel = amqp_channel(*nodes)
+        channel.exchange_declare("jobs", "fanout", durable=True)
+        for name in ("work", "copy", "gone"):
+            channel.queue_declare(name, durable=True)
+            channel.queue_bind(name, "jobs")
+        for body in "abc":
+            channel.basic_publish("jobs", "", body, PERSISTENT)
+        channel.basic_ack(channel.basic_get("work")[0].delivery_tag)
+        channel.queue_delete("gone")
+        channel.connection.close()
+        self.assertEqual(amqp_channel(*nodes).basic_get("work")[2], b"b")  # and held
+        self.killed(nodes)
+        channel = amqp_channel(*nodes)
+        channel.basic_publish("jobs", "", "d", PERSISTENT)
+        self.assertEqual((drained(channel, "work"), drained(amqp_channel(*nodes), "copy")), (list("bcd"), list("abcd")))
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", drained, amqp_channel(*nodes), "gone")
+
+    def test_mqtt_keeps_sessions_and_retained_messages(self):
+        nodes = self.formed()
+        lasting = {"client_id": "away", "lasting": True, "version": 4}
+        device = Mqtt(nodes[0].ports["mqtt"], **lasting)
+        device.subscribe("plant/#")
+        device.close()
+        sender = Mqtt(nodes[0].ports["mqtt"])
+        sender.publish("plant/pump", "on", 2)
+        sender.publish("state", "kept", retain=True)
+        _, leader = self.killed(nodes)
+        sender = Mqtt(leader.ports["mqtt"])
+        sender.publish("plant/valve", "open")
+        sender.subscribe("state")
+        self.assertEqual(sender.next(), ("state", "kept"))
+        device = Mqtt(leader.ports["mqtt"], **lasting)
+        self.assertEqual([device.next(), device.next()], [("plant/pump", "on"), ("plant/valve", "open")])
+
+    def test_min_insync_replicas_and_the_metrics_know_who_is_missing(self):
+        one, two, three = nodes = self.formed()
+        one.braid("topic", "create", "all", "--config", "min.insync.replicas=3")
+        self.fill(one, "all", ["three"])
+        shards = lambda node, what: int(re.search(f"^braid_shards_{what} (.*)", node.metrics(), re.M)[1])
+        self.assertEqual([shards(one, "led"), shards(two, "followed"), shards(one, "under_replicated")], [256, 256, 0])
+        three.kill()
+        eventually(lambda: shards(one, "under_replicated") == 256 and "under-replicated" in two.tries("health").stderr)
+        self.assertEqual({each["id"]: each["shards"] for each in two.braid("node", "list")["nodes"]},
+                         {one.id: "leader", two.id: "in sync", three.id: "behind"})
+        refused = run("kcat", "-b", f"{HOST}:{one.ports['kafka']}", "-P", "-t", "all", "-X", "retries=0", input="two")
+        self.assertIn("Not enough in-sync replicas", refused.stderr)
+        self.fill(one, "all", ["leader"], "-X", "acks=1")
+        self.start(three)
+        self.whole(*nodes)
+        self.fill(one, "all", ["again"])
+        self.assertEqual(self.records(one, "all"), ["three", "leader", "again"])
+
+    def test_without_a_majority_nothing_is_promised(self):
+        one, *others = self.formed()
+        channel = amqp_channel(one)
+        channel.queue_declare("work", durable=True)
+        channel.basic_publish("", "work", "kept", PERSISTENT)
+        for node in others:
+            node.kill()
+        self.assertRaises(AMQP_ENDS, channel.basic_publish, "", "work", "who knows", PERSISTENT)
+        eventually(lambda: not one.listens("amqp") and one.listens("http") and one.probe("/readyz") == 503)
+        self.start(others[0])
+        self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
+
+
+class Copies(ShardsCase):
+    SMALL = ("storage.file_bytes=8MiB", "storage.retention_check_interval=200ms", "limits.memory_budget_bytes=128MiB")
+
+    def test_a_node_that_was_away_gets_what_it_lacks_and_loses_what_is_gone(self):
+        one, two, three = nodes = self.formed(*self.SMALL)
+        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "delete.retention.ms=1",
+                  "--config", "min.cleanable.dirty.ratio=0.01")
+        values = [f"{number:0999}" for number in range(20_000)]
+        self.fill(one, "long", values[:100])
+        self.fill(one, "again", ["old"])
+        self.fill(one, "keys", ["dies:1", "stays:1"], "-K:")
+        self.assertEqual(three.stop(), 0)
+        self.fill(one, "long", values[100:])
+        one.braid("topic", "delete", "again")
+        self.fill(one, "again", ["new"])
+        self.fill(one, "keys", ["dies:", "stays:2"], "-K:", "-Z")
+        eventually(lambda: self.fill(one, "keys", [f"more:{value}" for value in values[:1500]], "-K:") or
+                   "dies" not in self.kcat(one, "-C", "-e", "-q", "-t", "keys", "-f", "%k\n"))
+        self.start(three)
+        self.whole(*nodes)
+        self.only_with_what_it_has(three, nodes)
+        self.assertEqual(self.records(three, "long"), values)
+        self.assertEqual(self.records(three, "again"), ["new"])
+        self.assertEqual([each for each in self.kcat(three, "-C", "-e", "-q", "-t", "keys", "-K:").split() if "more" not in each], ["stays:2"])
+
+    def test_a_node_that_has_lost_its_journals_is_a_new_replica(self):
+        one, two, three = nodes = self.formed()
+        self.fill(one, "kept", ["before"])
+        one.kill()
+        shutil.rmtree(one.data / "journal")
+        self.start(one)
+        self.fill(self.serving(*nodes), "kept", ["after"])
+        self.whole(*nodes)
+        self.only_with_what_it_has(one, nodes)
+        self.assertEqual(self.records(one, "kept"), ["before", "after"])
+
+    def test_the_number_of_a_queue_that_is_gone_never_comes_back(self):
+        """Else a node that was away takes its old log for the beginning of the new one."""
+        one, two, three = nodes = self.formed()
+        channel = amqp_channel(one)
+        channel.queue_declare("work")  # not durable: nothing but its log knows of it. What is past 4 MiB is written
+        for _ in range(2):
+            channel.basic_publish("", "work", b"o" * 5_000_000)
+        time.sleep(0.5)
+        self.assertEqual(three.stop(), 0)
+        channel.queue_delete("work")
+        for node in (two, one):
+            self.assertEqual(node.stop(), 0)
+        self.start(one, two)
+        channel = amqp_channel(self.serving(one, two))
+        channel.queue_declare("work", durable=True)
+        for body in "abcdefgh":
+            channel.basic_publish("", "work", body, PERSISTENT)
+        self.start(three)
+        self.only_with_what_it_has(three, self.whole(*nodes))
+        self.assertEqual(drained(amqp_channel(three), "work"), list("abcdefgh"))
+
+    def test_a_node_that_alone_votes_clears_no_copy_for_what_it_has_lost(self):
+        one = self.node(1, "amqp.max_message_bytes=128MiB")
+        one.start()
+        channel = amqp_channel(one)
+        channel.queue_declare("work", durable=True)
+        channel.basic_publish("", "work", b"x" * (70 << 20), PERSISTENT)
+        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
+        eventually(lambda: "braid_shards_followed 256" in two.metrics())
+        one.kill()
+        shutil.rmtree(one.data / "journal")
+        one.launch()
+        one.says("its journals have lost entries")
+        self.assertIn("--force", two.tries("node", "remove", 1).stderr)
+        two.braid("node", "remove", 1, "--force")
+        self.assertEqual([len(each) for each in drained(amqp_channel(self.serving(two)), "work")], [70 << 20])
+        self.assertRegex(two.tries("health").stderr, "lost")
+        one.ends_with("was removed from the cluster")
+
+    def test_damage_is_repaired_from_another_replica(self):
+        first, *others = nodes = self.formed()
+        one = min(others, key=lambda node: node.id)
+        self.fill(first, "kept", ["precious"])
+        time.sleep(1)  # who knows that all is committed stops with a checkpoint, and does not read it at its start
+        self.assertEqual(one.stop(), 0)
+        for path in one.data.glob("journal/*/*.journal"):
+            path.write_bytes(path.read_bytes().replace(b"precious", b"precioos"))
+        self.start(one)
+        # Nobody knows before it is read, and only a leader reads.
+        self.whole(*nodes)
+        self.assertEqual(first.stop(), 0)
+        self.start(first)
+        self.assertIs(self.serving(*self.whole(*nodes)), one)
+        consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g"))
+        consumer.assign([confluent_kafka.TopicPartition("kept", 0, 0)])
+        eventually(lambda: (got := consumer.poll(1)) is not None and got.value() == b"precious")
+        consumer.close()
+        eventually(lambda: re.search("is repaired from another replica|gets a copy", one.text()), one.text)
+        eventually(lambda: one.probe("/healthz") == 200, lambda: one.tries("health").stderr)
+        self.only_with_what_it_has(one, self.whole(*nodes))
+        self.assertEqual(self.records(one, "kept"), ["precious"])
+
+
+class Load:
+    """A publisher of each protocol, and Java's clients, each with what was acknowledged to it."""
+
+    def __init__(self, nodes):
+        self.nodes, self.over, self.failures = nodes, threading.Event(), []
+        self.acknowledged = {"kafka": [], "amqp": [], "mqtt": [], "java": []}
+        self.witness = subprocess.Popen(["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", f"{CACHE}/java/jars/*", WITNESS,
+                                         kafka_settings(nodes)["bootstrap.servers"]],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.threads = [threading.Thread(target=getattr(self, name), daemon=True) for name in self.acknowledged]
+        for thread in self.threads:
+            thread.start()
+
+    def numbers(self):
+        return map(str, itertools.takewhile(lambda _: not self.over.is_set(), itertools.count()))
+
+    def kafka(self):
+        producer = confluent_kafka.Producer(kafka_settings(self.nodes, enable_idempotence=True))
+        report = lambda error, sent: self.failures.append(error) if error else self.acknowledged["kafka"].append(sent.value().decode())
+        for number in self.numbers():
+            producer.produce("load", number, partition=int(number) % 8, on_delivery=report)
+            producer.poll(0)
+            time.sleep(0.002)
+        if producer.flush(120):
+            self.failures.append("not flushed")
+
+    def java(self):
+        for line in self.witness.stdout:
+            self.acknowledged["java"].append(line)
+        if self.witness.wait() != 0:
+            self.failures.append("Java's clients have failed")
+
+    def amqp(self):
+        channel = None
+        for number in self.numbers():
+            try:
+                channel = channel or amqp_channel(*self.nodes)
+                channel.basic_publish("", "load", number, PERSISTENT)
+                self.acknowledged["amqp"].append(number)
+            except (*AMQP_ENDS, pika.adapters.utils.connection_workflow.AMQPConnectorException):
+                channel = None
+            time.sleep(0.005 if channel else 0.05)
+
+    def mqtt(self):
+        client = None
+        for number in self.numbers():
+            if client is None:
+                client = Publisher(random.choice(self.nodes))
+            if client.publish("readings/all", number):
+                self.acknowledged["mqtt"].append(number)
+            else:
+                client = None
+            time.sleep(0.005 if client else 0.02)
+
+    def goes_on(self):
+        """Waits until each has got something through; for how long, by protocol."""
+        began, took = time.monotonic(), {}
+        before = {name: len(each) for name, each in self.acknowledged.items()}
+
+        def look():
+            for name, each in self.acknowledged.items():
+                if len(each) > before[name] + (20 if name == "kafka" else 2):
+                    took.setdefault(name, time.monotonic() - began)
+            return len(took) == len(before)
+
+        eventually(look, lambda: f"only {took} go on\n" + "\n".join(node.text()[-2500:] for node in self.nodes), 90)
+        return took
+
+    def end(self):
+        self.over.set()
+        self.witness.stdin.close()
+        for thread in self.threads:
+            thread.join()
+
+
+class Publisher:
+    """Paho without a thread, for one connection."""
+
+    def __init__(self, node):
+        self.client = paho.Client()
+        try:
+            self.client.connect(HOST, node.ports["mqtt"])
+        except OSError:
+            self.client = None
+
+    def publish(self, name, payload):
+        sent, until = self.client and self.client.publish(name, payload, 1), time.monotonic() + 3
+        while sent and sent.rc == 0 and not sent.is_published():
+            if self.client.loop(0.1) != 0 or time.monotonic() > until:
+                return False
+        return bool(sent) and sent.rc == 0
+
+
+class Faults(ShardsCase):
+    LASTING = {"client_id": "away", "lasting": True, "version": 4}
+
+    def under_load(self, harms):
+        """Each harm is a function of the nodes that returns how to heal it."""
+        nodes = self.formed("storage.file_bytes=8MiB", "storage.checkpoint_interval=2s", "mqtt.max_queued_messages=1000000")
+        nodes[0].braid("topic", "create", "load", "--partitions", 8)
+        for topic in ("plain", "left", "right"):
+            nodes[0].braid("topic", "create", topic)
+        amqp_channel(*nodes).queue_declare("load", durable=True)
+        device = Mqtt(nodes[0].ports["mqtt"], **self.LASTING)
+        device.subscribe("readings/#")
+        device.close()
+        load, pauses = Load(nodes), {}
+        self.addCleanup(load.over.set)
+        self.addCleanup(load.witness.kill)
+        for harm in harms:
+            load.goes_on()
+            heal = harm(nodes)
+            for name, took in load.goes_on().items():
+                pauses.setdefault((harm.__name__, name), []).append(took)
+            heal()
+            self.whole(*nodes)
+        load.end()
+        self.assertEqual(load.failures, [])
+
+        leader = self.serving(*nodes)
+        partitions = {}
+        for line in self.kcat(leader, "-C", "-e", "-q", "-t", "load", "-f", "%p %s\n").splitlines():
+            partitions.setdefault(int(line.split()[0]), []).append(int(line.split()[1]))
+        sent = len(load.acknowledged["kafka"])
+        self.assertEqual(partitions, {number: list(range(number, sent, 8)) for number in range(8)})
+        self.assert_among(load.acknowledged["amqp"], drained(amqp_channel(leader), "load"))
+        Mqtt(leader.ports["mqtt"]).publish("readings/end", "end")
+        device = Mqtt(leader.ports["mqtt"], **self.LASTING)
+        self.assert_among(load.acknowledged["mqtt"], list(iter(lambda: device.next()[1], "end")))
+        print({name: len(each) for name, each in load.acknowledged.items()}, "acknowledged")
+        for (harm, name), all in sorted(pauses.items()):
+            print(f"{harm}, {name}: went on after {statistics.median(all):.2f} s, at worst {max(all):.2f} s of {len(all)}")
+
+    def assert_among(self, acknowledged, found):
+        """Nothing was sent twice, so nothing comes twice."""
+        self.assertEqual(set(acknowledged) - set(found), set())
+        self.assertEqual(len(set(found)), len(found))
+
+    def kill(self, nodes):
+        leader = self.serving(*nodes)
+        leader.kill()
+        return lambda: self.start(leader)
+
+    def stop(self, nodes):
+        leader = self.serving(*nodes)
+        self.assertEqual(leader.stop(), 0)
+        return lambda: self.start(leader)
+
+    def pause(self, nodes):
+        leader = self.serving(*nodes)
+        leader.process.send_signal(signal.SIGSTOP)
+        self.serving(*(node for node in nodes if node is not leader))
+        leader.process.send_signal(signal.SIGCONT)
+        return lambda: None
+
+    def kill_all(self, nodes):
+        for node in nodes:
+            node.process.kill()
+        for node in nodes:
+            node.kill()
+        self.start(*nodes)
+        return lambda: None
+
+    def empty_another(self, nodes):
+        victim = random.choice([node for node in nodes if node is not self.serving(*nodes)])
+        victim.empty()
+        return lambda: self.start(victim)
+
+    def test_nothing_acknowledged_is_lost_or_doubled(self):
+        harms = [self.kill, self.stop, self.pause, self.kill_all, self.empty_another]
+        harms = harms * 8 + [self.kill] * 12 if os.environ.get("BRAID_LONG") else harms
+        self.under_load(random.sample(harms, len(harms)))

@@ -1,0 +1,76 @@
+// Braid, Apache-2.0.
+//
+// Who is to lead the shards, in situations that real processes get into only by accident.
+#include "actors/member/appointment.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace braid::member {
+namespace {
+
+cluster::ReplicaId replica_of(std::int32_t node) {
+  return {NodeId{node}, 100};
+}
+std::set<NodeId> nodes_of(std::initializer_list<std::int32_t> ids) {
+  std::set<NodeId> nodes;
+  for (const std::int32_t id : ids) nodes.emplace(id);
+  return nodes;
+}
+
+/// As the catalog's leader `own` sees it.
+cluster::ReplicaStatus catalog_of(std::int32_t own, const std::set<NodeId>& enrolled, const std::set<NodeId>& reached) {
+  cluster::ReplicaStatus status;
+  status.leader = status.replica = replica_of(own);
+  for (const NodeId node : enrolled) status.roster.rows.push_back({{replica_of(node.value), {}, {}}});
+  for (const NodeId node : reached) status.peers[node] = 1;
+  return status;
+}
+
+const cluster::DataNode first_of_three{replica_of(1), false, 7, nodes_of({1, 2, 3}), nodes_of({1, 2, 3})};
+
+}  // namespace
+
+TEST_CASE("a data node that is missed is followed by a copy in reach, one in sync before others", "[member]") {
+  const auto catalog = catalog_of(4, nodes_of({1, 2, 3, 4, 5}), nodes_of({2, 3, 5}));
+  auto noted = first_of_three;
+  CHECK(next_appointment({catalog, noted}) == noted);
+  noted.in_sync = nodes_of({1, 3});
+  CHECK(next_appointment({.catalog = catalog, .noted = noted, .misses_data_node = true}) ==
+        cluster::DataNode{replica_of(3), false, 7, noted.copies, nodes_of({3})});
+  const auto without_copies = catalog_of(4, nodes_of({1, 2, 3, 4, 5}), nodes_of({5}));
+  CHECK(next_appointment({.catalog = without_copies, .noted = noted, .misses_data_node = true}) == noted);
+  auto follower = catalog;
+  follower.leader = replica_of(5);
+  CHECK(next_appointment({.catalog = follower, .noted = noted, .misses_data_node = true}) == noted);
+}
+
+TEST_CASE("while a majority of the copies belongs to the cluster, nobody founds the shards anew", "[member]") {
+  for (const auto& copies : {nodes_of({1}), nodes_of({1, 2}), nodes_of({1, 2, 3})})
+    for (const std::int32_t own : {1, 2, 4})
+      for (unsigned bits = 0; bits < 64; ++bits) {
+        auto catalog = catalog_of(own, nodes_of({1, 2, 3, 4}), bits & 1 ? nodes_of({2, 3}) : nodes_of({}));
+        if (bits & 2) catalog.roster.rows.front().card.replica.incarnation = 101;  // it has come back empty
+        const cluster::DataNode noted{replica_of(1), false, 7, copies, copies};
+        const cluster::LaneStatus lanes{.generation = 7, .without_copy = bits & 4};
+        CHECK(next_appointment({catalog, noted, lanes, (bits & 8) != 0, (bits & 16) != 0, (bits & 32) != 0, 8})
+                  .generation == 7);
+      }
+}
+
+TEST_CASE("when a majority of the copies is removed, the one that is left is the heir, and is waited for", "[member]") {
+  const auto next_with = [](const std::set<NodeId>& enrolled, const std::set<NodeId>& reached) {
+    return next_appointment({.catalog = catalog_of(4, enrolled, reached), .noted = first_of_three, .chance = 8});
+  };
+  CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({3, 5})) == cluster::DataNode{replica_of(3), true, 8});
+  CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({5})) == first_of_three);
+  CHECK(next_with(nodes_of({4, 5}), nodes_of({5})) == cluster::DataNode{replica_of(4), true, 8});
+}
+
+TEST_CASE("three nodes keep the shards: those that have them, and then voters", "[member]") {
+  auto catalog = catalog_of(1, nodes_of({1, 3, 4, 5}), {});
+  catalog.members.voters = {replica_of(1), replica_of(5)};
+  CHECK(choose_keepers(catalog, first_of_three) == nodes_of({1, 3, 5}));
+  CHECK(choose_keepers(catalog, {replica_of(1)}).empty());
+}
+
+}  // namespace braid::member
