@@ -7,6 +7,7 @@
 //   bench_amqp_load --port 5672 --payload 16 --seconds 3
 //
 //   --persistent 1   durable queues, persistent messages, publisher confirms and manual acknowledgements
+//   --quorum 1       with that: quorum queues
 //   --prefetch N     what a consumer may have unacknowledged, 0: unlimited; one `ack multiple` for what a read brought
 //   --fan N          each message goes through a fanout exchange to so many queues, with one consumer each
 //   --queues N       declares so many queues and then does nothing
@@ -61,8 +62,10 @@ class Negotiated {
   Negotiated& operator=(const Negotiated&) = delete;
 
   int socket() const { return amqp_get_sockfd(state_); }
-  void declare_queue(const std::string& name, bool durable) {
-    amqp_queue_declare(state_, 1, bytes(name), 0, durable, 0, 0, amqp_empty_table);
+  void declare_queue(const std::string& name, bool durable, bool quorum) {
+    amqp_table_entry_t type{amqp_cstring_bytes("x-queue-type"),
+                            {AMQP_FIELD_KIND_UTF8, {.bytes = amqp_cstring_bytes("quorum")}}};
+    amqp_queue_declare(state_, 1, bytes(name), 0, durable, 0, 0, quorum ? amqp_table_t{1, &type} : amqp_empty_table);
     check(amqp_get_rpc_reply(state_), "queue.declare");
   }
   void declare_fanout(const std::string& name, bool durable) {
@@ -177,14 +180,14 @@ class AmqpClient : public Client {
   std::deque<bool> confirmed_;
 };
 
-void run(const Plan& plan, bool persistent, std::uint16_t prefetch, std::size_t idle_queues) {
+void run(const Plan& plan, bool persistent, bool quorum, std::uint16_t prefetch, std::size_t idle_queues) {
   Load load(plan);
   const auto negotiate = [&] { return std::make_unique<Negotiated>(plan.host, plan.port); };
   const auto queue = [](std::size_t n) { return "bench-" + std::to_string(n); };
   if (idle_queues != 0) {
     const auto begin = now_ns();
     const auto connection = negotiate();
-    for (std::size_t i = 0; i < idle_queues; ++i) connection->declare_queue(queue(i), persistent);
+    for (std::size_t i = 0; i < idle_queues; ++i) connection->declare_queue(queue(i), persistent, quorum);
     tell("declared", "\"count\":" + std::to_string(idle_queues) +
                          ",\"seconds\":" + std::to_string(static_cast<double>(now_ns() - begin) / 1e9));
     return load.idle();
@@ -195,7 +198,7 @@ void run(const Plan& plan, bool persistent, std::uint16_t prefetch, std::size_t 
     const auto control = negotiate();
     if (fans_out) control->declare_fanout("bench", persistent);
     for (std::size_t i = 0; i < queues; ++i) {
-      control->declare_queue(queue(i), persistent);
+      control->declare_queue(queue(i), persistent, quorum);
       if (fans_out) control->bind(queue(i), "bench");
     }
   }
@@ -221,11 +224,11 @@ int main(int argc, char** argv) try {
   using namespace braid::bench;
   Options options(argc, argv);
   const Plan plan(options);
-  const bool persistent = options.flag("persistent");
+  const bool persistent = options.flag("persistent"), quorum = options.flag("quorum");
   const auto prefetch = static_cast<std::uint16_t>(options.number("prefetch", 0));
   const auto queues = options.number("queues", 0);
   options.finish();
-  run(plan, persistent, prefetch, queues);
+  run(plan, persistent, quorum, prefetch, queues);
   return 0;
 } catch (const std::exception& error) {
   std::fprintf(stderr, "bench_amqp_load: %s\n", error.what());

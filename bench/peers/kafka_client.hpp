@@ -37,7 +37,7 @@ inline rd_kafka_t* handle(rd_kafka_type_t type, rd_kafka_conf_t* config) {
 inline void create_topic(const std::string& bootstrap, const std::string& name, int partitions,
                          const std::string& topic_config) {
   auto* client = handle(RD_KAFKA_PRODUCER, configured({{"bootstrap.servers", bootstrap}}));
-  auto* topic = rd_kafka_NewTopic_new(name.c_str(), partitions, 1, nullptr, 0);
+  auto* topic = rd_kafka_NewTopic_new(name.c_str(), partitions, -1, nullptr, 0);  // the broker's own factor
   for (std::size_t at = 0; at < topic_config.size();) {
     const auto end = std::min(topic_config.find(',', at), topic_config.size());
     const auto one = topic_config.substr(at, end - at);

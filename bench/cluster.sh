@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# Braid, Apache-2.0.
+#
+# Three nodes, beside three of Apache Kafka and three of RabbitMQ.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+./dev build release braid bench_kafka_load bench_amqp_load
+exec /usr/bin/python3 -B bench/peers/cluster.py "$@"
