@@ -98,7 +98,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     const bool lacks_data = noted_ && noted_->copies.size() <= 1 && status_.roster.find(noted_->replica) &&
                             !status_.roster.is_enrolled(noted_->replica);
-    options_.link->show({status_, options_.place.address, noted_, awaited(), lacks_data, brokers_});
+    // The catalog hears a second late that a node has come back empty, and an operator may stop the next one by then.
+    auto shown = noted_;
+    if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
+      shown->in_sync.erase(options_.place.node);
+    options_.link->show({status_, options_.place.address, shown, awaited(), lacks_data, brokers_});
     order_lanes();
     if (status.phase == cluster::Phase::stopped) end(status.sentence);
   }

@@ -128,6 +128,7 @@ LaneStatus ShardReplica::status() const {
   const auto& followers = raft_->leadership()->followers();
   for (const auto voter : mark_.members.voters) {
     status.voters.insert(voter.node);
+    if (incarnations_.contains(voter.node) && incarnations_.at(voter.node) != voter.incarnation) continue;
     const auto progress = followers.find(voter);
     if (voter == id() || (progress != followers.end() && progress->second.is_alive(answers_soon) &&
                           !offers_.contains(voter) && progress->second.match() >= raft_->leadership()->first_index() &&

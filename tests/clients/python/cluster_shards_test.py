@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import re
+import resource
 import shutil
 import signal
 import statistics
@@ -135,6 +136,16 @@ class Failover(ShardsCase):
         self.assertEqual(sender.next(), ("state", "kept"))
         device = Mqtt(leader.ports["mqtt"], **lasting)
         self.assertEqual([device.next(), device.next()], [("plant/pump", "on"), ("plant/valve", "open")])
+
+    def test_a_leader_whose_disk_refuses_makes_way(self):
+        one, *others = nodes = self.formed()
+        values = [f"{number:0999}" for number in range(3000)]
+        self.fill(one, "kept", values, "-X", "enable.idempotence=true")
+        resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (2 << 20, resource.RLIM_INFINITY))
+        self.fill(one, "kept", ["meanwhile"], "-X", "enable.idempotence=true")
+        self.serving(*others)
+        resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+        self.assertEqual(self.records(self.serving(*self.whole(*nodes)), "kept"), [*values, "meanwhile"])
 
     def test_min_insync_replicas_and_the_metrics_know_who_is_missing(self):
         one, two, three = nodes = self.formed()
