@@ -24,7 +24,7 @@ class Ledger {
       Keeper& at, std::size_t which, std::size_t bytes = 40, std::function<void()> then = [] {}) {
     const PartitionId partition = live_[which % live_.size()];
     ShardLog& log = log_of(at, partition);
-    if (!log.knows(partition) && logs_[partition].is_doomed) return;
+    log.create(partition);  // as the partitions' host does
     const Offset base = log.state(partition).end;
     int& in_flight = in_flight_[{at.id, at.life, partition}];  // a log remembers five batches of a producer
     const bool has_producer = !is_queue_partition(partition) && in_flight < 4 && below(2) == 0;
@@ -47,6 +47,7 @@ class Ledger {
   void end_transaction(Keeper& at, std::size_t which) {
     const PartitionId partition = live_[which % world_shards];
     ShardLog& log = log_of(at, partition);
+    log.create(partition);
     const Offset base = log.state(partition).end;
     Bytes batch = encode_marker({ProducerId(static_cast<std::int64_t>(below(3))), ProducerEpoch(0)},
                                 below(2) == 0 ? Marker::abort : Marker::commit, 0, Timestamp(1));
