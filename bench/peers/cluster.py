@@ -7,6 +7,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import pathlib
+import signal
 import statistics
 import subprocess
 import sys
@@ -100,6 +101,9 @@ class Runs:
             named = {"topic": f"t{self.topics}"} if load == "kafka" else {}
             events = measure.generate(LOADS / f"bench_{load}_load", {**arguments, **named, "seconds": self.options.seconds,
                                       "warmup": warm_up_s if i == 0 else 1}, "1", pids)
+            if load == "amqp":  # what is left in it would be counted as the next run's
+                subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={arguments['port']}", "-q", "bench-0"], check=True,
+                               stdout=subprocess.DEVNULL)
             result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
             all.append((result["delivered"] / result["seconds"], cpu_s * 1e6 / result["delivered"], result["p99_us"] / 1000,
                         result["client_cpu_s"] / result["seconds"]))
@@ -147,6 +151,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=3)
     parser.add_argument("--runs", type=int, default=3)
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # the brokers are in sessions of their own, and have to be ended
     runs = Runs(options)
     print("| what | Braid: messages a second, CPU for each, p99 (load's core) | the other | ratios |\n|---|---|---|---|")
     if options.only in (None, "kafka"):
