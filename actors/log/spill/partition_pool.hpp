@@ -5,7 +5,7 @@
 // transaction of the catalog per queue. So internal topics are made with many partitions at once, each as large as all
 // before, and their partitions are lent out: what a queue gives back is emptied and lent again.
 //
-// Queues end with the process, so all partitions are empty when the node starts (Node::empty_spill).
+// Queues end with their node, so all partitions are emptied when residents begin (Node::tidy_logs).
 #pragma once
 
 #include "model/errors.hpp"
