@@ -38,6 +38,10 @@ std::string advertised_listeners(const Settings& settings) {
   return list;
 }
 
+std::string replication_factor(const Settings& settings) {
+  return number(settings.cluster.seeks_cluster() ? settings.cluster.replicas : 1);
+}
+
 // By name.
 constexpr std::array broker_configs{
     BrokerConfigInfo{"advertised.listeners", ConfigType::text, "kafka.advertised", {}, advertised_listeners},
@@ -58,7 +62,7 @@ constexpr std::array broker_configs{
                      ConfigType::int32,
                      {},
                      "Replication is the cluster's: Metadata tells what is.",
-                     [](const Settings&) { return number(1); }},
+                     replication_factor},
     BrokerConfigInfo{"delete.topic.enable",
                      ConfigType::boolean,
                      {},
@@ -180,7 +184,7 @@ constexpr std::array broker_configs{
                      ConfigType::int16,
                      {},
                      "Replication is the cluster's: Metadata tells what is.",
-                     [](const Settings&) { return number(1); }},
+                     replication_factor},
     BrokerConfigInfo{"producer.id.expiration.ms",
                      ConfigType::int32,
                      "kafka.producer_id_expiration",

@@ -6,6 +6,7 @@
 
 #include "config/address.hpp"
 #include "config/config_list.hpp"
+#include "config/log_components.hpp"
 #include "config/ports.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
@@ -29,6 +30,18 @@ std::array<NamedListener, 5> listeners_of(const Settings& settings) {
 
 std::string setting_name(std::string_view listener, std::string_view field) {
   return "listeners." + std::string(listener) + "." + std::string(field);
+}
+
+void check_log_and_traces(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
+  if (const auto levels = parse_log_components(settings.log_components); !levels)
+    conflicts.push_back({"log.components", levels.error()});
+  const TraceSettings& traces = settings.traces;
+  if (!traces.endpoint.empty() && !traces.endpoint.starts_with("http://") && !traces.endpoint.starts_with("https://"))
+    conflicts.push_back({"traces.endpoint", "expected https://... or http://..."});
+  if (!traces.authorization.empty() && traces.endpoint.empty())
+    conflicts.push_back({"traces.authorization", "it needs traces.endpoint"});
+  if (!traces.collector_ca.empty() && !traces.endpoint.starts_with("https://"))
+    conflicts.push_back({"traces.ca", "it needs a traces.endpoint with https://"});
 }
 
 void check_security(const SecuritySettings& security, std::vector<SettingsConflict>& conflicts) {
@@ -134,6 +147,14 @@ void check_cluster(const Settings& settings, std::vector<SettingsConflict>& conf
   refuse(!it.ca.empty() && !it.secret.empty(), "secret", "with cluster.tls only certificates count");
   refuse(it.seeks_cluster() && (it.secret + it.join_token + it.ca).empty() && !trusts_any_node(settings), "secret",
          "nodes that are not all on loopback need one, the same on each (`openssl rand -hex 24` makes one)");
+
+  const auto roles = split_config_list(settings.roles), all = split_config_list(Settings().roles);
+  const auto known = std::ranges::count_if(all, [&](const auto& role) { return std::ranges::count(roles, role) == 1; });
+  if (roles.empty() || known != std::ssize(roles))
+    conflicts.push_back({"node.roles", "expected some of broker, journal and meta, with commas between them"});
+  else if (roles.size() < all.size() && !it.seeks_cluster())
+    conflicts.push_back({"node.roles", "a node without seeds or a join token has to have all of them"});
+  if (settings.rack.size() > 64) conflicts.push_back({"node.rack", "it has 64 bytes at most"});
 }
 
 void check_sizes(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -217,6 +238,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   check_sizes(settings, conflicts);
   check_response_information(settings, conflicts);
   check_routes(settings, conflicts);
+  check_log_and_traces(settings, conflicts);
   return conflicts;
 }
 

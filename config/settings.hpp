@@ -181,6 +181,8 @@ struct MemberSettings {
   std::string certificate;  ///< these three are files; empty: the cluster makes its own
   std::string key;
   std::string ca;
+  std::uint32_t replicas = 3;
+  std::uint64_t copy_bytes_per_second = 100ull << 20;
 
   bool seeks_cluster() const { return !seeds.empty() || !service.empty() || !join_token.empty(); }
 };
@@ -212,10 +214,20 @@ struct RouteSetting {
   friend bool operator==(const RouteSetting&, const RouteSetting&) = default;
 };
 
+/// Where the broker's spans go.
+struct TraceSettings {
+  std::string endpoint;       ///< of OTLP over HTTP, with its path; empty: no span is made
+  std::string authorization;  ///< the value of that header; empty: none
+  std::string collector_ca;   ///< a file; empty: the system's authorities
+  std::string service_name = "braid";
+};
+
 struct Settings {
   std::string cluster_id;  ///< empty: made at the first start and kept
   std::int32_t node_id = 1;
   std::uint16_t loops = 0;  ///< 0: one per core
+  std::string rack;
+  std::string roles = "broker,journal,meta";
   ListenerSettings mqtt{.port = 1883, .tls_port = 8883};
   ListenerSettings mqtt_websocket{.port = 8083, .tls_port = 8084, .enabled = false};
   ListenerSettings kafka{.port = 9092, .tls_port = 9093};
@@ -232,7 +244,9 @@ struct Settings {
   TopicDefaults topic_defaults;
   std::vector<RouteSetting> routes;
   std::string log_level = "info";
+  std::string log_components;       ///< "kafka=debug,mqtt=warn"
   std::string log_format = "text";  ///< text or json
+  TraceSettings traces;
 };
 
 }  // namespace braid

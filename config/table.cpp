@@ -132,6 +132,13 @@ void add_node(std::vector<Setting>& t) {
                                    "Event loops: threads that carry connections and partitions."),
                            "auto", 0));
   t.back().default_text = "`auto`: one per core that it may run on";
+  t.push_back(with_default_text(
+      row<std::string>("node.rack", SettingKind::text, BRAID_FIELD(rack),
+                       "Its rack or zone. The replicas of the shards are in as many of them as there are."),
+      "none"));
+  t.push_back(row<std::string>("node.roles", SettingKind::text, BRAID_FIELD(roles),
+                               "What it does in a cluster: `broker` has ports for MQTT and AMQP, `journal` keeps the "
+                               "shards and may lead them, `meta` votes on the catalog."));
 }
 
 void add_listeners(std::vector<Setting>& t) {
@@ -188,6 +195,13 @@ void add_cluster(std::vector<Setting>& t) {
   text("cluster.tls.key", BRAID_FIELD(cluster.key), "A PEM file with its key.");
   text("cluster.tls.ca", BRAID_FIELD(cluster.ca),
        "A PEM file with the authority of the nodes' certificates. Whoever has one of it can be a node.");
+  t.push_back(integer("cluster.replicas", BRAID_FIELD(cluster.replicas), 3, 7,
+                      "So many nodes keep each shard, or as many as there are. A majority of them has to be up."));
+  t.back().since_version = 3;
+  t.push_back(size("cluster.copy_bytes_per_second", BRAID_FIELD(cluster.copy_bytes_per_second), 1 << 20, 1ll << 40,
+                   "What a node that is new, or was away, fetches at most. More than clients write, or it never "
+                   "catches up."));
+  t.back().since_version = 3;
 }
 
 void add_security(std::vector<Setting>& t) {
@@ -555,9 +569,22 @@ void add_rest(std::vector<Setting>& t) {
       "MQTT filters and the topics that store what matches them, beside the rule that a topic stores what is published "
       "under its name as first level. The first route that matches wins."));
   t.push_back(choice("log.level", BRAID_FIELD(log_level), {"trace", "debug", "info", "warn", "error", "off"},
-                     "The least important lines that are logged."));
+                     "The least important lines that are logged. `braid log set` changes it until the next start."));
+  const auto text = [&t](std::string_view name, auto field, std::string_view about) {
+    t.push_back(row<std::string>(name, SettingKind::text, field, about));
+  };
+  text("log.components", BRAID_FIELD(log_components), "Other levels for some components: `kafka=debug,mqtt=warn`.");
   t.push_back(choice("log.format", BRAID_FIELD(log_format), {"text", "json"},
                      "Lines for people, or one JSON object per line."));
+  text("traces.endpoint", BRAID_FIELD(traces.endpoint),
+       "Where spans go for messages with a sampled `traceparent`, by OTLP over HTTP: "
+       "`http://localhost:4318/v1/traces`. Without it none is made.");
+  text("traces.authorization", BRAID_FIELD(traces.authorization),
+       "The `Authorization` header that goes with them. Best given as `${file:PATH}`.");
+  t.back().is_secret = true;
+  text("traces.ca", BRAID_FIELD(traces.collector_ca), "A PEM file with who signed the certificate of that endpoint.");
+  t.back().default_text = "the system's authorities";
+  text("traces.service_name", BRAID_FIELD(traces.service_name), "What the broker is called in them.");
 }
 
 #undef BRAID_FIELD
@@ -567,6 +594,8 @@ bool must_not_differ(std::string_view name) {
   constexpr std::string_view beginnings[] = {"routes",
                                              "topic_defaults.",
                                              "security.",
+                                             "cluster.replicas",
+                                             "cluster.copy_bytes_per_second",
                                              "kafka.auto_create_topics",
                                              "kafka.default_partitions",
                                              "kafka.group_",

@@ -44,8 +44,9 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("tls") == field_count<TlsSettings>() - 1);  // one says which section the others are of
   CHECK(rows_of("storage") == field_count<StorageSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
-  // Nine sections of their own and five listeners, then node (3), routes, log (2).
-  CHECK(field_count<Settings>() == 5 + 9 + 3 + 1 + 2);
+  CHECK(rows_of("traces") == field_count<TraceSettings>());
+  // Five listeners and ten sections of their own, then node, routes, log.
+  CHECK(field_count<Settings>() == 5 + 10 + rows_of("node") + 1 + rows_of("log"));
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {
@@ -69,7 +70,8 @@ TEST_CASE("every default is a value that the setting takes, and reads back as it
     const auto text = format_setting(setting, setting.get(Settings{}));
     if (setting.kind == SettingKind::routes || text == "\"\"") continue;  // empty, which is written as "" in a file
     CAPTURE(std::string(setting.name), text);
-    const auto value = parse_setting(setting, text);
+    // A file's quotes are gone before a setting sees its text.
+    const auto value = parse_setting(setting, text.starts_with('"') ? text.substr(1, text.size() - 2) : text);
     REQUIRE(value);
     CHECK(format_setting(setting, *value) == text);
   }
