@@ -9,7 +9,7 @@ namespace {
 
 using FactTexts = std::map<std::string, std::string>;
 constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
-                     *invitations_key = "invitations", *brokers_key = "brokers";
+                     *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes";
 
 std::optional<Json> read_fact(const FactTexts& texts, const char* key) {
   if (!texts.contains(key)) return std::nullopt;
@@ -22,13 +22,14 @@ Number number_in(const Json& object, std::string_view name) {
   return static_cast<Number>(member && member->get<std::int64_t>() ? *member->get<std::int64_t>() : 0);
 }
 
-std::set<NodeId> nodes_in(const Json& object, std::string_view name) {
-  std::set<NodeId> nodes;
+template <class Nodes = std::set<NodeId>>
+Nodes nodes_in(const Json& object, std::string_view name) {
+  Nodes nodes;
   for (const Json& each : object.items(name))
-    if (const auto* id = each.get<std::int64_t>()) nodes.emplace(static_cast<std::int32_t>(*id));
+    if (const auto* id = each.get<std::int64_t>()) nodes.insert(nodes.end(), NodeId(static_cast<std::int32_t>(*id)));
   return nodes;
 }
-Json::Array fact_of(const std::set<NodeId>& nodes) {
+Json::Array fact_of(const std::ranges::range auto& nodes) {
   Json::Array all;
   for (const NodeId node : nodes) all.emplace_back(node.value);
   return all;
@@ -66,7 +67,8 @@ std::optional<DataNode> Facts::data_node() const {
                   number_in<bool>(*it, "heir"),
                   number_in<std::uint64_t>(*it, "generation"),
                   nodes_in(*it, "copies"),
-                  nodes_in(*it, "in sync")};
+                  nodes_in(*it, "in sync"),
+                  nodes_in(*it, "moving")};
 }
 Bytes Facts::note(const DataNode& it) const {
   return replace_fact(texts_, data_node_key,
@@ -75,7 +77,8 @@ Bytes Facts::note(const DataNode& it) const {
                        {"heir", std::int32_t{it.is_heir}},
                        {"generation", static_cast<std::int64_t>(it.generation)},
                        {"copies", fact_of(it.copies)},
-                       {"in sync", fact_of(it.in_sync)}});
+                       {"in sync", fact_of(it.in_sync)},
+                       {"moving", fact_of(it.moving)}});
 }
 
 std::optional<KafkaEndpoints> Facts::kafka() const {
@@ -97,6 +100,14 @@ Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers) const {
   Json::Array all;
   for (const KafkaEndpoints& it : brokers) all.push_back(fact_of(it));
   return replace_fact(texts_, brokers_key, {{"all", std::move(all)}});
+}
+
+Wishes Facts::wishes() const {
+  const auto it = read_fact(texts_, wishes_key);
+  return it ? Wishes{nodes_in(*it, "drained"), nodes_in<std::vector<NodeId>>(*it, "replicas")} : Wishes{};
+}
+Bytes Facts::note(const Wishes& it) const {
+  return replace_fact(texts_, wishes_key, {{"drained", fact_of(it.drained)}, {"replicas", fact_of(it.replicas)}});
 }
 
 std::optional<NodeAuthority> Facts::authority() const {
@@ -124,7 +135,7 @@ Bytes Facts::note(const std::vector<Invitation>& invitations) const {
 
 Bytes Facts::forget_all() {
   AlterDefinitions command;
-  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key, brokers_key})
+  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key, brokers_key, wishes_key})
     command.edits.push_back({DefinitionKind::cluster, Bytes::copy(key), {}});
   return encode(command);
 }

@@ -18,7 +18,16 @@ struct DataNode {
   /// Who votes in every shard, as a data node has last said; nobody until they are founded.
   std::set<NodeId> copies{};
   std::set<NodeId> in_sync{};  ///< of these
+  std::set<NodeId> moving{};   ///< others that are members of some shard: they come, go, or do not vote
+  bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
   friend bool operator==(const DataNode&, const DataNode&) = default;
+};
+
+/// What operators have asked of the shards' places.
+struct Wishes {
+  std::set<NodeId> drained{};
+  std::vector<NodeId> replicas{};  ///< the preferred leader first; empty: the cluster chooses
+  friend bool operator==(const Wishes&, const Wishes&) = default;
 };
 
 /// Where Kafka's clients find a node.
@@ -49,6 +58,7 @@ class Facts {
   std::optional<KafkaEndpoints> kafka() const;
   /// Of all nodes.
   std::vector<KafkaEndpoints> brokers() const;
+  Wishes wishes() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
 
@@ -56,6 +66,7 @@ class Facts {
   Bytes note(const DataNode& node) const;
   Bytes note(const KafkaEndpoints& endpoints) const;
   Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
+  Bytes note(const Wishes& wishes) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
   /// A command after which the catalog is that of a node alone.

@@ -9,6 +9,25 @@
 
 namespace braid::cluster {
 
+std::vector<NodeId> MemberStatus::possible_keepers() const {
+  auto nodes = replica.roster.with_role(&Traits::is_journal);
+  std::erase_if(nodes, [&](NodeId node) { return wishes.drained.contains(node); });
+  return nodes;
+}
+
+bool MemberStatus::is_drained_empty(NodeId node) const {
+  if (!wishes.drained.contains(node) || node == data_node()) return false;
+  if (!data || !data->keeps_any(node)) return true;
+  const auto others = possible_keepers();
+  return others.size() < replicas && 2 * others.size() > data->copies.size() &&
+         std::ranges::all_of(others, [&](NodeId other) { return data->in_sync.contains(other); });
+}
+
+bool MemberStatus::is_reassigning() const {
+  const std::set<NodeId> wished(wishes.replicas.begin(), wishes.replicas.end());
+  return data && !wished.empty() && (wished != data->copies || !data->moving.empty());
+}
+
 std::vector<std::string> MemberStatus::problems() const {
   std::vector<std::string> all;
   if (!awaited.empty() || !replica.sentence.empty())
@@ -20,9 +39,9 @@ std::vector<std::string> MemberStatus::problems() const {
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
                     "`braid node remove {0} --force`",
                     data_node()->value));
-  if (data && replica.roster.enrolled().size() >= copies_of_a_shard && data->in_sync.size() < copies_of_a_shard)
+  if (data && wanted_copies() >= 3 && data->in_sync.size() < wanted_copies())
     all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync",
-                              data->in_sync.size(), copies_of_a_shard));
+                              data->in_sync.size(), wanted_copies()));
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
     const auto is_there = [&](const RosterRow& row) { return row.card.address == each.first; };
@@ -44,7 +63,29 @@ std::vector<std::string> MemberStatus::problems() const {
 void MemberLink::lead_to(Loop* home) {
   const std::lock_guard lock(mutex_);
   home_ = home;
-  if (!home) lanes_.clear();
+  if (home) return;
+  lanes_.clear();
+  relays_.clear();
+}
+
+void MemberLink::open_relays(std::vector<Relay> relays) {
+  const std::lock_guard lock(mutex_);
+  relays_ = std::move(relays);
+}
+
+void MemberLink::send(NodeId to, Cargo cargo) {
+  visit([to, held = std::make_shared<Cargo>(std::move(cargo))](MemberRequests& member) {
+    member.send(to, std::move(*held));
+  });
+}
+
+void MemberLink::deliver(NodeId from, Bundle bundle) {
+  const std::lock_guard lock(mutex_);
+  if (relays_.empty()) return;
+  // Nodes with one loop each should not all meet on the first here.
+  const std::size_t shift = bundle.is_from_entrance ? static_cast<std::size_t>(from.value) : 0;
+  const Relay& relay = relays_[(bundle.loop + shift) % relays_.size()];
+  relay.loop.post([hear = relay.hear, from, bundle = std::move(bundle)]() mutable { hear(from, std::move(bundle)); });
 }
 
 void MemberLink::open_lanes(std::vector<Lane*> lanes) {

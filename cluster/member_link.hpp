@@ -21,13 +21,25 @@ class Lane;
 /// What a node does. It goes from `catalog` to `data` while it runs; for any other change it is started anew.
 enum class Duty : std::uint8_t {
   waiting,  ///< says on its admin port whom it waits for
-  catalog,  ///< answers from the catalog and changes it; follows the shards; sends Kafka's clients to the data node
+  catalog,  ///< answers from the catalog and changes it; follows the shards; sends or relays clients to the data node
   data,     ///< leads all shards, and serves every protocol
 };
 
 struct MemberAnswer {
   Errc error = Errc::none;
   std::string text{};  ///< why not; or what was asked for
+};
+
+/// An operator's word on where the shards are to be.
+struct Direction {
+  enum class Kind : std::uint8_t {
+    drain,
+    undrain,
+    place,  ///< on these nodes; on none: where the cluster likes
+    lead,
+  };
+  Kind kind;
+  std::vector<NodeId> nodes;  ///< one, but to place
 };
 
 /// What can be asked of a member, on its loop.
@@ -40,10 +52,12 @@ class MemberRequests {
   virtual void catch_up(Done done) = 0;
   /// Only by force if the messages would have to begin anew on another node.
   virtual void remove_node(NodeId node, bool by_force, Done done) = 0;
+  /// `done` when it is in the catalog; the shards follow.
+  virtual void direct(Direction direction, Done done) = 0;
   virtual void make_join_token(std::int64_t lifetime_ms, Done done) = 0;
   /// The node listens; with an epoch as the data node.
   virtual void announce(KafkaEndpoints endpoints) = 0;
-  virtual void send(NodeId to, Parcel parcel) = 0;
+  virtual void send(NodeId to, Cargo cargo) = 0;
   /// `MemberLink::lanes` may have changed.
   virtual void look_at_lanes() = 0;
   /// The node stops: nothing is to wait for a majority that is not there.
@@ -61,8 +75,21 @@ struct MemberStatus {
   std::string awaited;                    ///< why the node does not serve yet; empty when it does
   bool lacks_data = false;                ///< the only replica that had the messages is no more
   std::vector<KafkaEndpoints> brokers{};  ///< of all nodes
+  Wishes wishes{};
+  std::size_t replicas = 3;     ///< cluster.replicas
+  bool lacks_majority = false;  ///< the catalog has had no leader for longer than an election takes
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
+  /// Whether that other node is the data node, and in reach.
+  bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
+  /// So many nodes are to keep the shards.
+  std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
+  /// Those with the role that are not drained.
+  std::vector<NodeId> possible_keepers() const;
+  /// It neither leads nor keeps anything that another node could, and the shards can do without it.
+  bool is_drained_empty(NodeId node) const;
+  /// The shards are on their way to the nodes that were wished.
+  bool is_reassigning() const;
 
   /// What needs a person, a sentence each.
   std::vector<std::string> problems() const;
@@ -88,6 +115,14 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void close(std::function<void()> closed) override;
   /// Once, before the node's loops turn. They are reached as long as the home is.
   void open_lanes(std::vector<Lane*> lanes);
+  /// Likewise, one for each loop: it is called there.
+  struct Relay {
+    Loop& loop;
+    std::function<void(NodeId, Bundle)> hear;
+  };
+  void open_relays(std::vector<Relay> relays);
+  /// From any thread.
+  void send(NodeId to, Cargo cargo);
   /// From that lane's loop.
   void report(const Lane* lane, LaneStatus status);
 
@@ -113,6 +148,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   /// The last one waits for lanes that are not open yet.
   void order_lanes(const LaneOrder& order);
   void deliver(NodeId from, Parcel parcel);
+  void deliver(NodeId from, Bundle bundle);
   /// Nothing until each has said something.
   std::optional<LaneStatus> lanes() const;
   /// The node at this link ends, and is not waited for any more. Nor does it wait: what it has asked has an unknown
@@ -142,6 +178,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   std::vector<CatalogUpdate> carried_;
   std::shared_ptr<const MemberStatus> status_;
   std::vector<Lane*> lanes_;
+  std::vector<Relay> relays_;
   std::optional<LaneOrder> order_;
   std::map<const Lane*, LaneStatus> reports_;
 };

@@ -23,6 +23,12 @@ std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::strin
   return std::nullopt;
 }
 
+std::optional<Refusal> refusal_of_version(const Roster& roster, const NodeCard& card) {
+  if (card.traits.version >= roster.version()) return std::nullopt;
+  return Refusal{fmt::format("node {} speaks version {}, and all nodes have gone on to {}: there is no way back",
+                             card.replica.node.value, card.traits.version, roster.version())};
+}
+
 std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica) {
   const auto* row = roster.find(replica);
   if (!row || row->standing == Standing::enrolled || committed.is_member(replica)) return std::nullopt;
@@ -50,6 +56,8 @@ Result<std::vector<NodeCard>, std::string> gather_founders(const Identity& own, 
   if (!is_seed) return Unexpected{"waiting for a cluster to join at " + missing};
   if (!missing.empty())
     return Unexpected{"waiting for " + missing + ": a cluster is formed when every seed has answered and all are new"};
+  if (std::ranges::none_of(founders, [](const NodeCard& card) { return card.traits.is_meta; }))
+    return Unexpected{"waiting for a seed that has the role meta"};
   if (own.address != seeds.front()) return Unexpected{"waiting for " + seeds.front() + " to form the cluster"};
   return founders;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/nodes/traits.hpp"
 #include "cluster/raft/types.hpp"
 
 namespace braid::cluster {
@@ -38,6 +39,7 @@ struct NodeCard {
   ReplicaId replica;
   std::string address;  ///< "host:port"
   Mark mark;
+  Traits traits{};
 };
 
 /// How a cluster began. It never changes, and a node takes only one in its life.
@@ -53,8 +55,9 @@ struct Identity {
   std::string address;
   std::optional<Charter> charter{};  ///< nothing: the node is new
   std::vector<Mark> starts{};        ///< the last ones, each as far as it came; the present one at the back
+  Traits traits{};                   ///< of the present start; not stored
 
-  NodeCard card() const { return {replica, address, starts.back()}; }
+  NodeCard card() const { return {replica, address, starts.back(), traits}; }
 
   /// Whether somebody has seen this replica where its directory has never been.
   bool has_forgotten(const Sighting& seen) const {

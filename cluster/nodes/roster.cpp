@@ -30,14 +30,36 @@ std::vector<ReplicaId> Roster::enrolled() const {
   return all;
 }
 
+const NodeCard* Roster::card_of(NodeId node) const {
+  const auto row = std::ranges::find_if(rows, stands_for(node));
+  return row == rows.end() ? nullptr : &row->card;
+}
+
+std::vector<NodeId> Roster::with_role(bool Traits::*role) const {
+  std::vector<NodeId> all;
+  for (const auto& row : rows)
+    if (row.standing == Standing::enrolled && row.card.traits.*role) all.push_back(row.card.replica.node);
+  return all;
+}
+
+std::uint16_t Roster::version() const {
+  std::uint16_t least = 0;
+  for (const auto& row : rows)
+    if (row.standing == Standing::enrolled && (least == 0 || row.card.traits.version < least))
+      least = row.card.traits.version;
+  return least;
+}
+
 bool Roster::has_room_for(NodeId node) const {
-  return std::any_of(rows.begin(), rows.end(), stands_for(node)) || enrolled().size() < max_nodes;
+  return card_of(node) || enrolled().size() < max_nodes;
 }
 
 bool Roster::is_news(const NodeCard& card) const {
   const auto* row = find(card.replica);
   if (!row) return has_room_for(card.replica.node);
-  return row->standing == Standing::enrolled && card.mark.start > row->card.mark.start;
+  // A leader of an older version enrols a card without what it does not know of it.
+  const bool has_other_traits = card.mark.start == row->card.mark.start && card.traits != row->card.traits;
+  return row->standing == Standing::enrolled && (card.mark.start > row->card.mark.start || has_other_traits);
 }
 
 void Roster::enrol(const NodeCard& card) {

@@ -44,8 +44,14 @@ struct Roster {
   const RosterRow* find(ReplicaId replica) const;
   bool is_enrolled(ReplicaId replica) const;
   std::vector<ReplicaId> enrolled() const;
+  /// Null unless a replica of it is enrolled.
+  const NodeCard* card_of(NodeId node) const;
+  /// Enrolled nodes with that role, in the order of their coming.
+  std::vector<NodeId> with_role(bool Traits::*role) const;
+  /// The newest that all enrolled nodes speak: nothing newer is said or stored. 0 without any.
+  std::uint16_t version() const;
   bool has_room_for(NodeId node) const;
-  /// Whether enrolling would change anything: a new node, a new replica of a node, or a later start.
+  /// Whether enrolling would change anything: a new node, a new replica of a node, a later start, or other traits.
   bool is_news(const NodeCard& card) const;
 
   void enrol(const NodeCard& card);

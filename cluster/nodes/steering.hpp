@@ -21,8 +21,9 @@ struct MemberStep {
   ReplicaId replica;
 };
 
-/// The steps that are right now, the most urgent first. The leader takes the first that Raft does not refuse.
-std::vector<MemberStep> steps_towards(const Roster& roster, const raft::Membership& members,
+/// The steps that are right now, the most urgent first. The leader takes the first that Raft does not refuse. All that
+/// are enrolled become members, and `voters` of those that may vote become voters.
+std::vector<MemberStep> steps_towards(const Roster& roster, std::size_t voters, const raft::Membership& members,
                                       const std::function<bool(ReplicaId)>& is_alive);
 
 }  // namespace braid::cluster

@@ -188,6 +188,7 @@ void CatalogReplica::recovered(Recovered found) {
   }
   sentence_.clear();
   context_.own = found.votes.identity;
+  context_.own.traits = context_.options.traits;
   if (context_.sightings.empty()) context_.sightings = found.votes.sightings;  // else they are newer
   presence_ = std::make_unique<Presence>(loop_, context_, found, [this] { wake(); });
   presence_->tick();

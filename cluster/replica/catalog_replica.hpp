@@ -22,9 +22,15 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void read(Requests::Done done);
   /// The catalog as of the last update that was published before `done`. If that cannot be had now, `done` is dropped.
   void load_published(std::function<void(CatalogContents)> done);
-  /// For the shards, over this replica's connections. Dropped when that node is not reached, or has too much to take.
-  void send(NodeId to, Parcel parcel) {
-    if (presence_) presence_->send(to, std::move(parcel));
+  /// Over this replica's connections. Dropped when that node is not reached; a parcel also when it has too much to
+  /// take.
+  void send(NodeId to, Cargo cargo) {
+    if (presence_) presence_->send(to, std::move(cargo));
+  }
+  /// Before it is closed, so that nobody has to miss a leader first. True while it is passing the lead on.
+  bool make_way() {
+    wake();
+    return presence_ && presence_->make_way();
   }
   /// Lets go of all that belongs to the loop, at once.
   void halt();

@@ -9,6 +9,7 @@
 #include "cluster/nodes/roster.hpp"
 #include "cluster/raft/membership.hpp"
 #include "cluster/replica/spreading.hpp"
+#include "cluster/wire/bundle.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "config/topic_settings.hpp"
 #include "persistence/catalog/state.hpp"
@@ -18,6 +19,9 @@ namespace braid::cluster {
 
 /// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
 inline constexpr std::uint32_t default_shards = 256;
+
+/// What travels on the replica's connections and is not its own: the shards', and the relays'.
+using Cargo = std::variant<Parcel, Bundle>;
 
 enum class Phase {
   starting,  ///< reads its files; also after its disk has failed
@@ -38,7 +42,7 @@ struct ReplicaStatus {
   Roster roster{};
   CatalogState catalog{};  ///< as the directories have it
   PeerIndexes peers{};
-  std::optional<NodeId> founder{};  ///< who wrote the charter
+  std::optional<NodeId> founder{};  ///< of the shards: who wrote the charter, if it may keep them
 };
 
 struct ReplicaOptions {
@@ -53,13 +57,14 @@ struct ReplicaOptions {
   std::string cluster_id{};               ///< empty: any, and a random one for a cluster that it forms
   std::uint32_t shards = default_shards;  ///< of a cluster that it forms
   TopicDefaults defaults{};
+  Traits traits{};
 
   /// In place of the loop's: one whose streams stand in front of the loop's (TLS). Whoever gets through is believed.
   Network* network = nullptr;
   /// Called on the replica's loop at each tick, and when the catalog or the leader has changed.
   std::function<void(const ReplicaStatus&)> watch{};
-  /// Likewise, with what another node's shards have sent to this node's.
-  std::function<void(NodeId, Parcel)> receive{};
+  /// Likewise, with what another node has sent.
+  std::function<void(NodeId, Cargo)> receive = [](NodeId, const Cargo&) {};
 
   std::int64_t request_timeout_ms = 10'000;
   std::size_t compact_after_bytes = 8 << 20;  ///< of entries applied since the log's base

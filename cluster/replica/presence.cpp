@@ -110,6 +110,7 @@ std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
     end({.sentence = fmt::format("{} is joining cluster \"{}\"", own_.address, peer.charter->cluster_id),
          .charter = peer.charter});
   if (ending_) return Refusal{ending_->is_good_news() ? "" : ending_->sentence};
+  if (auto refusal = refusal_of_version(host_.roster(), peer.card)) return refusal;
   // Only a leader's roster is sure to be new.
   if (leader() == own_.replica && !committed_members().is_member(peer.card.replica) &&
       !host_.roster().has_room_for(peer.card.replica.node))
@@ -131,18 +132,19 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
     return;
   }
-  if (auto* parcel = std::get_if<Parcel>(&frame.body)) {
-    if (context_.options.receive) context_.options.receive(peer.replica.node, std::move(*parcel));
-    return;
-  }
+  if (auto* parcel = std::get_if<Parcel>(&frame.body))
+    return context_.options.receive(peer.replica.node, std::move(*parcel));
+  if (auto* bundle = std::get_if<Bundle>(&frame.body))
+    return context_.options.receive(peer.replica.node, std::move(*bundle));
   host_.hear(peer.replica, std::move(frame.body));
   wake_();
 }
 
-void Presence::send(NodeId to, Parcel parcel) {
+void Presence::send(NodeId to, Cargo cargo) {
   if (ending_) return;
   for (const Hello* peer : mesh_.reached_peers())
-    if (peer->card.replica.node == to) return void(mesh_.send(peer->card.replica, std::move(parcel)));
+    if (peer->card.replica.node == to)
+      return std::visit([&](auto& body) { mesh_.send(peer->card.replica, std::move(body)); }, cargo);
 }
 
 void Presence::note_sighting(Sighting seen) {
@@ -164,7 +166,11 @@ ReplicaStatus Presence::status() const {
   ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
                        host_.replica().term(), leader(), committed_members(), host_.roster()};
   status.peers = peers();
-  if (own_.charter) status.founder = own_.charter->founders.front().replica.node;
+  if (own_.charter) {
+    const NodeCard& author = own_.charter->founders.front();
+    const auto journals = host_.roster().with_role(&Traits::is_journal);
+    status.founder = author.traits.is_journal || journals.empty() ? author.replica.node : journals.front();
+  }
   if (!own_.charter || lacks_witness()) {
     status.phase = own_.charter ? Phase::joining : Phase::forming;
     status.sentence = awaited_;

@@ -28,7 +28,8 @@ class Presence final : Mesh::Handler {
 
   void tick();
   void end_turn();
-  void send(NodeId to, Parcel parcel);
+  void send(NodeId to, Cargo cargo);
+  bool make_way() { return !ending_ && host_.make_way(); }
   /// From now on nothing is heard, said or written. The first reason counts.
   void end(Ending ending);
   const std::optional<Ending>& ending() const { return ending_; }

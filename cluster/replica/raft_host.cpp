@@ -116,13 +116,28 @@ void RaftHost::append_proposals(const std::vector<Proposal>& proposals) {
 
 void RaftHost::enrol_peers() {
   if (replica_.log().applied().last.index < last_enrolment_) return;
+  const auto propose = [&](const NodeCard& card) {
+    if (const auto at = replica_.propose(replica_.term(), encode_proposal({{}, {}, card}))) last_enrolment_ = at->index;
+  };
   const auto enrol = [&](const NodeCard& card) {
     if (!roster().is_news(card)) return;
-    if (const auto at = replica_.propose(replica_.term(), encode_proposal({{}, {}, card}))) last_enrolment_ = at->index;
+    // A node that was upgraded may have stored the cards without what it did not know of them.
+    if (const auto* before = roster().find(card.replica); before && before->card.traits.version < card.traits.version)
+      for (const auto each : roster().enrolled()) propose(roster().find(each)->card);
+    propose(card);
   };
   enrol(context_.own.card());
   for (const auto* peer : mesh_.reached_peers())
     if (peer->charter) enrol(peer->card);
+}
+
+bool RaftHost::make_way() {
+  if (!replica_.leadership()) return false;
+  return std::ranges::any_of(replica_.log().members().voters, [&](ReplicaId id) {
+    if (!mesh_.reaches(id)) return false;
+    const auto begun = replica_.transfer_leadership(id);
+    return begun || begun.error() == raft::Refusal::handing_over;
+  });
 }
 
 void RaftHost::steer_members() {
@@ -130,7 +145,8 @@ void RaftHost::steer_members() {
     if (id == context_.own.replica) return true;
     return mesh_.reaches(id) && replica_.leadership()->followers().at(id).is_alive(context_.options.limits);
   };
-  for (const auto& step : steps_towards(roster(), replica_.log().members(), is_alive))
+  const std::size_t voters = voters_among(roster().with_role(&Traits::is_meta).size());
+  for (const auto& step : steps_towards(roster(), voters, replica_.log().members(), is_alive))
     if (replica_.change_members(step.change, step.replica)) return;
 }
 

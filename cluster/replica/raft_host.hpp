@@ -22,6 +22,8 @@ class RaftHost {
   void tick(std::uint64_t chance);
   /// False when a committed entry cannot be read: to skip it would let replicas differ.
   bool end_turn();
+  /// Whether it leads, and is passing that to another voter.
+  bool make_way();
 
  private:
   /// The frame of this node's proposals that is under way. One at a time: that is their flow control.

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "cluster/wire/frames.hpp"
+#include "model/fifo.hpp"
 #include "runtime/stream.hpp"
 
 namespace braid::cluster {
@@ -43,12 +44,18 @@ class Link final : StreamHandler {
   /// False if it was dropped, because the peer has too much to take yet.
   bool send(const Frame& frame);
   /// What can wait is sent only while there is room; `on_room` says when there is again.
-  bool has_room() const;
+  bool has_room();
   void count_tick();
   /// What was sent still goes out.
   void close();
 
  private:
+  struct Written {
+    std::uint64_t end;  ///< among all that was written
+    std::size_t bytes;
+  };
+
+  std::size_t own_unsent_bytes();
   void on_read(ReceiveBuffer& received) override;
   void on_drained() override { owner_.on_room(); }
   void on_closed(CloseReason reason) override;
@@ -60,6 +67,9 @@ class Link final : StreamHandler {
   Channel channel_;
   const bool was_dialled_;
   std::optional<Hello> peer_;
+  Fifo<Written> bundles_;  ///< that are unsent, and their sum
+  std::size_t bundle_bytes_ = 0;
+  std::uint64_t written_bytes_ = 0;
   std::uint32_t silent_ticks_ = 0;
   bool is_open_ = true, has_versions_ = false, is_up_ = false;
 };

@@ -106,8 +106,9 @@ IoResult<LogContent> ReplicaFiles::found_log() {
   Base base{{{founding_term, RaftIndex{catalog_.state().applied_index}}, {}}, {}, std::move(*image)};
   for (const auto& card : charter.founders) base.roster.enrol(card);
   auto& members = base.snapshot.members;
-  for (const auto id : base.roster.enrolled())
-    (members.voters.size() < voters_among(charter.founders.size()) ? members.voters : members.learners).push_back(id);
+  const std::size_t voters = voters_among(base.roster.with_role(&Traits::is_meta).size());
+  for (const NodeCard& card : charter.founders)
+    (card.traits.is_meta && members.voters.size() < voters ? members.voters : members.learners).push_back(card.replica);
   return LogContent{std::move(base), {}, 1};
 }
 

@@ -74,7 +74,12 @@ class Unpacker {
   Ticket unpack(const wire::Ticket& it) { return {it.start(), it.number()}; }
   Mark unpack(const wire::Mark& it) { return {it.start(), it.nonce(), it.writes()}; }
   Sighting unpack(const wire::Sighting& it) { return {unpack(it.replica()), unpack(it.mark())}; }
-  NodeCard unpack(const wire::Card& it) { return {needed(it.replica()), text(it.address()), needed(it.mark())}; }
+  Traits unpack(const wire::NodeTraits& it) {
+    return {it.is_broker(), it.is_journal(), it.is_meta(), text(it.rack()), it.version()};
+  }
+  NodeCard unpack(const wire::Card& it) {
+    return {needed(it.replica()), text(it.address()), needed(it.mark()), maybe(it.traits()).value_or(Traits{})};
+  }
   Charter unpack(const wire::Charter& it) {
     require(it.founders() && it.founders()->size() > 0);
     return {text(it.cluster_id()), it.nonce(), it.shards(), list(it.founders(), max_seeds)};
@@ -171,7 +176,22 @@ class Unpacker {
     spend(sizeof(flatbuffers::uoffset_t));
     return {ShardId(it.shard()), it.from(), it.to(), body_of(it)};
   }
+  Address unpack(const wire::Address& it) { return {text(it.ip()), it.port()}; }
+  /// A certificate's names are as long as its authority likes, and one client must not end a link.
+  TlsFacts unpack(const wire::TlsFacts& it) { return {text(it.server_name(), SIZE_MAX), text(it.user(), SIZE_MAX)}; }
+  Origin unpack(const wire::Origin& it) {
+    return {text(it.listener()), needed(it.peer()), needed(it.local()), maybe(it.tls())};
+  }
+  StrandStep unpack(const wire::StrandStep& it) {
+    spend(sizeof(flatbuffers::uoffset_t));
+    StrandStep step{it.strand(), maybe(it.opens()), {}, it.credit_bytes(), up_to(StrandStep::End::aborted, it.end())};
+    if (Bytes data = bytes(it.data()); !data.empty()) step.data.push_back(std::move(data));
+    return step;
+  }
   FrameBody body_of(const wire::Frame& frame) {
+    if (const auto* it = frame.body_as_Bundle())
+      return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(),     it->number(),
+                    it->heard(), it->is_over(), list(it->steps(), SIZE_MAX)};
     if (const auto* it = frame.body_as_Parcel()) return Parcel{it->generation(), list(it->messages(), SIZE_MAX)};
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse()) return Pulse{text(it->leader()), it->in_force()};
@@ -223,7 +243,7 @@ std::optional<VoteRecord> decode_vote_record(const Bytes& sealed) {
 std::string versions_problem(const Bytes& first_bytes) {
   ByteReader in(first_bytes);
   if (in.take_view(4) != "BRDN") return "it does not speak the protocol of Braid's nodes";
-  const Versions ours, theirs{in.u16(), in.u16()};
+  const Versions ours = own_versions(), theirs{in.u16(), in.u16()};
   if (std::max(ours.oldest, theirs.oldest) <= std::min(ours.newest, theirs.newest)) return {};
   const auto range = [](Versions it) { return std::to_string(it.oldest) + " to " + std::to_string(it.newest); };
   return "it speaks versions " + range(theirs) + " of the protocol between nodes, and this node " + range(ours);

@@ -104,8 +104,21 @@ class Packer {
   Offset<flatbuffers::Vector<std::uint8_t>> pack(const Bytes& bytes) {
     return bytes.empty() ? 0 : out_.CreateVector(bytes.data(), bytes.size());
   }
+  Offset<flatbuffers::Vector<std::uint8_t>> pack(const std::vector<Bytes>& chunks) {
+    std::size_t size = 0;
+    for (const Bytes& chunk : chunks) size += chunk.size();
+    if (size == 0) return 0;
+    std::uint8_t* at = nullptr;
+    const auto whole = out_.CreateUninitializedVector(size, &at);
+    for (const Bytes& chunk : chunks) at = std::copy_n(chunk.data(), chunk.size(), at);
+    return whole;
+  }
+  Offset<wire::NodeTraits> pack(const Traits& it) {
+    return wire::CreateNodeTraits(out_, it.is_broker, it.is_journal, it.is_meta, pack(it.rack), it.version);
+  }
   Offset<wire::Card> pack(const NodeCard& it) {
-    return wire::CreateCard(out_, address_of(flat(it.replica)), pack(it.address), address_of(flat(it.mark)));
+    return wire::CreateCard(out_, address_of(flat(it.replica)), pack(it.address), address_of(flat(it.mark)),
+                            pack(it.traits));
   }
   Offset<wire::Charter> pack(const std::optional<Charter>& it) {
     return it ? wire::CreateCharter(out_, pack(it->cluster_id), it->nonce, it->shards, tables(it->founders)) : 0;
@@ -173,6 +186,19 @@ class Packer {
     return std::visit([&](const auto& body) { return with(pack(body)); }, it.body);
   }
   Offset<wire::Parcel> pack(const Parcel& it) { return wire::CreateParcel(out_, it.generation, tables(it.messages)); }
+  Offset<wire::Address> pack(const Address& it) { return wire::CreateAddress(out_, pack(it.ip), it.port); }
+  Offset<wire::Origin> pack(const Origin& it) {
+    return wire::CreateOrigin(out_, pack(it.listener), pack(it.peer), pack(it.local),
+                              it.tls ? wire::CreateTlsFacts(out_, pack(it.tls->server_name), pack(it.tls->user)) : 0);
+  }
+  Offset<wire::StrandStep> pack(const StrandStep& it) {
+    return wire::CreateStrandStep(out_, it.strand, it.opens ? pack(*it.opens) : 0, pack(it.data), it.credit_bytes,
+                                  static_cast<std::uint8_t>(it.end));
+  }
+  Offset<wire::Bundle> pack(const Bundle& it) {
+    return wire::CreateBundle(out_, it.trunk, it.loop, it.is_from_entrance, it.number, it.heard, it.is_over,
+                              tables(it.steps));
+  }
   Offset<wire::Frame> pack(const Frame& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {
       return wire::CreateFrame(out_, it.writes, wire::BodyTraits<Table>::enum_value, body.Union());

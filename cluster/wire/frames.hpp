@@ -5,6 +5,7 @@
 #pragma once
 
 #include "cluster/nodes/roster.hpp"
+#include "cluster/wire/bundle.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "cluster/wire/sealed.hpp"
 
@@ -49,7 +50,7 @@ struct SnapshotPiece {
 };
 
 /// A `RaftFrame` by itself is between the catalog's replicas that greeted each other.
-using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece, Parcel>;
+using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece, Parcel, Bundle>;
 struct Frame {
   std::uint64_t writes = 0;  ///< of the sender's mark: whatever the frame promises is among them
   FrameBody body;
@@ -58,11 +59,8 @@ struct Frame {
 Bytes encode_frame(const Frame& frame);
 std::optional<Frame> decode_frame(const Bytes& sealed);
 
-struct Versions {
-  std::uint16_t oldest = 2, newest = 2;  ///< 1 knew no parcels
-};
 inline constexpr std::size_t versions_bytes = 8;
-Bytes encode_versions(Versions versions = {});
+Bytes encode_versions(Versions versions = own_versions());
 /// Why there is no talking to a peer that begins so; empty if there is.
 std::string versions_problem(const Bytes& first_bytes);
 

@@ -16,7 +16,7 @@ namespace {
 
 std::map<std::string, Bytes> wire_samples() {
   const ReplicaId one{NodeId{1}, 11}, two{NodeId{2}, 22};
-  const NodeCard card{one, "n1:7000", {3, 4, 5}};
+  const NodeCard card{one, "n1:7000", {3, 4, 5}, {true, false, true, "rack", 3}};
   const Charter charter{"ours", 6, 256, {card}};
   const raft::Position at{Term{7}, RaftIndex{8}};
   const raft::Membership members{{one}, {two}};
@@ -50,6 +50,8 @@ std::map<std::string, Bytes> wire_samples() {
                                        CopyPiece{range, Offset{24}, Offset{25}, {{Offset{26}, body}}}, CopyEnded{}})
     parcel.messages.push_back({ShardId{27}, 28, 29, each});
   bodies.push_back(parcel);
+  const Origin origin{"mqtt", {"10.0.0.1", 36}, {"10.0.0.2", 37}, TlsFacts{"host", "user"}};
+  bodies.push_back(Bundle{38, 39, true, 40, 41, true, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},
