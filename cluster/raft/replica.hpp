@@ -40,6 +40,8 @@ class Replica {
   ReadTicket request_read() { return own_reads_.draw_ticket(); }
   /// As if the election timeout had run out.
   void campaign();
+  /// A leader ends its term, and names the follower that has most.
+  void resign();
   /// Stands at once, and is heard though the others have a leader: for one that the host knows to be wanted.
   void take_over();
   /// For the only voter of a group that has just been founded on what it wrote alone: it goes on in its term.
@@ -64,7 +66,6 @@ class Replica {
   void send_to(ReplicaId to, Payload payload);
   void enter_term(Vote vote);
   void become_follower();
-  void resign();
   void hand_out_committed();
 
   // election.cpp

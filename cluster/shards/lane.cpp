@@ -34,6 +34,7 @@ void LaneStatus::add(const LaneStatus& other) {
   leads_all &= other.leads_all;
   std::erase_if(voters, [&](NodeId node) { return !other.voters.contains(node); });
   std::erase_if(in_sync, [&](NodeId node) { return !other.in_sync.contains(node); });
+  members.insert(other.members.begin(), other.members.end());
   without_copy += other.without_copy;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
   has_disk_failed |= other.has_disk_failed;
@@ -83,14 +84,13 @@ void Lane::read_suspects() {
 }
 
 LaneFigures Lane::figures() const {
-  LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes};
+  LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
   for (const auto& replica : replicas_) {
     const LaneStatus shard = replica->status();
     ++(shard.leads_all || !is_replicated() ? figures.led
        : shard.without_copy                ? figures.without_copy
                                            : figures.followed);
-    figures.under_replicated +=
-        shard.leads_all && order_->keepers.size() >= copies_of_a_shard && shard.in_sync.size() < copies_of_a_shard;
+    figures.under_replicated += shard.leads_all && shard.in_sync.size() < voters_among_keepers(order_->keepers.size());
   }
   return figures;
 }
@@ -246,6 +246,16 @@ void Lane::tick() {
   for (const auto& replica : replicas_) replica->tick();
   repair();
   status_changed();
+}
+
+void Lane::count_copied(std::size_t bytes) {
+  copied_bytes_ += bytes;
+  // Copies go on at ticks, so the time since the last one counts; more is not saved up.
+  const std::int64_t earliest_us = loop_.now_us() - 1000 * lane_tick_ms;
+  const auto cost_us = static_cast<std::int64_t>(1'000'000 * bytes / order_->copy_bytes_per_second);
+  auto& paid_us = *options_.copies_paid_until_us;
+  for (auto before = paid_us.load(); !paid_us.compare_exchange_weak(before, std::max(before, earliest_us) + cost_us);) {
+  }
 }
 
 void Lane::repair() {

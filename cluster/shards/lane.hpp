@@ -5,6 +5,7 @@
 // loop.
 #pragma once
 
+#include <atomic>
 #include <deque>
 
 #include "cluster/shards/replica.hpp"
@@ -17,6 +18,9 @@ struct LaneOptions {
   std::function<void(LaneStatus)> report;    ///< when it has changed
   /// Of a node that has been alone: residents are at work, and until its first order each shard is a quorum of one.
   bool serves = false;
+  /// One for all lanes of a node: when what they have copied will be within its budget.
+  std::shared_ptr<std::atomic<std::int64_t>> copies_paid_until_us =
+      std::make_shared<std::atomic<std::int64_t>>(INT64_MIN);
   std::size_t history_bytes = 32 << 20;
   /// Not committed, or one batch; past it residents are refused. Sessions hold their clients back long before.
   std::size_t tail_bytes = 256 << 20;
@@ -64,6 +68,8 @@ class Lane {
   bool serves() const { return serves_; }
   bool is_wanted_as_leader() const { return order_->leader == order_->own.node && ending_.empty(); }
   bool is_disk_behind() const { return unsynced_bytes_ > options_.tail_bytes / 4; }
+  bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
+  void count_copied(std::size_t bytes);
   Errc refusal_of(const Bytes& batch) const;
   void wake(ShardReplica& replica);
   void send(NodeId to, ShardMessage message);
@@ -79,7 +85,7 @@ class Lane {
   void offers_changed();
   void status_changed();
   std::size_t tail_bytes = 0;
-  std::uint64_t terms_won = 0, copied_bytes = 0;
+  std::uint64_t terms_won = 0;
 
  private:
   struct Remembered {
@@ -132,6 +138,7 @@ class Lane {
   std::size_t history_bytes_ = 0;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0;
+  std::uint64_t copied_bytes_ = 0;
 };
 
 }  // namespace braid::cluster

@@ -11,8 +11,10 @@
 
 namespace braid::cluster {
 
-/// So many nodes have each shard, if there are.
-inline constexpr std::size_t copies_of_a_shard = 3;
+/// Of two only one votes, since both would have to be up. Else all do, the fourth too while a replica moves.
+constexpr std::size_t voters_among_keepers(std::size_t keepers) {
+  return keepers >= 3 ? keepers : 1;
+}
 
 struct LaneOrder {
   /// What a journal has of other values of these two is nobody's word: its replicas begin anew.
@@ -23,6 +25,7 @@ struct LaneOrder {
   bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
   std::set<NodeId> keepers{};      ///< who is to have them; none: as it is
   std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
+  std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
 
   friend bool operator==(const LaneOrder&, const LaneOrder&) = default;
 };
@@ -33,6 +36,7 @@ struct LaneStatus {
   bool leads_all = false;
   /// While it leads all: who votes in every shard; and who of these answers, and needs no copy.
   std::set<NodeId> voters{}, in_sync{};
+  std::set<NodeId> members{};    ///< and who is a member of any
   std::size_t without_copy = 0;  ///< shards that have no whole replica here
   std::vector<DamagedRange> damaged{};
   bool has_disk_failed = false;

@@ -155,7 +155,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
       raft_->role() != raft::Role::candidate)
     raft_->campaign();
   if (raft_->leadership() && !raft_->log().members().learners.empty())
-    is_steering_due_ |= lane_.order().keepers.size() >= copies_of_a_shard;
+    is_steering_due_ |= voters_among_keepers(lane_.order().keepers.size()) > 1;
 }
 
 void ShardReplica::tick() {

@@ -152,6 +152,7 @@ class ShardReplica final : public Quorum {
   std::unique_ptr<ShardCopy> copy_;
   raft::ReplicaId source_;
   std::uint32_t stalled_ticks_ = 0;
+  bool is_copy_held_back_ = false;  ///< by the lane's disk or budget
 };
 
 }  // namespace braid::cluster

@@ -28,7 +28,7 @@ void ShardReplica::hear_offer(raft::ReplicaId from, const CopyOffer& offer) {
     source_ = from;
     stalled_ticks_ = 0;
     copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
-      lane_.copied_bytes += batch.batch.size();
+      lane_.count_copied(batch.batch.size());
       write_batch({}, std::move(batch));
     });
     go_on_copying();
@@ -72,7 +72,9 @@ void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()>
 void ShardReplica::go_on_copying() {
   const auto wanted = copy_->wanted();
   if (!wanted) return end_copy(true);
-  if (!lane_.is_disk_behind()) send(source_, CopyFetch{*wanted});
+  is_copy_held_back_ = !lane_.may_copy();
+  // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
+  send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});
 }
 
 void ShardReplica::end_copy(bool is_whole) {
@@ -94,7 +96,7 @@ void ShardReplica::end_copy(bool is_whole) {
 }
 
 void ShardReplica::tick_copying() {
-  if (copy_ && ++stalled_ticks_ % fetch_again_ticks == 0) go_on_copying();
+  if (copy_ && (is_copy_held_back_ || ++stalled_ticks_ % fetch_again_ticks == 0)) go_on_copying();
   if (raft_ && raft_->leader() && (!copy_ || stalled_ticks_ >= ask_anew_ticks || raft_->leader() != source_))
     send(*raft_->leader(), CopyWanted{});
 }

@@ -11,7 +11,7 @@ namespace braid::cluster {
 namespace {
 
 /// A second, and two.
-constexpr raft::Limits answers_soon{.election_ticks = 4};
+constexpr raft::Limits answers_soon{.election_ticks = 4}, answers_at_all{.election_ticks = 8};
 constexpr std::uint32_t offer_ticks = 8;
 /// A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
@@ -22,9 +22,15 @@ void ShardReplica::lead() {
   if (!std::exchange(is_steering_due_, false) || !leads()) return;
   if (!lane_.order().keepers.empty()) steer_members();
   if (lane_.is_wanted_as_leader()) return;
-  for (const auto& [follower, progress] : raft_->leadership()->followers())
-    if (follower.node == lane_.order().leader && progress.is_alive(answers_soon) && !offers_.contains(follower))
-      (void)raft_->transfer_leadership(follower);
+  bool is_cut_off = false;
+  for (const auto& [follower, progress] : raft_->leadership()->followers()) {
+    if (follower.node != lane_.order().leader) continue;
+    if (progress.is_alive(answers_soon) && !offers_.contains(follower))
+      return void(raft_->transfer_leadership(follower));
+    is_cut_off = !progress.is_alive(answers_at_all);
+  }
+  // A third that reaches both would stand by this leader for ever.
+  if (is_cut_off) raft_->resign();
 }
 
 void ShardReplica::steer_members() {
@@ -42,7 +48,8 @@ void ShardReplica::steer_members() {
     return member == id() || (known.at(member.node) == member.incarnation &&
                               raft_->leadership()->followers().at(member).is_alive(answers_soon));
   };
-  for (const MemberStep& step : steps_towards(wanted, members, is_alive))
+  const std::size_t voters = voters_among_keepers(lane_.order().keepers.size());
+  for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive))
     if (step.replica != id() && raft_->change_members(step.change, step.replica)) return;
 }
 
@@ -61,6 +68,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   const auto* fetch = std::get_if<CopyFetch>(&body);
   if (!fetch) return end_offer(from);
   offer->second.silent_ticks = 0;
+  if (fetch->wanted.start == fetch->wanted.end) return;
   read_piece(journal_, fetch->wanted, [this, from](CopyPiece piece) {
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
@@ -126,6 +134,7 @@ LaneStatus ShardReplica::status() const {
   status.without_copy = mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
   if (!status.leads_all) return status;
   const auto& followers = raft_->leadership()->followers();
+  for (const auto member : mark_.members.everybody()) status.members.insert(member.node);
   for (const auto voter : mark_.members.voters) {
     status.voters.insert(voter.node);
     if (incarnations_.contains(voter.node) && incarnations_.at(voter.node) != voter.incarnation) continue;

@@ -54,6 +54,8 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
   if (request.base_offset != journal_.state(request.partition).end || delta < 0 || delta >= INT32_MAX)
     return Errc::offset_out_of_range;
   if (const Errc refused = lane_.refusal_of(request.batch); refused != Errc::none) return refused;
+  // Not as an unknown outcome: the partition would note a batch of its producer that is in no log.
+  if (!raft_->leadership()) return lane_.term_ended(shard()), Errc::not_leader;
   append_batch({{{request.partition, request.base_offset}},
                 std::move(request.batch),
                 static_cast<std::int32_t>(delta),
