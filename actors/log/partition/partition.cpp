@@ -4,7 +4,9 @@
 #include <cassert>
 
 #include "actors/core/inflation.hpp"
+#include "actors/core/spans.hpp"
 #include "actors/log/partition/batch_check.hpp"
+#include "cluster/shards/lane.hpp"
 #include "runtime/turn_time.hpp"
 
 namespace braid {
@@ -80,6 +82,12 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   const LogState log = log_.state(placement_.id);
   Appended refused;
   refused.log_start = std::min(log.log_start, high_watermark_);
+  // Before any verdict: told of a gap behind a batch that was refused, librdkafka begins a new epoch in all partitions,
+  // and sends again what had an unknown outcome there.
+  if (services_.is_replicated() && !services_.lane->serves()) {
+    refused.error = Errc::not_leader;
+    return refused;
+  }
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
       check_batch(request, {.topic = topic_->settings,
@@ -239,6 +247,14 @@ void Partition::publish(Pending& pending, const Appended& answer) {
   metrics.records_appended += static_cast<std::uint64_t>(pending.last_offset.value - pending.base_offset.value + 1);
   metrics.bytes_appended += pending.published.batch.size();
   metrics.append.add_us(turn_began_us - pending.arrived_us);
+  if (services_.spans) [[unlikely]] {
+    const auto& all = topic_->partitions;
+    const auto own =
+        std::partition_point(all.begin(), all.end(), [this](const auto& each) { return each.id < placement_.id; });
+    services_.spans->note_batches(SpanRecorder::Step::append, topic_->name,
+                                  static_cast<std::int32_t>(own - all.begin()), pending.published.batch, 0,
+                                  pending.arrived_us);
+  }
   if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
