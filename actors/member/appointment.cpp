@@ -7,28 +7,61 @@ namespace {
 using cluster::DataNode;
 using cluster::ReplicaId;
 
-std::optional<ReplicaId> find_enrolled(const cluster::Roster& roster, NodeId node) {
-  for (const ReplicaId each : roster.enrolled())
-    if (each.node == node) return each;
-  return std::nullopt;
+bool is_in_reach(const Situation& now, NodeId node) {
+  return node == now.catalog.replica.node || now.catalog.peers.contains(node);
+}
+
+bool is_welcome_to_lead(const Situation& now, NodeId node) {
+  const cluster::NodeCard* card = now.catalog.roster.card_of(node);
+  return card && card->traits.is_journal && !now.wishes.drained.contains(node) &&
+         (now.wishes.replicas.empty() || std::ranges::count(now.wishes.replicas, node) > 0);
+}
+
+/// Its place among the wished replicas, or one behind them.
+std::ptrdiff_t rank_in_wish(const Situation& now, NodeId node) {
+  return std::ranges::find(now.wishes.replicas, node) - now.wishes.replicas.begin();
 }
 
 /// One of these that is in reach and not the data node. The catalog's leader takes itself last: when a node dies that
 /// leads both, an election has to come first.
-std::optional<ReplicaId> find_successor(const Situation& now, const std::set<NodeId>& nodes) {
-  const ReplicaId own = now.catalog.replica;
+std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges::range auto& nodes) {
+  std::vector<ReplicaId> able;
   for (const NodeId node : nodes)
-    if (node != now.noted.replica.node && now.catalog.peers.contains(node))
-      if (const auto found = find_enrolled(now.catalog.roster, node)) return found;
-  if (nodes.contains(own.node) && own.node != now.noted.replica.node) return own;
-  return std::nullopt;
+    if (const auto* card = now.catalog.roster.card_of(node);
+        card && node != now.noted.replica.node && is_in_reach(now, node))
+      able.push_back(card->replica);
+  if (able.empty()) return std::nullopt;
+  return std::ranges::min(able, {}, [&](ReplicaId it) {
+    return std::tuple(!is_welcome_to_lead(now, it.node), rank_in_wish(now, it.node),
+                      it.node == now.catalog.replica.node);
+  });
 }
 
-DataNode passed_to(ReplicaId successor, DataNode noted) {
-  noted.in_sync.erase(noted.replica.node);
-  noted.replica = successor;
-  noted.is_heir = false;
-  return noted;
+/// The most welcome first.
+std::vector<NodeId> final_keepers(const Situation& now) {
+  const cluster::Roster& roster = now.catalog.roster;
+  const DataNode& noted = now.noted;
+  std::vector<NodeId> nodes = roster.with_role(&cluster::Traits::is_journal), chosen{noted.replica.node};
+  std::ranges::sort(nodes, {}, [&](NodeId it) {
+    return std::tuple(now.wishes.drained.contains(it), rank_in_wish(now, it), !noted.copies.contains(it),
+                      !is_in_reach(now, it), !noted.keeps_any(it),
+                      !now.catalog.members.is_voter(roster.card_of(it)->replica), it);
+  });
+  const auto rack_of = [&](NodeId node) { return roster.card_of(node) ? roster.card_of(node)->traits.rack : ""; };
+  const auto take_if = [&](const auto& is_fit) {
+    for (const NodeId node : nodes)
+      if (chosen.size() < now.replicas && std::ranges::count(chosen, node) == 0 && is_fit(node)) chosen.push_back(node);
+  };
+  take_if([&](NodeId node) { return !now.wishes.replicas.empty() && is_welcome_to_lead(now, node); });
+  take_if([&](NodeId node) {
+    return !now.wishes.drained.contains(node) && (noted.copies.contains(node) || is_in_reach(now, node)) &&
+           std::ranges::count(chosen, rack_of(node), rack_of) == 0;
+  });
+  take_if([](NodeId) { return true; });
+  // Nor does a node that has given up the role leave fewer than can lose one.
+  for (const NodeId node : noted.copies)
+    if (chosen.size() < 3 && roster.card_of(node) && std::ranges::count(chosen, node) == 0) chosen.push_back(node);
+  return chosen;
 }
 
 DataNode as_data_node(const Situation& now) {
@@ -41,10 +74,14 @@ DataNode as_data_node(const Situation& now) {
   if (now.lanes && now.lanes->leads_all) {
     next.copies = now.lanes->voters;
     next.in_sync = now.lanes->in_sync;
+    next.moving = now.lanes->members;
+    std::erase_if(next.moving, [&](NodeId node) { return next.copies.contains(node); });
   }
-  if (now.makes_way || (now.lanes && !now.lanes->damaged.empty()))
-    if (const auto successor = find_successor(now, next.in_sync)) return passed_to(*successor, next);
-  return next;
+  const auto successor = find_successor(now, next.in_sync);
+  if (!successor) return next;
+  const bool is_relieved = !is_welcome_to_lead(now, next.replica.node) && is_welcome_to_lead(now, successor->node);
+  const bool has_damage = now.lanes && !now.lanes->damaged.empty();
+  return now.makes_way || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }
 
 DataNode as_catalog_leader(const Situation& now) {
@@ -56,12 +93,13 @@ DataNode as_catalog_leader(const Situation& now) {
       if (const auto successor = find_successor(now, *nodes)) return passed_to(*successor, noted);
     return noted;
   }
-  if (find_enrolled(now.catalog.roster, noted.replica.node)) return noted;
+  if (now.catalog.roster.card_of(noted.replica.node)) return noted;
   // An operator has given the majority up. What one copy has is better than nothing.
-  const auto heir = find_successor(now, noted.copies);
-  const auto is_left = [&](NodeId node) { return find_enrolled(now.catalog.roster, node).has_value(); };
-  if (!heir && std::ranges::any_of(noted.copies, is_left)) return noted;
-  return {heir.value_or(now.catalog.replica), true, now.chance};
+  const auto is_left = [&](NodeId node) { return now.catalog.roster.card_of(node) != nullptr; };
+  const auto heir = std::ranges::any_of(noted.copies, is_left)
+                        ? find_successor(now, noted.copies)
+                        : find_successor(now, now.catalog.roster.with_role(&cluster::Traits::is_journal));
+  return heir ? DataNode{*heir, true, now.chance} : noted;
 }
 
 }  // namespace
@@ -72,26 +110,35 @@ DataNode next_appointment(const Situation& now) {
   return now.catalog.leader == now.catalog.replica ? as_catalog_leader(now) : now.noted;
 }
 
+DataNode passed_to(ReplicaId successor, DataNode noted) {
+  noted.in_sync.erase(noted.replica.node);
+  noted.replica = successor;
+  noted.is_heir = false;
+  return noted;
+}
+
 bool is_only_voter_broken(const DataNode& noted, const std::optional<cluster::LaneStatus>& lanes) {
   return noted.copies.size() == 1 && lanes && lanes->without_copy > 0;
 }
 
-std::set<NodeId> choose_keepers(const cluster::ReplicaStatus& catalog, const DataNode& noted) {
-  // Nobody gets a copy of shards that may yet be founded once more.
-  if (noted.copies.empty()) return {};
-  std::vector<ReplicaId> nodes = catalog.roster.enrolled();
-  std::ranges::sort(nodes, {}, [&](ReplicaId it) {
-    return std::tuple(it.node != noted.replica.node, !noted.copies.contains(it.node), !catalog.members.is_voter(it),
-                      it.node);
-  });
-  std::set<NodeId> keepers;
-  for (const ReplicaId each : nodes)
-    if (keepers.size() < cluster::copies_of_a_shard) keepers.insert(each.node);
+std::set<NodeId> choose_keepers(const Situation& now) {
+  // Nobody gets a copy of shards that may yet be founded once more, and nobody loses one for a leader that is gone.
+  if (now.noted.copies.empty() || !now.catalog.roster.card_of(now.noted.replica.node)) return {};
+  const std::vector<NodeId> goal = final_keepers(now);
+  std::set<NodeId> keepers = now.noted.copies;
+  std::erase_if(keepers, [&](NodeId node) { return !now.catalog.roster.card_of(node); });
+  if (keepers.size() > goal.size()) {
+    keepers.erase(*std::ranges::find_if(keepers, [&](NodeId node) { return std::ranges::count(goal, node) == 0; }));
+    return keepers;
+  }
+  const std::size_t most = std::max(goal.size(), keepers.size() + 1);
+  for (const NodeId node : goal)
+    if (keepers.size() < most) keepers.insert(node);
   return keepers;
 }
 
 bool has_majority_of_copies(const cluster::Roster& roster, const DataNode& noted, std::optional<NodeId> without) {
-  const auto is_left = [&](NodeId node) { return node != without && find_enrolled(roster, node); };
+  const auto is_left = [&](NodeId node) { return node != without && roster.card_of(node); };
   return 2 * std::ranges::count_if(noted.copies, is_left) > std::ssize(noted.copies);
 }
 

@@ -20,16 +20,22 @@ struct Situation {
   bool misses_data_node = false;               ///< for long enough
   bool makes_way = false;                      ///< it stops, or its disk is bad
   std::uint64_t chance = 0;
+  cluster::Wishes wishes{};
+  std::size_t replicas = 3;
 };
 
 /// What this node would have the catalog say instead; or the same.
 cluster::DataNode next_appointment(const Situation& now);
 
+cluster::DataNode passed_to(cluster::ReplicaId successor, cluster::DataNode noted);
+
 /// Of the data node's own `lanes`: it alone votes, and its journals have lost entries, so that nobody can be elected.
 bool is_only_voter_broken(const cluster::DataNode& noted, const std::optional<cluster::LaneStatus>& lanes);
 
-/// Those that have the shards stay; the catalog's voters come before others.
-std::set<NodeId> choose_keepers(const cluster::ReplicaStatus& catalog, const cluster::DataNode& noted);
+/// Who is to keep the shards next. In the end: the data node, those that were wished, one in each further rack, those
+/// that have them, and drained ones only for want of others. On the way a node is added to all shards before one is
+/// taken from any, so that there are always enough that have all.
+std::set<NodeId> choose_keepers(const Situation& now);
 
 /// Whether the shards can go on as they are among the cluster's nodes, but for that one.
 bool has_majority_of_copies(const cluster::Roster& roster, const cluster::DataNode& noted,

@@ -32,10 +32,10 @@ Bytes create_own_topics(const Settings& settings, std::uint32_t shards, Loop& lo
   return encode(own);
 }
 
-Bytes share_settings(const Settings& own, const SharedSettings& shared) {
+Bytes share_settings(const Settings& own, const SharedSettings& shared, std::uint16_t version) {
   SetClusterSettings command;
   for (const Setting& setting : settings_table())
-    if (setting.is_shared && !shared.contains(setting.name))
+    if (setting.is_shared && setting.since_version <= version && !shared.contains(setting.name))
       command.edits.push_back({std::string(setting.name), shared_setting_text(setting, setting.get(own))});
   return command.edits.empty() ? Bytes() : encode(command);
 }

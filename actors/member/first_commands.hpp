@@ -16,8 +16,9 @@ TopicId random_topic_id(Loop& loop);
 /// which makes each start a new epoch.
 Bytes create_own_topics(const Settings& settings, std::uint32_t shards, Loop& loop);
 
-/// Gives the cluster this node's value of each shared setting that it has none for. Empty if there is none.
-Bytes share_settings(const Settings& own, const SharedSettings& shared);
+/// Gives the cluster this node's value of each shared setting that it has none for, and that its `version` knows.
+/// Empty if there is none.
+Bytes share_settings(const Settings& own, const SharedSettings& shared, std::uint16_t version);
 
 /// A user who is to be an administrator, whatever was there under that name.
 struct Administrator {

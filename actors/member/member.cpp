@@ -7,6 +7,7 @@
 #include "actors/door/follower.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
+#include "actors/member/directions.hpp"
 #include "actors/member/join_token.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
@@ -38,8 +39,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   caf::behavior make_behavior() override {
     options_.place.network = &network_;
     options_.place.watch = [this](const cluster::ReplicaStatus& status) { watch(status); };
-    options_.place.receive = [this](NodeId from, cluster::Parcel parcel) {
-      options_.link->deliver(from, std::move(parcel));
+    options_.place.receive = [this](NodeId from, cluster::Cargo cargo) {
+      std::visit([&](auto& each) { options_.link->deliver(from, std::move(each)); }, cargo);
     };
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
     connect_link();
@@ -84,28 +85,40 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void follow_facts() {
     const auto before = std::exchange(noted_, facts_.data_node());
     brokers_ = facts_.brokers();
+    wishes_ = facts_.wishes();
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     look_soon();
   }
 
   void watch(const cluster::ReplicaStatus& status) {
-    if (std::exchange(status_, status).leader != status.leader) look_soon();
+    if (status_.leader != status.leader) look_soon();
+    status_ = status;
     if (status.leader) led_at_ms_ = loop().now_ms();
     if (status.phase != cluster::Phase::member)
       data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs;
     else if (noted_ && status.peers.contains(noted_->replica.node))
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
+    show_and_order();
+    if (status.phase == cluster::Phase::stopped) end(status.sentence);
+  }
+
+  void show_and_order() {
+    options_.link->show(own_status());
+    order_lanes();
+  }
+
+  cluster::MemberStatus own_status() const {
     const bool lacks_data = noted_ && noted_->copies.size() <= 1 && status_.roster.find(noted_->replica) &&
                             !status_.roster.is_enrolled(noted_->replica);
     // The catalog hears a second late that a node has come back empty, and an operator may stop the next one by then.
     auto shown = noted_;
     if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
       shown->in_sync.erase(options_.place.node);
-    options_.link->show({status_, options_.place.address, shown, awaited(), lacks_data, brokers_});
-    order_lanes();
-    if (status.phase == cluster::Phase::stopped) end(status.sentence);
+    return {status_, options_.place.address,     shown,           awaited(), lacks_data, brokers_,
+            wishes_, in_force_.cluster.replicas, lacks_majority()};
   }
+  bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
   std::string awaited() const {
     if (options_.duty == Duty::catalog && is_noted_for_data() && is_only_voter_broken(*noted_, lanes()))
@@ -118,6 +131,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!status_.sentence.empty()) return status_.sentence;
     if (status_.phase == cluster::Phase::member && !status_.leader)
       return "waiting for a majority of the cluster's voters";
+    if (status_.leader && status_.roster.with_role(&cluster::Traits::is_journal).empty())
+      return "waiting for a node that has the role journal";
     if (status_.leader && !is_start_due() && !is_founder())
       return fmt::format("waiting for the first start of node {}, which is to have the messages", data_node()->value);
     return "the catalog is being read";
@@ -152,9 +167,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool have_shards_begun() const { return facts_.kafka() || (noted_ && noted_->copies.size() > 1); }
   /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
   bool is_founder() const {
-    const auto all = status_.roster.enrolled();
-    const bool is_there = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == data_node(); });
-    return !have_shards_begun() && status_.roster.is_enrolled(status_.replica) &&
+    const bool is_there = data_node() && status_.roster.card_of(*data_node());
+    return !have_shards_begun() && options_.place.traits.is_journal && status_.roster.is_enrolled(status_.replica) &&
            (is_there ? data_node() == options_.place.node : status_.leader == status_.replica);
   }
   std::optional<cluster::LaneStatus> lanes() const {
@@ -166,7 +180,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Bytes owed_command() {
     const bool takes = is_noted_for_data() || is_founder();
     if (!takes && !noted_) return {};
-    if (Bytes command = takes ? share_settings(own_, shared_) : Bytes(); !command.empty()) return command;
+    if (Bytes command = takes ? share_settings(own_, shared_, status_.roster.version()) : Bytes(); !command.empty())
+      return command;
     if (!facts_.authority()) return facts_.note(network_.drafted_authority());
     if (options_.duty == Duty::waiting) {
       if (options_.reset) return options_.reset->command(accounts_).value_or({});
@@ -179,14 +194,20 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       return encode(SetClusterSettings{{{"security.authentication", "required"}}});
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
+    if (is_noted_for_data() && wishes_ != cluster::Wishes{})
+      if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
     return owed_endpoints();
+  }
+
+  Situation situation() {
+    return {
+        status_,    *noted_,         lanes(), options_.duty == Duty::data, loop().now_ms() >= data_node_missed_at_ms_,
+        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas};
   }
 
   Bytes owed_appointment() {
     if (!noted_ || (!is_noted_for_data() && !have_shards_begun())) return {};
-    const cluster::DataNode next =
-        next_appointment({status_, *noted_, lanes(), options_.duty == Duty::data,
-                          loop().now_ms() >= data_node_missed_at_ms_, makes_way_, loop().random()});
+    const cluster::DataNode next = next_appointment(situation());
     return next == *noted_ ? Bytes() : facts_.note(next);
   }
 
@@ -214,7 +235,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const bool leads = is_noted_for_data() && (is_confirmed_ || options_.duty == Duty::data);
     options_.link->order_lanes({noted_->generation, status_.replica,
                                 is_own && !leads ? std::nullopt : std::optional(noted_->replica.node),
-                                leads && noted_->copies.empty(), choose_keepers(status_, *noted_), suspects_});
+                                leads && noted_->copies.empty(), choose_keepers(situation()), suspects_,
+                                in_force_.cluster.copy_bytes_per_second});
   }
 
   /// Why the node that runs cannot go on; or nothing.
@@ -233,8 +255,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (options_.duty != Duty::catalog || !is_noted_for_data() || !told || !told->leads_all || !told->ending.empty())
       return false;
     // The first message of a cluster that was formed of three is on a majority of them, too.
-    const std::size_t nodes = std::min(status_.roster.enrolled().size(), cluster::copies_of_a_shard);
-    return facts_.kafka() || 2 * noted_->copies.size() > cluster::voters_among(nodes);
+    return facts_.kafka() || 2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
   }
 
   /// A round lasts as long as a callback holds this.
@@ -291,7 +312,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       if (is_start_due()) return hand_over(std::move(contents));
       if (!is_promotion_due() || !std::exchange(has_new_epoch_, false)) return;
       options_.duty = Duty::data;
-      watch(status_);
+      show_and_order();
       options_.promote({Duty::data, options_.link, std::move(contents)});
     }));
   }
@@ -323,7 +344,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void connect_link() {
-    watch(status_);
+    show_and_order();
     const auto receive = guard([this](const cluster::MemberLink::Visit& visit) { visit(*this); });
     options_.link->connect([&home = loop(), receive](cluster::MemberLink::Visit visit) {
       home.post([call = receive, visit = std::move(visit)]() mutable { call(visit); });
@@ -335,7 +356,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) override {
     // Else all who stand behind this batch wait for its time to run out, too.
-    if (!status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs)
+    if (lacks_majority())
       return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
     // A successor reads AMQP's definitions once, and would not know of those that were committed behind that.
@@ -352,7 +373,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     endpoints_ = std::move(endpoints);
     look_soon();
   }
-  void send(NodeId to, cluster::Parcel parcel) override { replica_->send(to, std::move(parcel)); }
+  void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void look_at_lanes() override {
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed) makes_way_ = true;
     look_soon();
@@ -406,6 +427,25 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     loop().after(kRoundMs, guard([=, this] { await_leaving(node, rounds - 1, reply); }));
   }
 
+  void direct(cluster::Direction direction, Done reply) override {
+    replica_->read(guard([=, this](const ApplyResult& read) {
+      if (read.error != Errc::none) return reply({read.error, read.reason});
+      const auto command = command_for(direction, own_status(), facts_);
+      if (!command) return reply({Errc::invalid_setting, command.error()});
+      change_fact(
+          *command, [=, this] { direct(direction, reply); }, reply);
+    }));
+  }
+
+  /// `again` if another node has changed it first.
+  void change_fact(Bytes command, std::function<void()> again, Done reply) {
+    replica_->apply(
+        {std::move(command)}, guard([=, this, before = state_.digest](const std::vector<ApplyResult>& results) {
+          const ApplyResult& result = results.front();
+          result.error == Errc::overloaded&& state_.digest != before ? again() : reply({result.error, result.reason});
+        }));
+  }
+
   void make_join_token(std::int64_t lifetime_ms, Done reply) override {
     replica_->read(guard([=, this](const ApplyResult& read) {
       if (read.error != Errc::none) return reply({read.error, read.reason});
@@ -422,13 +462,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
         if (each.node != options_.place.node && token.nodes.size() < cluster::max_seeds)
           token.nodes.push_back(status_.roster.find(each)->card.address);
       all.push_back({token.id, token.secret, now_ms + lifetime_ms});
-      replica_->apply({facts_.note(all)},
-                      guard([=, this, before = state_.digest](const std::vector<ApplyResult>& results) {
-                        const ApplyResult& result = results.front();
-                        if (result.error == Errc::overloaded && state_.digest != before)
-                          return make_join_token(lifetime_ms, reply);
-                        reply({result.error, result.error == Errc::none ? token.text() : result.reason});
-                      }));
+      change_fact(
+          facts_.note(all), [=, this] { make_join_token(lifetime_ms, reply); },
+          [=](const cluster::MemberAnswer& answer) {
+            reply(answer.error == Errc::none ? cluster::MemberAnswer{.text = token.text()} : answer);
+          });
     }));
   }
 
@@ -445,14 +483,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     make_way(kRoundsToMakeWay);
   }
 
-  /// A data node that stops names its successor, so that nobody has to miss it first.
+  /// A node that stops names its successors, for the shards and then for the catalog, so that nobody has to miss it
+  /// first.
   void make_way(int rounds) {
     const Bytes command = status_.leader && rounds > 0 && is_noted_for_data() ? owed_appointment() : Bytes();
-    if (command.empty()) {
+    if (!command.empty()) {
+      replica_->propose(command, [](const ApplyResult&) {});
+    } else if (rounds == 0 || !replica_->make_way()) {
       next_round_.cancel();
       return replica_->close(guard([this] { quit(); }));
     }
-    replica_->propose(command, [](const ApplyResult&) {});
     next_round_ = after(kRoundMs, [this, rounds] { make_way(rounds - 1); });
   }
 
@@ -467,8 +507,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   CatalogState state_;
   SharedSettings shared_;
   cluster::Facts facts_;
-  std::optional<cluster::DataNode> noted_;  ///< these two as the facts have them
+  std::optional<cluster::DataNode> noted_;  ///< these three as the facts have them
   std::vector<cluster::KafkaEndpoints> brokers_;
+  cluster::Wishes wishes_;
   security::Accounts accounts_;  ///< only while the node waits
 
   std::optional<Administrator>

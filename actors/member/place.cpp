@@ -95,7 +95,8 @@ Result<cluster::ReplicaOptions, std::string> find_place(const Settings& settings
                                 .seeds = split_config_list(given.seeds),
                                 .directory = settings.storage.path,
                                 .cluster_id = settings.cluster_id,
-                                .defaults = settings.topic_defaults};
+                                .defaults = settings.topic_defaults,
+                                .traits = cluster::traits_of(settings)};
   if (const auto named = given.service.empty() ? ok : name_pods(given, machine, place); !named)
     return Unexpected{named.error()};
   if (!given.join_token.empty()) {

@@ -63,14 +63,66 @@ TEST_CASE("when a majority of the copies is removed, the one that is left is the
   };
   CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({3, 5})) == cluster::DataNode{replica_of(3), true, 8});
   CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({5})) == first_of_three);
-  CHECK(next_with(nodes_of({4, 5}), nodes_of({5})) == cluster::DataNode{replica_of(4), true, 8});
+  CHECK(next_with(nodes_of({4, 5}), nodes_of({5})) == cluster::DataNode{replica_of(5), true, 8});
+  CHECK(next_with(nodes_of({4, 5}), {}) == cluster::DataNode{replica_of(4), true, 8});
 }
 
 TEST_CASE("three nodes keep the shards: those that have them, and then voters", "[member]") {
   auto catalog = catalog_of(1, nodes_of({1, 3, 4, 5}), {});
   catalog.members.voters = {replica_of(1), replica_of(5)};
-  CHECK(choose_keepers(catalog, first_of_three) == nodes_of({1, 3, 5}));
-  CHECK(choose_keepers(catalog, {replica_of(1)}).empty());
+  CHECK(choose_keepers({catalog, first_of_three}) == nodes_of({1, 3, 5}));
+  CHECK(choose_keepers({catalog, {replica_of(1)}}).empty());
+  CHECK(choose_keepers({{}, first_of_three}).empty());
+}
+
+TEST_CASE("replicas move one at a time, each added before another goes, and the leader last", "[member]") {
+  auto catalog = catalog_of(1, nodes_of({1, 2, 3, 4, 5, 6}), nodes_of({1, 2, 3, 4, 5, 6}));
+  cluster::Wishes wishes;
+  std::size_t replicas = 3;
+  std::set<NodeId> expected;
+  SECTION("to where they are wished") {
+    wishes.replicas = {NodeId{6}, NodeId{5}, NodeId{4}};
+    expected = nodes_of({4, 5, 6});
+  }
+  SECTION("away from drained nodes") {
+    wishes.drained = nodes_of({1, 3, 4});
+    expected = nodes_of({2, 5, 6});
+  }
+  SECTION("but not to fewer than there are to be") {
+    wishes.drained = nodes_of({1, 4, 5, 6});
+    expected = nodes_of({1, 2, 3});
+  }
+  SECTION("into all racks") {
+    for (auto& row : catalog.roster.rows)
+      row.card.traits.rack = std::string(1, "aaaabc"[row.card.replica.node.value - 1]);
+    expected = nodes_of({1, 5, 6});
+  }
+  SECTION("to nodes with the role") {
+    for (const std::size_t row : {1, 3}) catalog.roster.rows[row].card.traits.is_journal = false;
+    expected = nodes_of({1, 3, 5});
+  }
+  SECTION("but not to fewer than three") {
+    for (const std::size_t row : {1, 2, 3, 4}) catalog.roster.rows[row].card.traits.is_journal = false;
+    expected = nodes_of({1, 2, 6});
+  }
+  SECTION("to more") {
+    replicas = 5;
+    expected = nodes_of({1, 2, 3, 4, 5});
+  }
+  auto noted = first_of_three;
+  for (int round = 0; round < 20; ++round) {
+    catalog.replica = noted.replica;
+    Situation now{.catalog = catalog, .noted = noted, .wishes = wishes, .replicas = replicas};
+    const auto keepers = choose_keepers(now);
+    REQUIRE(keepers.size() >= 3);
+    REQUIRE(keepers.contains(noted.replica.node));
+    REQUIRE((std::ranges::includes(keepers, noted.copies) ||
+             (std::ranges::includes(noted.copies, keepers) && keepers.size() + 1 == noted.copies.size())));
+    now.lanes = cluster::LaneStatus{7, true, keepers, keepers, keepers};
+    noted = next_appointment(now);
+  }
+  CHECK(noted.copies == expected);
+  CHECK_FALSE(wishes.drained.contains(noted.replica.node));
 }
 
 }  // namespace braid::member

@@ -1,0 +1,59 @@
+// Braid, Apache-2.0.
+#include "actors/member/directions.hpp"
+
+#include <fmt/core.h>
+
+#include "actors/member/appointment.hpp"
+
+namespace braid::member {
+namespace {
+
+bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status) {
+  const auto is_wished_once = [&](NodeId node) { return std::ranges::count(nodes, node) == 1; };
+  return nodes.size() == status.wanted_copies() &&
+         std::ranges::count_if(status.possible_keepers(), is_wished_once) == std::ssize(nodes);
+}
+
+}  // namespace
+
+Result<Bytes, std::string> command_for(const cluster::Direction& direction, const cluster::MemberStatus& status,
+                                       const cluster::Facts& facts) {
+  using enum cluster::Direction::Kind;
+  if (status.replica.roster.version() < cluster::version_of_wishes) return Unexpected{"first upgrade all nodes"};
+  const auto noted = facts.data_node();
+  if (!noted) return Unexpected{"the shards are not founded yet"};
+  cluster::Wishes wishes = facts.wishes();
+  if (direction.kind == place) {
+    wishes.replicas = direction.nodes;
+    if (wishes.replicas.empty() || can_be_replicas(wishes.replicas, status)) return facts.note(wishes);
+    return Unexpected{fmt::format(
+        "all partitions have {} replicas, on different nodes that have the role journal and are not drained",
+        status.wanted_copies())};
+  }
+  const NodeId node = direction.nodes.front();
+  const cluster::NodeCard* card = status.replica.roster.card_of(node);
+  if (!card) return Unexpected{fmt::format("the cluster has no node {}", node.value)};
+  if (direction.kind == lead) {
+    if (node == noted->replica.node) return facts.note(*noted);
+    if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
+      return facts.note(passed_to(card->replica, *noted));
+    return Unexpected{fmt::format("node {} is drained, or not in sync", node.value)};
+  }
+  if (direction.kind == undrain) {
+    wishes.drained.erase(node);
+    return facts.note(wishes);
+  }
+  wishes.drained.insert(node);
+  if (std::ranges::includes(wishes.drained, noted->copies))
+    return Unexpected{fmt::format("no other node could lead the shards in place of node {}", node.value)};
+  return facts.note(wishes);
+}
+
+cluster::Wishes lasting_wishes(const cluster::MemberStatus& status) {
+  cluster::Wishes wishes = status.wishes;
+  std::erase_if(wishes.drained, [&](NodeId node) { return !status.replica.roster.card_of(node); });
+  if (!can_be_replicas(wishes.replicas, status)) wishes.replicas.clear();
+  return wishes;
+}
+
+}  // namespace braid::member
