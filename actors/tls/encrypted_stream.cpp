@@ -2,10 +2,12 @@
 #include "actors/tls/encrypted_stream.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <optional>
 
-#include "actors/tls/outbox.hpp"
+#include "actors/core/outbox.hpp"
+#include "codecs/tls/records.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
 #include "runtime/log.hpp"
@@ -20,8 +22,22 @@ constexpr std::size_t kSealBytes = 128 << 10;
 constexpr std::size_t kEngineBytes = 14 << 10, kBytesPerHandshakeByte = 4;
 /// For the last record, when no session has named a deadline.
 constexpr std::int64_t kGoodbyeMs = 5000;
-/// That the peer takes nothing is the TCP stream's to notice, which sees every byte go.
-constexpr std::int64_t kNeverStalledMs = std::int64_t{1} << 40;
+
+/// Small chunks share a record.
+void seal(Outbox& outbox, Engine& engine) {
+  for (std::size_t left = std::min(kSealBytes, outbox.bytes()); left != 0;) {
+    const std::size_t size = std::min(left, kMaxPlainBytes);
+    left -= size;
+    if (outbox.front().size() >= size) {
+      engine.encrypt(outbox.front().substr(0, size));
+      outbox.drop(size);
+      continue;
+    }
+    std::array<char, kMaxPlainBytes> record;
+    outbox.move_to({record.data(), size});
+    engine.encrypt({record.data(), size});
+  }
+}
 
 /// Both the handler of the TCP stream and the body of the one that the session holds. The session may let go of it
 /// inside any callback, so each keeps it alive to its own end.
@@ -65,8 +81,8 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
       log_end(reason.text());
       abort(reason);
     };
-    backlog_.emplace(loop_, budget, kNeverStalledMs,
-                     Backlog::Connection{[this] { return outbox_.sealed_bytes(); },
+    backlog_.emplace(loop_, budget, Outbox::never_stalled_ms,
+                     Backlog::Connection{[this] { return outbox_.taken_bytes(); },
                                          [this] { return outbox_.own_bytes(); }, give_way});
     count_kept();
   }
@@ -180,7 +196,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
 
   void send_some() {
     if (tcp_->unsent_bytes() == 0) {
-      outbox_.seal(*engine_, kSealBytes);
+      seal(outbox_, *engine_);
       tcp_->write(engine_->take_output());
       // That turn comes behind the socket's, and so finds out whether the peer keeps up.
       if (outbox_.bytes() != 0) request_turn();

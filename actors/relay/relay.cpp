@@ -1,0 +1,93 @@
+// Braid, Apache-2.0.
+#include "actors/relay/relay.hpp"
+
+#include "actors/relay/splice.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::relay {
+namespace {
+
+constexpr std::int64_t relay_tick_ms = 200, last_words_ms = 1000;
+
+}  // namespace
+
+void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
+  if (services_.has_residents) return serve_(listener, std::move(stream), std::move(admission));
+  spawn_splice(*this, listener, std::move(stream), std::move(admission));
+}
+
+std::string Relay::refusal() const {
+  const auto status = link_.status();
+  if (last_words_until_ms_) return "this node stops";
+  if (status->wishes.drained.contains(status->replica.replica.node)) return "this node is drained";
+  if (const auto version = status->replica.roster.version(); version != 0 && version < cluster::version_of_relays)
+    return "until all nodes are upgraded, only the one that leads the shards takes this protocol";
+  return {};
+}
+
+std::optional<NodeId> Relay::find_target() const {
+  if (services_.has_residents || !services_.data_elsewhere || !refusal().empty()) return std::nullopt;
+  const NodeId served_last = services_.data_elsewhere->node;
+  return link_.status()->leads_in_reach(served_last) ? std::optional(served_last) : std::nullopt;
+}
+
+Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin) {
+  if (std::string why = refusal(); !why.empty()) return Unexpected{std::move(why)};
+  const auto target = find_target();
+  if (!target) return std::unique_ptr<Stream>();
+  if (outgoing_.first != *target || !trunks_.contains(outgoing_) || trunks_.at(outgoing_)->is_over()) {
+    if (trunks_.contains(outgoing_)) trunks_.at(outgoing_)->end();
+    outgoing_ = {*target, services_.loop.random()};
+    add_trunk(*target, {outgoing_.second, services_.loop.index().value, true});
+  }
+  return trunks_.at(outgoing_)->open(std::move(origin));
+}
+
+Trunk& Relay::add_trunk(NodeId to, cluster::Bundle blank) {
+  if (!std::exchange(is_ticking_, true)) services_.loop.after(relay_tick_ms, [this] { tick(); });
+  Trunk::Accept accepted;
+  if (!blank.is_from_entrance) accepted = std::bind_front(&Relay::accept, this);
+  const auto send = [this, to](cluster::Bundle bundle) { link_.send(to, std::move(bundle)); };
+  return *(trunks_[{to, blank.trunk}] = std::make_shared<Trunk>(services_.loop, blank, send, accepted));
+}
+
+void Relay::hear(NodeId from, const cluster::Bundle& bundle) {
+  if (const auto known = trunks_.find({from, bundle.trunk}); known != trunks_.end()) return known->second->hear(bundle);
+  if (bundle.is_over) return;
+  Trunk& trunk = add_trunk(from, {bundle.trunk, bundle.loop, !bundle.is_from_entrance});
+  bundle.is_from_entrance&& services_.has_residents ? trunk.hear(bundle) : trunk.end();
+}
+
+void Relay::accept(const std::string& listener, std::unique_ptr<Stream> stream) {
+  if (last_words_until_ms_) return;
+  const Address peer = stream->peer();
+  ConnectionGate& gate = gate_of_(listener);
+  if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
+    BRAID_LOG_LIMITED(warning, "relay", {{"peer", peer.text()}},
+                      "refused: as many connections as limits.max_connections or its limit per address allow");
+    ++services_.metrics.connections_refused;
+    return;
+  }
+  Admission admission(gate, peer.ip);
+  stream->limit_backlog(services_.budget, services_.settings.limits.send_timeout_ms);
+  serve_(listener, std::move(stream), std::move(admission));
+}
+
+void Relay::stop() {
+  last_words_until_ms_ = services_.loop.now_ms() + last_words_ms;
+}
+
+void Relay::tick() {
+  const auto status = link_.status();
+  const bool is_late = last_words_until_ms_ && services_.loop.now_ms() >= *last_words_until_ms_;
+  for (const auto& [route, trunk] : trunks_) {
+    const bool is_wanted = route == outgoing_ ? !trunk->is_empty() && route.first == find_target()
+                                              : status->replica.peers.contains(route.first);
+    is_wanted && !is_late ? trunk->tick() : trunk->end();
+  }
+  std::erase_if(trunks_, [](const auto& each) { return each.second->is_over(); });
+  is_ticking_ = !trunks_.empty();
+  if (is_ticking_) services_.loop.after(relay_tick_ms, [this] { tick(); });
+}
+
+}  // namespace braid::relay

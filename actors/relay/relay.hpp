@@ -1,0 +1,58 @@
+// Braid, Apache-2.0.
+//
+// Clients of MQTT and AMQP on any node. Their sessions live where the residents are, so every other node is an
+// entrance: it accepts the connection, takes TLS off, and passes the bytes on. One for each loop.
+#pragma once
+
+#include "actors/core/connection_gate.hpp"
+#include "actors/log/services.hpp"
+#include "actors/relay/trunk.hpp"
+#include "cluster/member_link.hpp"
+
+namespace braid::relay {
+
+class Relay {
+ public:
+  /// Starts a session on this node.
+  using Serve = std::function<void(const std::string& listener, std::unique_ptr<Stream>, Admission)>;
+
+  /// For those that come through other nodes.
+  using GateOf = std::function<ConnectionGate&(const std::string& listener)>;
+
+  /// It outlives the turning of its loop.
+  Relay(LogServices& services, cluster::MemberLink& link, GateOf gate_of, Serve serve)
+      : services_(services), link_(link), gate_of_(std::move(gate_of)), serve_(std::move(serve)) {}
+
+  /// Has a client of this node's own ports served, here or by the data node. While there is none it waits a little.
+  void take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission);
+  void hear(NodeId from, const cluster::Bundle& bundle);
+  /// Who serves now, is in reach, and may be sent this node's clients.
+  std::optional<NodeId> find_target() const;
+  /// Takes no more, and gives those that it has a moment for their last words.
+  void stop();
+
+  // For its splices.
+
+  LogServices& services() const { return services_; }
+  /// Null while no data node is in reach. The error says why this node passes nobody on.
+  Result<std::unique_ptr<Stream>, std::string> open(cluster::Origin origin);
+
+ private:
+  using Route = std::pair<NodeId, std::uint64_t>;  ///< the other end, and the trunk's id
+
+  std::string refusal() const;
+  Trunk& add_trunk(NodeId to, cluster::Bundle blank);
+  void accept(const std::string& listener, std::unique_ptr<Stream> stream);
+  void tick();
+
+  LogServices& services_;
+  cluster::MemberLink& link_;
+  const GateOf gate_of_;
+  const Serve serve_;
+  std::map<Route, std::shared_ptr<Trunk>> trunks_;
+  Route outgoing_{};
+  std::optional<std::int64_t> last_words_until_ms_;  ///< once it stops
+  bool is_ticking_ = false;
+};
+
+}  // namespace braid::relay

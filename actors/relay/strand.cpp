@@ -1,0 +1,192 @@
+// Braid, Apache-2.0.
+#include "actors/relay/strand.hpp"
+
+#include <cerrno>
+
+namespace braid::relay {
+namespace {
+
+/// Less credit is not worth a step of its own.
+constexpr std::size_t least_credit_bytes = Strand::window_bytes / 4;
+
+}  // namespace
+
+class Strand::Handle final : public Stream {
+ public:
+  explicit Handle(std::shared_ptr<Strand> strand) : it_(std::move(strand)) {}
+  ~Handle() override {
+    it_->handler_ = nullptr;
+    if (is_forgotten_) return;
+    it_->outbox_ = {};
+    it_->close(0);
+  }
+
+  void start(StreamHandler& handler) override {
+    it_->handler_ = &handler;
+    it_->request_turn();
+  }
+  void write(Bytes bytes) override { it_->write(std::move(bytes)); }
+  void write(std::vector<Bytes> chunks) override {
+    for (Bytes& chunk : chunks) write(std::move(chunk));
+  }
+  std::size_t unsent_bytes() const override { return it_->outbox_.bytes(); }
+  void set_marks(std::size_t low_bytes, std::size_t high_bytes) override {
+    it_->low_mark_ = low_bytes;
+    it_->high_mark_ = std::max(low_bytes, high_bytes);
+  }
+  void limit_backlog(MemoryBudget& budget, std::int64_t) override {
+    Strand& it = *it_;
+    it.backlog_.emplace(
+        it.loop_, budget, Outbox::never_stalled_ms,
+        Backlog::Connection{[&it] { return it.outbox_.taken_bytes(); }, [&it] { return it.outbox_.own_bytes(); },
+                            [&it](CloseReason reason) { it.abort(reason.kind); }});
+  }
+  void pause_reading() override { it_->is_paused_ = true; }
+  void resume_reading() override {
+    if (!std::exchange(it_->is_paused_, false)) return;
+    it_->offers_again_ = true;
+    it_->request_turn();
+  }
+  void close(std::int64_t deadline_ms) override { it_->close(deadline_ms); }
+  void close_and_forget(std::int64_t deadline_ms) override {
+    is_forgotten_ = true;
+    it_->handler_ = nullptr;
+    it_->close(deadline_ms);
+  }
+  void abort() override { it_->abort(CloseReason::Kind::aborted); }
+  const Address& peer() const override { return it_->origin_.peer; }
+  const Address& local_address() const override { return it_->origin_.local; }
+  const TlsFacts* tls() const override { return it_->origin_.tls ? &*it_->origin_.tls : nullptr; }
+
+ private:
+  const std::shared_ptr<Strand> it_;
+  bool is_forgotten_ = false;
+};
+
+std::unique_ptr<Stream> Strand::stream() {
+  if (opens_) wake();
+  return std::make_unique<Handle>(shared_from_this());
+}
+
+// -- the owner's side -------------------------------------------------------------------------------------------------
+
+void Strand::write(Bytes bytes) {
+  if (is_over() || own_end_ != End::none) return;
+  outbox_.add(std::move(bytes));
+  is_above_mark_ = is_above_mark_ || outbox_.bytes() > high_mark_;
+  // Without credit there is no step, and so nothing else that would count it.
+  credit_bytes_ > 0 ? wake() : request_turn();
+}
+
+void Strand::close(std::int64_t deadline_ms) {
+  backlog_.reset();  // the budget may end before the outbox is empty
+  if (own_end_ == End::none) own_end_ = End::closed;
+  if (is_over()) return request_turn();
+  wake();
+  if (outbox_.bytes() == 0 || deadline_.value != 0) return;
+  deadline_ = loop_.after(deadline_ms, [self = shared_from_this()] {
+    self->deadline_ = TimerId{};
+    self->abort(CloseReason::Kind::close_timeout);
+  });
+}
+
+void Strand::abort(CloseReason::Kind why) {
+  own_end_ = End::aborted;
+  reason_ = CloseReason{why, 0};
+  outbox_ = arrived_ = {};
+  backlog_.reset();
+  wake();
+  request_turn();
+}
+
+/// A handler of its own, as each socket's read is: one bundle, or a trunk's end, may concern thousands.
+void Strand::request_turn() {
+  if (!handler_ || std::exchange(has_turn_, true)) return;
+  loop_.post([self = shared_from_this()] {
+    self->has_turn_ = false;
+    self->take_turn();
+  });
+}
+
+/// As one read of a socket. A long frame has a block of its own size: to ask for more room would copy all of it.
+void Strand::fill_received() {
+  const std::size_t wanted = std::min(arrived_.bytes(), ReceiveBuffer::kMaxBlockBytes);
+  const auto room = received_.writable(received_.size() < ReceiveBuffer::kMaxBlockBytes ? wanted : 1);
+  const std::size_t size = std::min(wanted, room.size());
+  arrived_.move_to({reinterpret_cast<char*>(room.data()), size});
+  received_.commit(size);
+  owed_bytes_ += size;
+}
+
+void Strand::take_turn() {
+  if (is_read() && std::exchange(offers_again_, false) && !received_.empty()) handler_->on_read(received_);
+  while (is_read() && arrived_.bytes() > 0) {
+    fill_received();
+    handler_->on_read(received_);
+  }
+  if (owed_bytes_ >= least_credit_bytes) wake();
+  if (is_above_mark_ && outbox_.bytes() <= low_mark_ && own_end_ == End::none) {
+    is_above_mark_ = false;
+    if (handler_) handler_->on_drained();
+  }
+  count_kept();
+  // Who has paused has not seen all that stood before the end: it waits, as it would in a socket.
+  if (reason_ && handler_ && (own_end_ != End::none || (is_read() && !offers_again_)))
+    std::exchange(handler_, nullptr)->on_closed(*reason_);
+}
+
+void Strand::count_kept() {
+  // What has to wait should pin no more than it shows.
+  if (credit_bytes_ == 0) outbox_.compact();
+  if (!is_read()) arrived_.compact();
+  if (backlog_)
+    backlog_->update(outbox_.bytes(), arrived_.bytes() + (received_.empty() ? 0 : received_.memory_bytes()));
+}
+
+// -- the trunk's side -------------------------------------------------------------------------------------------------
+
+void Strand::wake() {
+  if (!is_over() && !std::exchange(is_awake_, true)) wake_();
+}
+
+void Strand::hear(const cluster::StrandStep& step) {
+  if (own_end_ == End::none && !step.data.empty()) {
+    for (const Bytes& piece : step.data) arrived_.add(piece);
+    handler_ ? request_turn() : count_kept();
+  }
+  credit_bytes_ += step.credit_bytes;
+  if (step.credit_bytes > 0 && outbox_.bytes() > 0) wake();
+  if (step.end == End::closed) leave_trunk({CloseReason::Kind::peer_closed, 0});
+  if (step.end == End::aborted) break_off();
+}
+
+void Strand::break_off() {
+  leave_trunk({CloseReason::Kind::failed, ECONNRESET});
+}
+
+void Strand::leave_trunk(CloseReason reason) {
+  if (!reason_) reason_ = reason;
+  wake_ = nullptr;
+  outbox_ = {};
+  loop_.cancel(std::exchange(deadline_, TimerId{}));
+  request_turn();
+}
+
+cluster::StrandStep Strand::take_step(std::size_t most_bytes) {
+  is_awake_ = false;
+  cluster::StrandStep step{.strand = id_, .credit_bytes = static_cast<std::uint32_t>(std::exchange(owed_bytes_, 0))};
+  if (std::exchange(opens_, false)) step.opens = origin_;
+  for (std::size_t left = std::min({most_bytes, credit_bytes_, outbox_.bytes()}); left > 0;) {
+    const std::size_t size = step.data.emplace_back(outbox_.take(std::min(left, outbox_.front().size()))).size();
+    left -= size;
+    credit_bytes_ -= size;
+  }
+  if (outbox_.bytes() == 0) step.end = own_end_;
+  if (step.end != End::none) leave_trunk({CloseReason::Kind::closed, 0});
+  if (outbox_.bytes() > 0 && credit_bytes_ > 0) wake();
+  if (is_above_mark_ && outbox_.bytes() <= low_mark_) request_turn();
+  count_kept();
+  return step;
+}
+
+}  // namespace braid::relay

@@ -1,0 +1,87 @@
+// Braid, Apache-2.0.
+#include "actors/relay/trunk.hpp"
+
+namespace braid::relay {
+namespace {
+
+constexpr std::size_t bundle_bytes = 64 << 10, bundle_steps = 128, step_bytes = 32 << 10;
+constexpr std::uint64_t bundles_under_way = 32, confirm_after_bundles = 8;
+/// The cluster misses a node sooner. This is for a loop that stands still, and for a last bundle that was lost.
+constexpr std::int64_t sign_of_life_ms = 1000, longest_silence_ms = 10'000;
+
+}  // namespace
+
+Strand& Trunk::add(std::uint64_t id, cluster::Origin origin) {
+  const auto wake = [weak = weak_from_this(), id] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->awake_.push_back(id);
+    self->schedule();
+  };
+  return *(strands_[id] = std::make_shared<Strand>(loop_, id, std::move(origin), blank_.is_from_entrance, wake));
+}
+
+std::unique_ptr<Stream> Trunk::open(cluster::Origin origin) {
+  return add(++opened_, std::move(origin)).stream();
+}
+
+void Trunk::hear(const cluster::Bundle& bundle) {
+  if (is_over_) return;
+  if (bundle.is_over || bundle.number != heard_ || bundle.heard > sent_) return end();
+  ++heard_;
+  confirmed_ = bundle.heard;
+  heard_at_ms_ = loop_.now_ms();
+  schedule();
+  for (const cluster::StrandStep& step : bundle.steps) {
+    if (step.opens && accept_ && !strands_.contains(step.strand))
+      accept_(step.opens->listener, add(step.strand, *step.opens).stream());
+    const auto found = strands_.find(step.strand);
+    if (found == strands_.end()) continue;  // both have ended it at once
+    found->second->hear(step);
+    if (found->second->is_over()) strands_.erase(found);
+  }
+}
+
+void Trunk::schedule() {
+  if (std::exchange(is_scheduled_, true)) return;
+  loop_.at_turn_end([self = shared_from_this()] {
+    self->send_due();
+    self->is_scheduled_ = false;
+  });
+}
+
+void Trunk::send_due() {
+  while (!is_over_ && !awake_.empty() && sent_ < confirmed_ + bundles_under_way) {
+    cluster::Bundle bundle = blank_;
+    for (std::size_t bytes = 0; !awake_.empty() && bytes < bundle_bytes && bundle.steps.size() < bundle_steps;) {
+      const auto found = strands_.find(awake_.pop_front());
+      if (found == strands_.end()) continue;
+      for (const Bytes& chunk : bundle.steps.emplace_back(found->second->take_step(step_bytes)).data)
+        bytes += chunk.size();
+      if (found->second->is_over()) strands_.erase(found);
+    }
+    send(std::move(bundle));
+  }
+  if (!is_over_ && heard_ >= heard_told_ + confirm_after_bundles) send(blank_);
+}
+
+void Trunk::send(cluster::Bundle bundle) {
+  bundle.number = sent_++;
+  bundle.heard = heard_told_ = heard_;
+  bundle.is_over = is_over_;
+  sent_at_ms_ = loop_.now_ms();
+  send_(std::move(bundle));
+}
+
+void Trunk::tick() {
+  if (loop_.now_ms() > heard_at_ms_ + longest_silence_ms) end();
+  if (!is_over_ && loop_.now_ms() >= sent_at_ms_ + sign_of_life_ms) send(blank_);
+}
+
+void Trunk::end() {
+  if (std::exchange(is_over_, true)) return;
+  for (const auto& [id, strand] : std::exchange(strands_, {})) strand->break_off();
+  send(blank_);
+}
+
+}  // namespace braid::relay

@@ -1,0 +1,101 @@
+// Braid, Apache-2.0.
+//
+// Two ends of a trunk, with owners that write, pause and close as they like, over a way that is slow and may lose.
+#include "actors/relay/trunk.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "runtime/simulation/sim_world.hpp"
+#include "support/seed.hpp"
+
+namespace braid::relay {
+namespace {
+
+/// Byte i of what it writes is i modulo 251, and it takes what it is offered in part.
+struct Talker final : StreamHandler {
+  Talker(SimWorld& its_world, Loop& its_loop, std::unique_ptr<Stream> its_stream)
+      : world(its_world), loop(its_loop), stream(std::move(its_stream)) {
+    stream->start(*this);
+  }
+  virtual ~Talker() = default;
+
+  void write(std::size_t bytes) {
+    std::string text(bytes, 0);
+    for (char& each : text) each = static_cast<char>(written++ % 251);
+    stream->write(Bytes::copy(text));
+  }
+  void on_read(ReceiveBuffer& received) override {
+    is_well &= !is_paused && !end && received.size() <= 2 * ReceiveBuffer::kMaxBlockBytes;
+    const bool pauses = world.random() % 4 == 0;
+    const Bytes taken = received.take(pauses ? std::min<std::size_t>(received.size(), 10) : received.size());
+    for (const char each : taken.view()) is_well &= each == static_cast<char>(read++ % 251);
+    if (!pauses) return;
+    is_paused = true;
+    stream->pause_reading();
+    loop.after(static_cast<std::int64_t>(world.random() % 20), [this] {
+      is_paused = false;
+      stream->resume_reading();
+    });
+  }
+  void on_drained() override {}
+  void on_closed(CloseReason reason) override { is_well &= !std::exchange(end, reason.kind); }
+
+  SimWorld& world;
+  Loop& loop;
+  std::unique_ptr<Stream> stream;
+  std::size_t written = 0, read = 0;
+  std::optional<CloseReason::Kind> end;
+  bool is_paused = false, is_well = true;
+};
+
+}  // namespace
+
+TEST_CASE("a trunk's connections carry all bytes in order, or end when a bundle is lost", "[relay]") {
+  const bool loses = GENERATE(false, true);
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("both").loop();
+  std::deque<Talker> near, far;
+  std::shared_ptr<Trunk> entrance, exit;
+  std::deque<cluster::Bundle> under_way;
+  const auto send = [&](cluster::Bundle bundle) {
+    if (loses && bundle.is_from_entrance && bundle.number == 20) return;
+    under_way.push_back(std::move(bundle));
+    loop.after(1 + static_cast<std::int64_t>(world.random() % 3), [&] {
+      (under_way.front().is_from_entrance ? exit : entrance)->hear(under_way.front());
+      under_way.pop_front();
+    });
+  };
+  world.on(loop, [&] {
+    entrance = std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, send);
+    exit = std::make_shared<Trunk>(loop, cluster::Bundle{}, send, [&](const std::string&, auto stream) {
+      far.emplace_back(world, loop, std::move(stream)).write(world.random() % 400'000);
+    });
+    for (std::uint16_t port = 0; port < 40; ++port) {
+      near.emplace_back(world, loop, entrance->open({"mqtt", {"10.0.0.1", port}, {}}));
+      for (int writes = 0; writes < 10; ++writes) near.back().write(world.random() % 40'000);
+    }
+  });
+  world.run_for(5000);
+  world.on(loop, [&] {
+    for (Talker& each : near) {
+      each.write(300'000);
+      each.stream->close(60'000);
+    }
+  });
+  world.run_for(5000);
+
+  REQUIRE(far.size() == near.size());
+  for (std::size_t i = 0; i < far.size(); ++i) {
+    CHECK((near[i].is_well && far[i].is_well && far[i].stream->peer().port == i));
+    CHECK(near[i].end == (loses ? CloseReason::Kind::failed : CloseReason::Kind::closed));
+    CHECK(far[i].end == (loses ? CloseReason::Kind::failed : CloseReason::Kind::peer_closed));
+    CHECK((loses || (far[i].read == near[i].written && near[i].read == far[i].written)));
+  }
+  CHECK((entrance->is_empty() && exit->is_empty()));
+  world.on(loop, [&] {
+    near.clear();
+    far.clear();
+  });
+}
+
+}  // namespace braid::relay
