@@ -10,26 +10,40 @@
 
 namespace braid::kafka {
 
-Brokers::Brokers(const Session& session) {
-  const std::int32_t leader = session.node_id();
-  reached = {{leader, session.endpoint().host, session.endpoint().port}};
-  all = replicas = in_sync = {leader};
+Brokers::Brokers(const Session& session) : leader(session.node_id()) {
   const auto status = session.access().member_status();
+  const auto rack_of = [&](NodeId node) {
+    const cluster::NodeCard* card = status ? status->replica.roster.card_of(node) : nullptr;
+    return card ? card->traits.rack : status ? "" : session.services().settings.rack;
+  };
+  reached = {{leader, session.endpoint().host, session.endpoint().port, rack_of(NodeId{leader})}};
+  all = replicas = in_sync = {leader};
   if (!status) return;
+  const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
   std::set<NodeId> others;
   for (const auto each : status->replica.roster.enrolled())
     if (each.node.value != leader) others.insert(each.node);
   for (const NodeId node : others) {
     all.push_back(node.value);
-    if (status->data && status->data->copies.contains(node)) replicas.push_back(node.value);
-    if (status->data && status->data->in_sync.contains(node)) in_sync.push_back(node.value);
+    if (data.copies.contains(node)) replicas.push_back(node.value);
+    if (data.in_sync.contains(node)) in_sync.push_back(node.value);
     const auto known = std::ranges::find(status->brokers, node, &cluster::KafkaEndpoints::node);
     if (node == status->replica.replica.node)
-      reached.push_back({node.value, session.own_endpoint().host, session.own_endpoint().port});
+      reached.push_back({node.value, session.own_endpoint().host, session.own_endpoint().port, rack_of(node)});
     else if (known != status->brokers.end() && status->replica.peers.contains(node))
       if (const auto there = parse_host_port(session.is_encrypted() ? known->tls : known->plain))
-        reached.push_back({node.value, there->host, there->port});
+        reached.push_back({node.value, there->host, there->port, rack_of(node)});
   }
+  if (status->wishes.replicas.empty()) return;
+  is_reassigning = status->is_reassigning();
+  const auto present = std::exchange(replicas, {});
+  for (const NodeId node : status->wishes.replicas) {
+    replicas.push_back(node.value);
+    if (std::ranges::count(present, node.value) == 0) adding.push_back(node.value);
+  }
+  for (const std::int32_t id : present)
+    if (std::ranges::count(replicas, id) == 0) removing.push_back(id);
+  replicas.insert(replicas.end(), removing.begin(), removing.end());
 }
 
 bool Brokers::can_hold(const std::vector<std::int32_t>& wished) const {

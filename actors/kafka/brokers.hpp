@@ -8,6 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "cluster/member_link.hpp"
+#include "codecs/kafka/errors.hpp"
+
 namespace braid::kafka {
 
 class Session;
@@ -17,6 +20,7 @@ struct Brokers {
     std::int32_t id;
     std::string host;
     std::int32_t port;
+    std::string rack;  ///< empty: none
   };
 
   explicit Brokers(const Session& session);
@@ -26,9 +30,21 @@ struct Brokers {
   /// "the only broker is 1", "the brokers are 1, 2, 3"
   std::string sentence() const;
 
-  std::vector<Broker> reached;                  ///< the leader first, then by id
-  std::vector<std::int32_t> all;                ///< those that are down too
-  std::vector<std::int32_t> replicas, in_sync;  ///< the leader first
+  std::vector<Broker> reached;    ///< the leader first, then by id
+  std::vector<std::int32_t> all;  ///< those that are down too
+  std::int32_t leader;
+  std::vector<std::int32_t> replicas;  ///< in the order that was wished, else the leader first
+  std::vector<std::int32_t> in_sync;
+  /// Of the replicas, while they move to where they were wished.
+  std::vector<std::int32_t> adding, removing;
+  bool is_reassigning = false;
 };
+
+/// What the cluster has said to an operator's request: `refused` if it will not, a time-out if it could not.
+inline ErrorCode error_of(const cluster::MemberAnswer& answer, ErrorCode refused) {
+  return answer.error == Errc::none              ? ErrorCode::none
+         : answer.error == Errc::invalid_setting ? refused
+                                                 : ErrorCode::request_timed_out;
+}
 
 }  // namespace braid::kafka

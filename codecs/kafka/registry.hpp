@@ -71,6 +71,7 @@
 #include "codecs/kafka/messages/streams_group_heartbeat.hpp"
 #include "codecs/kafka/messages/sync_group.hpp"
 #include "codecs/kafka/messages/txn_offset_commit.hpp"
+#include "codecs/kafka/messages/unregister_broker.hpp"
 #include "codecs/kafka/messages/update_features.hpp"
 #include "codecs/kafka/messages/write_txn_markers.hpp"
 
@@ -155,6 +156,7 @@ using Apis = ApiList<
     Api<ApiKey::update_features, UpdateFeaturesRequest, UpdateFeaturesResponse>,
     Api<ApiKey::describe_cluster, DescribeClusterRequest, DescribeClusterResponse>,
     Api<ApiKey::describe_producers, DescribeProducersRequest, DescribeProducersResponse>,
+    Api<ApiKey::unregister_broker, UnregisterBrokerRequest, UnregisterBrokerResponse>,
     Api<ApiKey::describe_transactions, DescribeTransactionsRequest, DescribeTransactionsResponse>,
     Api<ApiKey::list_transactions, ListTransactionsRequest, ListTransactionsResponse>,
     Api<ApiKey::consumer_group_heartbeat, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>,

@@ -1,42 +1,86 @@
 // Braid, Apache-2.0.
 //
-// AlterPartitionReassignments: clients are told of one broker, so the only assignment that is possible is the one that
-// every partition has. Asking for it succeeds at once, and there is never one under way that could be taken back.
+// AlterPartitionReassignments: all partitions have the same replicas, so a wish for one of them moves all, and there
+// can be only one wish at a time. To take it back leaves the replicas where they have got to.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
 
 namespace braid::kafka {
+namespace {
+
+struct Reassignment {
+  using Wish = std::optional<std::vector<std::int32_t>>;  ///< nothing: take it back
+
+  AlterPartitionReassignmentsResponse response;
+  std::optional<Wish> wish;  ///< of the partitions that exist
+  bool has_other_wishes = false;
+};
+
+/// For all partitions that have no error of their own.
+void conclude(Session& session, const Call& call, std::shared_ptr<Reassignment> work, ErrorCode error,
+              std::string text) {
+  respond_with(session, call, call.request_bytes / 8, [work, error, sentence = Text(text)] {
+    for (auto& topic : work->response.responses)
+      for (auto& partition : topic.partitions) {
+        if (partition.error_code != ErrorCode::none || error == ErrorCode::none) continue;
+        partition.error_code = error;
+        if (!sentence.empty()) partition.error_message = sentence;
+      }
+    return std::move(work->response);
+  });
+}
+
+void reassign(Session& session, const Call& call, const std::shared_ptr<Reassignment>& work) {
+  const auto end = std::bind_front(conclude, std::ref(session), call, work);
+  if (!work->wish) return end(ErrorCode::none, "");
+  if (work->has_other_wishes)
+    return end(ErrorCode::invalid_replica_assignment,
+               "these partitions share their replicas, and cannot have different ones");
+  const Reassignment::Wish& wish = *work->wish;
+  const Brokers brokers(session);
+  if (!wish && !brokers.is_reassigning) return end(ErrorCode::no_reassignment_in_progress, "");
+  const std::vector wished_before(brokers.replicas.begin(), brokers.replicas.end() - std::ssize(brokers.removing));
+  if (wish == wished_before) return end(ErrorCode::none, "");
+  if (brokers.all.size() == 1)
+    return end(ErrorCode::invalid_replica_assignment, brokers.sentence() + ", and it has the only replica");
+  if (wish && brokers.is_reassigning)
+    return end(ErrorCode::reassignment_in_progress,
+               "this partition moves along with others that were wished elsewhere");
+  if (wish && !brokers.can_hold(*wish)) return end(ErrorCode::invalid_replica_assignment, brokers.sentence());
+  cluster::Direction direction{cluster::Direction::Kind::place, {}};
+  for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
+  session.access().direct(direction, session.guard([end](const cluster::MemberAnswer& done) {
+    end(error_of(done, ErrorCode::invalid_replica_assignment), done.text);
+  }));
+}
+
+}  // namespace
 
 void alter_partition_reassignments(Session& session, const Call& call, AlterPartitionReassignmentsRequest request) {
   using Asked = AlterPartitionReassignmentsRequest;
-  const auto work = std::make_shared<AlterPartitionReassignmentsResponse>();
-  work->allow_replication_factor_change = request.allow_replication_factor_change;
-  if (!session.access().allow(Verb::alter, kCluster)) work->error_code = ErrorCode::cluster_authorization_failed;
-  const Brokers brokers(session);
-  const Text only_broker(brokers.all.size() == 1 ? brokers.sentence() + ", and it has the only replica"
-                                                 : "the cluster places the replicas, of all partitions alike");
+  const auto work = std::make_shared<Reassignment>();
+  work->response.allow_replication_factor_change = request.allow_replication_factor_change;
+  if (!session.access().allow(Verb::alter, kCluster))
+    work->response.error_code = ErrorCode::cluster_authorization_failed;
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {
-        work->responses.push_back({asked.name, {}});
+        work->response.responses.push_back({asked.name, {}});
         return session.access().open_topic(Verb::describe, asked.name.view());
       },
-      [work, only_broker, own = brokers.replicas](std::size_t t, std::size_t, const OpenTopic& known,
-                                                  const Asked::Partition& asked) {
-        auto& place = work->responses[t].partitions.emplace_back();
+      [work](std::size_t t, std::size_t, const OpenTopic& known, const Asked::Partition& asked) {
+        auto& place = work->response.responses[t].partitions.emplace_back();
         place.partition_index = asked.partition_index;
         // It takes no rule of the topic, and without one does not tell whether there is such a topic.
-        place.error_code = work->error_code != ErrorCode::none                             ? work->error_code
+        place.error_code = work->response.error_code != ErrorCode::none                    ? work->response.error_code
                            : !known.partition(asked.partition_index) && !known.is_denied() ? known.error()
-                           : !asked.replicas        ? ErrorCode::no_reassignment_in_progress
-                           : *asked.replicas != own ? ErrorCode::invalid_replica_assignment
-                                                    : ErrorCode::none;
-        if (place.error_code == ErrorCode::invalid_replica_assignment) place.error_message = only_broker;
+                                                                                           : ErrorCode::none;
+        if (place.error_code != ErrorCode::none) return;
+        if (!work->wish) work->wish.emplace(asked.replicas);
+        work->has_other_wishes |= *work->wish != asked.replicas;
       },
-      [work, &session, call] {
-        respond_with(session, call, call.request_bytes / 8, [work] { return std::move(*work); });
-      });
+      [work, &session, call] { reassign(session, call, work); });
 }
 
 }  // namespace braid::kafka

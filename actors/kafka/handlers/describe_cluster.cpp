@@ -25,11 +25,12 @@ void describe_cluster(Session& session, const Call& call, DescribeClusterRequest
   response.cluster_id = Text(session.services().cluster_id);
   response.controller_id = session.node_id();
   const Brokers brokers(session);
-  for (const auto& [id, host, port] : brokers.reached) {
+  for (const auto& [id, host, port, rack] : brokers.reached) {
     DescribeClusterResponse::Broker& broker = response.brokers.emplace_back();
     broker.broker_id = id;
     broker.host = Text(host);
     broker.port = port;
+    if (!rack.empty()) broker.rack = Text(rack);
   }
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = authorized_operations(session.access().rights(), kCluster);

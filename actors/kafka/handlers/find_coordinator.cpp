@@ -23,6 +23,11 @@ FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type
                                      {key_type == kGroup ? Kind::group : Kind::transactional_id, key.view()})) {
     found.error_code =
         key_type == kGroup ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
+  } else if (const auto& elsewhere = session.services().data_elsewhere;
+             elsewhere && !session.access().member_status()->leads_in_reach(elsewhere->node)) {
+    // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
+    found.error_code = ErrorCode::coordinator_not_available;
+    found.error_message = Text::literal("no node that leads the shards is in reach");
   } else {
     found.node_id = session.node_id();
     found.host = Text(session.endpoint().host);

@@ -64,6 +64,7 @@ void list_config_resources(Session&, const Call&, ListConfigResourcesRequest);
 void alter_replica_log_dirs(Session&, const Call&, AlterReplicaLogDirsRequest);
 void alter_partition_reassignments(Session&, const Call&, AlterPartitionReassignmentsRequest);
 void describe_quorum(Session&, const Call&, DescribeQuorumRequest);
+void unregister_broker(Session&, const Call&, UnregisterBrokerRequest);
 void update_features(Session&, const Call&, UpdateFeaturesRequest);
 void get_telemetry_subscriptions(Session&, const Call&, GetTelemetrySubscriptionsRequest);
 void push_telemetry(Session&, const Call&, PushTelemetryRequest);

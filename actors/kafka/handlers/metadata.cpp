@@ -63,14 +63,15 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
 
   void respond() {
     MetadataResponse response;
-    for (const auto& [id, host, port] : brokers.reached) {
+    for (const auto& [id, host, port, rack] : brokers.reached) {
       MetadataResponse::Broker& broker = response.brokers.emplace_back();
       broker.node_id = id;
       broker.host = Text(host);
       broker.port = port;
+      if (!rack.empty()) broker.rack = Text(rack);
     }
     response.cluster_id = Text(services.cluster_id);
-    response.controller_id = brokers.replicas.front();
+    response.controller_id = brokers.leader;
     if (request.include_cluster_authorized_operations)
       response.cluster_authorized_operations = authorized_operations(rights, kCluster);
     std::size_t things = all.things() + topics.size();
@@ -102,7 +103,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = place.partitions[i];
       partition.partition_index = static_cast<std::int32_t>(i);
-      partition.leader_id = brokers.replicas.front();
+      partition.leader_id = brokers.leader;
       partition.leader_epoch = std::max(topic.partitions[i].epoch, start_epoch).value;
       partition.replica_nodes = brokers.replicas;
       partition.isr_nodes = brokers.in_sync;

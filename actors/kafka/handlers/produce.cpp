@@ -4,6 +4,7 @@
 // of the receive block that they are; the partition judges and stamps them. Those of a transaction go there by way of
 // its coordinator.
 #include "actors/core/inflation.hpp"
+#include "actors/core/spans.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -186,6 +187,8 @@ class Appender {
     const OpenPartition partition = *known_.partition(place().index);
     AppendBatch append;
     const std::uint64_t records = count_records(batch);
+    if (SpanRecorder* spans = work_->session.services().spans) [[unlikely]]
+      spans->note_batches(SpanRecorder::Step::receive, known_->name, place().index, batch);
     append.batch = std::move(batch);
     append.source = &work_->session;
     auto have = [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
