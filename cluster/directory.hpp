@@ -47,6 +47,9 @@ class Directory {
       if (topic) visit(topic);
   }
 
+  /// The same for a walk in parts; null where there is none. A topic keeps its place.
+  const std::vector<TopicRef>& places() const { return slots_; }
+
   /// As of the last change; never null, and immutable: what is held stays as it was.
   const std::shared_ptr<const ClusterSettings>& settings() const { return settings_; }
   const ClientQuotasRef& quotas() const { return quotas_; }

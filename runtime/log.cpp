@@ -3,16 +3,22 @@
 // The one place that knows spdlog. It gets whole lines; what a line looks like is decided here.
 #include "runtime/log.hpp"
 
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include "model/utf8_character.hpp"
+#include "runtime/log_control.hpp"
 
 namespace braid::log {
 namespace detail {
@@ -40,26 +46,74 @@ spdlog::level::level_enum spdlog_level(Level level) {
   return spdlog::level::off;
 }
 
-spdlog::logger& text_logger() {
-  static const std::shared_ptr<spdlog::logger> logger = [] {
-    auto made = std::make_shared<spdlog::logger>("braid", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    made->set_level(spdlog::level::trace);
-    made->flush_on(spdlog::level::trace);
-    made->set_pattern("%Y-%m-%dT%H:%M:%S.%e%z %-7l %v");
-    return made;
-  }();
-  return *logger;
+/// systemd says which stream is its journal's; a child that was given another one has the variable all the same.
+bool is_read_by_journal() {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct ::stat error_output {};
+  return stream && ::fstat(STDERR_FILENO, &error_output) == 0 &&
+         stream == fmt::format("{}:{}", error_output.st_dev, error_output.st_ino);
 }
-/// The closing brace comes with the pattern, because time and level come first.
-spdlog::logger& json_logger() {
-  static const std::shared_ptr<spdlog::logger> logger = [] {
-    auto made = std::make_shared<spdlog::logger>("braid", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    made->set_level(spdlog::level::trace);
-    made->flush_on(spdlog::level::trace);
-    made->set_pattern(R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l",%v})");
-    return made;
-  }();
-  return *logger;
+
+/// The journal has times of its own, and takes a line's priority (that of syslog) off its front.
+class JournalPriority final : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& line, const std::tm&, spdlog::memory_buf_t& to) override {
+    fmt::format_to(std::back_inserter(to), "<{}>", "776432"[line.level]);
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JournalPriority>(); }
+};
+
+class RecentLines final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  std::string text() {
+    const std::lock_guard lock(mutex_);
+    return older_ + newer_;
+  }
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    constexpr std::size_t kHalfBytes = 128 << 10;
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    if (newer_.size() + line.size() > kHalfBytes) older_ = std::exchange(newer_, {});
+    newer_.append(line.data(), std::min(line.size(), kHalfBytes));
+  }
+  void flush_() override {}
+
+  std::string older_, newer_;
+};
+
+/// A line of JSON gets its braces from the pattern, because time and level come first.
+struct Logger {
+  Logger(const std::string& pattern, const std::string& in_journal) {
+    const auto error_output = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+    auto formatter = std::make_unique<spdlog::pattern_formatter>();
+    formatter->add_flag<JournalPriority>('*').set_pattern(is_read_by_journal() ? "%*" + in_journal : pattern);
+    error_output->set_formatter(std::move(formatter));
+    recent->set_pattern(pattern);
+    lines.sinks() = {error_output, recent};
+    lines.set_level(spdlog::level::trace);
+    lines.flush_on(spdlog::level::trace);
+  }
+  std::shared_ptr<RecentLines> recent = std::make_shared<RecentLines>();
+  spdlog::logger lines{"braid"};
+};
+
+Logger& logger_of(Format format) {
+  constexpr const char* kJson = R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l",%v})";
+  static Logger text("%Y-%m-%dT%H:%M:%S.%e%z %-7l %v", "%v"), json(kJson, kJson);
+  return format == Format::json ? json : text;
+}
+
+constexpr std::string_view kLevelNames[] = {"trace", "debug", "info", "warn", "error", "off"};
+std::mutex levels_mutex;
+Levels levels;
+
+/// `enabled` has looked at the lowest level that any component has.
+bool is_wanted(Level level, std::string_view component) {
+  const std::lock_guard lock(levels_mutex);
+  const auto own = levels.components.find(component);
+  return level >= (own == levels.components.end() ? levels.usual : own->second);
 }
 
 /// What a terminal or a reader's eye would take for something else than a character of the text: control characters
@@ -140,17 +194,31 @@ std::string json_line(std::string_view component, Fields fields, std::string_vie
 }  // namespace
 
 void configure(Level level, Format format) {
-  detail::threshold.store(level, std::memory_order_relaxed);
+  change_levels([level](Levels& all) { all = {level}; });
   output_format.store(format, std::memory_order_relaxed);
 }
 
+Levels change_levels(const std::function<void(Levels&)>& change) {
+  const std::lock_guard lock(levels_mutex);
+  change(levels);
+  Level lowest = levels.usual;
+  for (const auto& [component, level] : levels.components) lowest = std::min(lowest, level);
+  detail::threshold.store(lowest, std::memory_order_relaxed);
+  return levels;
+}
+
+std::string_view name_of(Level level) {
+  return kLevelNames[static_cast<std::size_t>(level)];
+}
+
+std::string recent_lines() {
+  return logger_of(output_format.load(std::memory_order_relaxed)).recent->text();
+}
+
 bool parse_level(std::string_view name, Level& level) {
-  constexpr std::pair<std::string_view, Level> kLevels[] = {{"trace", Level::trace}, {"debug", Level::debug},
-                                                            {"info", Level::info},   {"warning", Level::warning},
-                                                            {"error", Level::error}, {"off", Level::off}};
-  for (const auto& [text, value] : kLevels)
-    if (text == name) return level = value, true;
-  return false;
+  const auto found = std::find(std::begin(kLevelNames), std::end(kLevelNames), name == "warning" ? "warn" : name);
+  if (found != std::end(kLevelNames)) level = static_cast<Level>(found - std::begin(kLevelNames));
+  return found != std::end(kLevelNames);
 }
 
 bool parse_format(std::string_view name, Format& format) {
@@ -160,15 +228,14 @@ bool parse_format(std::string_view name, Format& format) {
 }
 
 void write(Level level, std::string_view component, Fields fields, std::string_view text) {
-  if (output_format.load(std::memory_order_relaxed) == Format::json)
-    json_logger().log(spdlog_level(level), json_line(component, fields, text));
-  else
-    text_logger().log(spdlog_level(level), text_line(component, fields, text));
+  const Format format = output_format.load(std::memory_order_relaxed);
+  logger_of(format).lines.log(spdlog_level(level),
+                              (format == Format::json ? json_line : text_line)(component, fields, text));
 }
 
 void write_formatted(Level level, std::string_view component, Fields fields, fmt::string_view format,
                      fmt::format_args arguments) {
-  write(level, component, fields, fmt::vformat(format, arguments));
+  if (is_wanted(level, component)) write(level, component, fields, fmt::vformat(format, arguments));
 }
 
 std::int64_t RateLimit::clock_ms() {
@@ -189,6 +256,7 @@ std::int64_t RateLimit::admit_at(std::int64_t now_ms) {
 
 void write_limited(RateLimit& limit, Level level, std::string_view component, Fields fields, fmt::string_view format,
                    fmt::format_args arguments) {
+  if (!is_wanted(level, component)) return;
   const std::int64_t suppressed = limit.admit();
   if (suppressed < 0) return;
   std::string text = fmt::vformat(format, arguments);

@@ -40,6 +40,7 @@ class Rights {
   static const Rights& unlimited();
 
   const Principal& principal() const { return principal_; }
+  const AddressRange& from() const { return from_; }
   Roles roles() const;
   void set_client(std::string_view client_id) { client_ = client_id; }
   /// True when anything is otherwise for this client.

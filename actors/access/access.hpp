@@ -27,8 +27,10 @@ class ConnectionAccess : public Caller {
   template <class Self, class Resume>
   void charge(Self* self, Direction direction, std::size_t bytes, Resume resume) {
     if (is_unlimited()) return;
-    if (const std::int64_t pause_ms = draw_ms(direction, bytes))
-      meter_->pauses[static_cast<std::size_t>(direction)] = self->after(pause_ms, resume);
+    const std::int64_t pause_ms = draw_ms(direction, bytes);
+    if (pause_ms == 0) return;
+    ++services_.metrics.quota_pauses;
+    meter_->pauses[static_cast<std::size_t>(direction)] = self->after(pause_ms, resume);
   }
   bool is_over_quota(Direction direction) const {
     return meter_ && meter_->pauses[static_cast<std::size_t>(direction)].running();

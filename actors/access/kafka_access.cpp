@@ -108,6 +108,18 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
   return services_.lane && services_.lane->lacks_in_sync(static_cast<std::size_t>(topic.settings.min_in_sync_replicas));
 }
 
+void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {
+  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no rule allows that"});
+  services_.member->visit([direction, answered = services_.member->back_to(services_.loop, std::move(done))](
+                              cluster::MemberRequests& member) { member.direct(direction, answered); });
+}
+
+void Access::remove_node(NodeId node, cluster::MemberLink::Done done) {
+  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no rule allows that"});
+  services_.member->visit([node, answered = services_.member->back_to(services_.loop, std::move(done))](
+                              cluster::MemberRequests& member) { member.remove_node(node, false, answered); });
+}
+
 bool Access::can_catch_up() const {
   const auto status = services_.member->status();
   return status && status->replica.leader;

@@ -185,6 +185,9 @@ class Access final : public ConnectionAccess {
   /// Null while the node is alone. These two for who may describe the cluster.
   std::shared_ptr<const cluster::MemberStatus> member_status() const { return services_.member->status(); }
   std::uint64_t catalog_version() const { return services_.directory.version(); }
+  /// For who may alter the cluster, on a node that is in one. `done` on this loop.
+  void direct(cluster::Direction direction, cluster::MemberLink::Done done);
+  void remove_node(NodeId node, cluster::MemberLink::Done done);
   /// Whoever has logged in may tell of itself.
   const std::shared_ptr<ClientTelemetry>& telemetry() const { return services_.telemetry; }
   /// Counts a connection from there: how long it has to wait, or nothing when that is too long for it to be taken.

@@ -12,6 +12,7 @@
 
 namespace braid {
 
+class Backups;
 class ClientTelemetry;
 
 struct Services final : SessionServices, VhostServices {
@@ -24,6 +25,7 @@ struct Services final : SessionServices, VhostServices {
   std::vector<TransactionCoordinator> transaction_coordinators;  ///< likewise
   std::shared_ptr<QuotaBuckets> quota_buckets;                   ///< of all loops
   std::shared_ptr<ClientTelemetry> telemetry;                    ///< likewise
+  std::shared_ptr<Backups> backups;                              ///< likewise
   cluster::Duty duty = cluster::Duty::data;                      ///< with any other there are no residents
   std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;

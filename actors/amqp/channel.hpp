@@ -33,7 +33,8 @@ struct Consumer {
   std::string queue_name;
   QueueId queue;
   std::uint32_t loop = 0;
-  bool no_ack = false;
+  bool no_ack = false, exclusive = false;
+  std::uint16_t prefetch = 0;       ///< that its channel had for it
   bool settled_here = false;        ///< without acknowledgements, for the client: what was written is settled then
   std::int64_t timeout_ms = 0;      ///< for settling a delivery; 0: none
   bool counts_returns = false;      ///< the queue's type is one that tells of them (x-delivery-count)

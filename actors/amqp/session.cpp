@@ -35,7 +35,7 @@ void spawn_session(Access access, std::unique_ptr<Stream> stream) {
 
 Session::behavior_type Session::make_behavior() {
   peer_ = stream().peer().text();
-  services_.sessions.add(id(), DrainTarget(SessionActor(this)));
+  services_.sessions.add(id(), {DrainTarget(SessionActor(this)), this, loop().wall_clock().value});
   ++services_.metrics.connections;
   ++services_.metrics.connections_accepted;
   const std::uint64_t high = services_.settings.limits.max_send_buffer_bytes;
@@ -55,6 +55,7 @@ void Session::on_exit() {
   --services_.metrics.connections;
   if (counted_) --services_.metrics.amqp_connections;
   services_.metrics.amqp_channels -= channels_.size();
+  services_.metrics.amqp_consumers -= consumers_.size();
   services_.sessions.remove(id());
   // The hosts of queues see the end and take back what was delivered and not settled.
   access_.leave();

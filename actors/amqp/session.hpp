@@ -21,6 +21,7 @@
 //   session_transaction.cpp  tx
 //   session_reply.cpp        direct reply-to
 //   session_memory.cpp       what the client makes us keep
+//   session_facts.cpp        what an operator sees
 #pragma once
 
 #include <cstdint>
@@ -37,6 +38,7 @@
 #include "actors/amqp/channel.hpp"
 #include "actors/amqp/direct_reply.hpp"
 #include "actors/amqp/settlements.hpp"
+#include "actors/core/connected_client.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/decoder.hpp"
@@ -49,11 +51,13 @@ namespace braid::amqp {
 using SessionActor =
     Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>, Takes<DirectReplies>, Takes<DrainSession>>;
 
-class Session : public ConnectionActor<SessionActor::base> {
+class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
   Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream);
   const char* name() const override { return "amqp-session"; }
   void on_exit() override;
+  bool describe_client(ClientFacts& facts, bool with_details) override;
+  void kick(std::string_view reason) override;
 
  protected:
   behavior_type make_behavior() override;

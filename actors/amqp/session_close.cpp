@@ -93,6 +93,7 @@ void Session::release(Channel& channel) {
     if (consumer == consumers_.end()) continue;
     stop_consuming(*consumer->second, true);
     consumers_.erase(consumer);
+    --services_.metrics.amqp_consumers;
   }
   channel.consumers.clear();
   channel.wanting.clear();

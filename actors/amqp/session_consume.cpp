@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
+#include "actors/core/spans.hpp"
 
 namespace braid::amqp {
 
@@ -79,6 +80,8 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   consumer.queue = place->queue;
   consumer.loop = place->loop;
   consumer.no_ack = method.no_ack;
+  consumer.exclusive = method.exclusive;
+  consumer.prefetch = channel.prefetch;
   consumer.timeout_ms = timeout_ms;
   note_timeout(timeout_ms);
   consumer.counts_returns = place->type == QueueType::quorum;
@@ -97,6 +100,7 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   request.window_bytes = settings().delivery_window_bytes;
   channel.consumers.emplace(consumer.tag, consumer.number);
   consumers_.emplace(consumer.number, std::move(made));
+  ++services_.metrics.amqp_consumers;
   await<ConsumeStarted>(channel, (**hosts)[consumer.loop], std::move(request),
                         [this, number = consumer.number, nowait = method.nowait](
                             Channel& there, const ConsumeStarted& reply) { started(there, number, reply, nowait); });
@@ -113,6 +117,7 @@ void Session::started(Channel& channel, std::uint64_t number, const ConsumeStart
   const std::string name = consumer.queue_name;
   channel.consumers.erase(consumer.tag);
   consumers_.erase(found);
+  --services_.metrics.amqp_consumers;
   constexpr MethodId method = BasicConsume::info.id;
   if (reply.error == QueueErrc::in_use)
     return fail(channel, ReplyCode::access_refused,
@@ -159,6 +164,7 @@ void Session::erase_consumer(Channel& channel, std::uint64_t number) {
   channel.promised -= found->second->promised;
   channel.consumers.erase(found->second->tag);
   consumers_.erase(found);
+  --services_.metrics.amqp_consumers;
   note_room(channel);
 }
 
@@ -170,6 +176,7 @@ void Session::cancelled(const ConsumerCancelled& message) {
   const std::string tag = found->second->tag;
   if (!channel || channel->closing) {
     consumers_.erase(found);
+    --services_.metrics.amqp_consumers;
     return;
   }
   erase_consumer(*channel, message.consumer);
@@ -253,6 +260,8 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
   encode_content(out(message.body.size()), channel.number, frame_max_, answer,
                  told_of_returns(message.properties, run, place.type == QueueType::quorum), walker.share(message.body));
   ++services_.metrics.amqp_delivered;
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties);
   if (run.redelivered) ++services_.metrics.amqp_redelivered;
 }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
+#include "actors/core/spans.hpp"
 
 namespace braid::amqp {
 
@@ -82,6 +83,9 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
     const auto properties = consumer.stream ? with_header(message.properties, "x-stream-offset",
                                                           FieldValue::integer(record.offset.value), scratch_)
                                             : told_of_returns(message.properties, run, consumer.counts_returns);
+    if (services_.spans) [[unlikely]]
+      services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key,
+                                 message.properties);
     // What is copied anyway needs no reference to the log's memory.
     const bool shared = message.body.size() >= FrameWriter::share_from_bytes;
     encode_content(frames, channel.number, frame_max_, method, properties,

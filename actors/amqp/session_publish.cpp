@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
+#include "actors/core/spans.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "runtime/log.hpp"
@@ -71,6 +72,9 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
   const auto exchange = vhost_->topology().publishable(channel.publish.exchange);
   if (!exchange) return fail(channel, exchange.error(), method);
   if (!check_publish(channel, properties, method)) return;
+  if (services_.spans && asked == Reach::unknown) [[unlikely]]
+    services_.spans->note_amqp(SpanRecorder::Step::receive, channel.publish.exchange, channel.publish.routing_key,
+                               header.encoded);
 
   PublishBatches::Message message;
   message.publish.exchange = channel.publish.exchange;

@@ -24,6 +24,7 @@ void Session::handle(Channel& channel, const BasicReject& method) {
 
 void Session::settle(Channel& channel, DeliveryTag tag, bool multiple, Settlement settlement, MethodId method) {
   const auto each = [&](const Held& held) {
+    if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
     if (!channel.transaction) return settlements_.add(held, settlement);
     channel.transaction->settlements.emplace_back(held, settlement);
     if (held.by_consumer) channel.transaction->settled += held.count;

@@ -54,6 +54,7 @@ void Session::consume_stream(Channel& channel, const BasicConsume& method, const
   if (!method.nowait) write(channel.number, BasicConsumeOk{consumer->tag});
   channel.consumers.emplace(consumer->tag, consumer->number);
   consumers_.emplace(consumer->number, std::move(consumer));
+  ++services_.metrics.amqp_consumers;
 }
 
 }  // namespace braid::amqp

@@ -30,6 +30,7 @@ void ProtocolListener::accepted(std::unique_ptr<Stream> stream) {
                         "refused: the address has as many connections as limits.max_connections_per_address allows");
       break;
   }
+  ++metrics_.connections_refused;
 }
 
 }  // namespace braid

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "actors/core/connection_gate.hpp"
+#include "actors/core/metrics.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/stream.hpp"
 
@@ -25,8 +26,12 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
  public:
   /// Takes the listener that the node has bound, so that a port in use stops the start with a sentence.
   ProtocolListener(caf::actor_config& config, Loop& loop, std::string protocol, ConnectionGate& gate,
-                   SessionFactory factory)
-      : Pinned(config, loop), protocol_(std::move(protocol)), gate_(gate), factory_(std::move(factory)) {}
+                   LoopMetrics& metrics, SessionFactory factory)
+      : Pinned(config, loop),
+        protocol_(std::move(protocol)),
+        gate_(gate),
+        metrics_(metrics),
+        factory_(std::move(factory)) {}
 
   const char* name() const override { return "listener"; }
   void on_exit() override { listener_.reset(); }
@@ -44,6 +49,7 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
 
   std::string protocol_;
   ConnectionGate& gate_;
+  LoopMetrics& metrics_;
   SessionFactory factory_;
   std::unique_ptr<Listener> listener_;
 };

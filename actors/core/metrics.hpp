@@ -14,7 +14,9 @@ namespace braid {
 struct LoopMetrics {
   std::uint64_t connections = 0;
   std::uint64_t connections_accepted = 0;
+  std::uint64_t connections_refused = 0, connections_kicked = 0;
   std::uint64_t protocol_errors = 0;
+  std::uint64_t quota_pauses = 0;
 
   std::uint64_t mqtt_connections = 0;  ///< that have had their CONNACK and live
   std::uint64_t mqtt_packets_received = 0;
@@ -33,7 +35,8 @@ struct LoopMetrics {
   std::uint64_t mqtt_redelivered = 0;
   std::uint64_t mqtt_away = 0;            ///< sessions that are kept without their client
   std::uint64_t mqtt_sessions_ended = 0;  ///< of these, because there was no room for them
-  DurationHistogram mqtt_publish;         ///< from a read with publishes until they can be acknowledged
+  std::uint64_t mqtt_sessions_expired = 0, mqtt_takeovers = 0, mqtt_wills = 0;
+  DurationHistogram mqtt_publish;  ///< from a read with publishes until they can be acknowledged
 
   std::uint64_t kafka_connections = 0;
   std::uint64_t kafka_requests = 0;
@@ -46,12 +49,13 @@ struct LoopMetrics {
   DurationHistogram kafka_produce, kafka_fetch, kafka_other;  ///< from a request to its answer
 
   std::uint64_t amqp_connections = 0;  ///< that are open (connection.open-ok)
-  std::uint64_t amqp_channels = 0;
+  std::uint64_t amqp_channels = 0, amqp_consumers = 0;
   std::uint64_t amqp_bytes_received = 0;
   std::uint64_t amqp_bytes_sent = 0;
   std::uint64_t amqp_published = 0;
   std::uint64_t amqp_delivered = 0;
   std::uint64_t amqp_redelivered = 0;
+  std::uint64_t amqp_acknowledged = 0, amqp_redriven = 0;
   std::uint64_t amqp_unroutable = 0;           ///< dropped, since nobody wanted to have them back
   DurationHistogram amqp_publish, amqp_other;  ///< until a publish can be confirmed; from a method to its answer
   DurationHistogram amqp_delivery;             ///< from a message's arrival until its first delivery
@@ -64,9 +68,15 @@ struct LoopMetrics {
   DurationHistogram append;    ///< from a batch's arrival at its partition until it is as durable as the topic promises
   DurationHistogram delivery;  ///< from there until subscribers of MQTT are sent it
 
+  std::uint64_t http_done = 0, http_refused = 0, http_failed = 0;  ///< answers: 2xx, 4xx, 5xx
+  std::uint64_t http_streams = 0;
+
   std::uint64_t logins_accepted = 0, logins_refused = 0, logins_unavailable = 0;
   std::uint64_t access_denied = 0;
   std::uint64_t audit_left_out = 0;
+  std::uint64_t spans_exported = 0, spans_dropped = 0;
+
+  std::uint64_t relayed_connections = 0;  ///< that this node passes on
 
   std::uint64_t tls_connections = 0;  ///< behind their handshake
   std::uint64_t tls_handshaking = 0;

@@ -22,6 +22,8 @@
 
 namespace braid {
 
+class SpanRecorder;
+
 struct LoopServices {
   LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, MemoryBudget& memory_budget)
       : loop(own_loop), loops(number_of_loops), settings(node_settings), budget(memory_budget) {}
@@ -39,6 +41,7 @@ struct LoopServices {
   StartGate clients_may_come;
   SessionRegistry sessions;
   LoopMetrics metrics;
+  SpanRecorder* spans = nullptr;  ///< null without `traces.endpoint`
 };
 
 }  // namespace braid

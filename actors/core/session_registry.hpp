@@ -1,12 +1,12 @@
 // Braid, Apache-2.0.
 //
 // The living sessions of one loop, so that an ordered end can ask each of them to finish: answer what it has taken,
-// tell the client if the protocol has a word for it, and close.
+// tell the client if the protocol has a word for it, and close. Operators see its clients through it.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <unordered_map>
+#include <map>
 #include <utility>
 
 #include "runtime/spelling.hpp"
@@ -17,9 +17,18 @@ namespace braid {
 struct DrainSession {};
 using DrainTarget = caf::typed_actor<caf::reacts_to<DrainSession>>;
 
+class ConnectedClient;
+
 class SessionRegistry {
  public:
-  void add(caf::actor_id id, DrainTarget session) { sessions_.emplace(id, std::move(session)); }
+  struct Entry {
+    DrainTarget session;
+    ConnectedClient* client = nullptr;  ///< null: a session of the admin port
+    std::int64_t since_ms = 0;          ///< wall clock
+  };
+  void add(caf::actor_id id, Entry entry) { sessions_.emplace(id, std::move(entry)); }
+  /// The oldest first.
+  const std::map<caf::actor_id, Entry>& all() const { return sessions_; }
   /// In the session's on_exit.
   void remove(caf::actor_id id) {
     sessions_.erase(id);
@@ -33,11 +42,11 @@ class SessionRegistry {
     end_all();
   }
   void end_all() {
-    for (const auto& [id, session] : sessions_) caf::anon_send(session, DrainSession{});
+    for (const auto& [id, entry] : sessions_) caf::anon_send(entry.session, DrainSession{});
   }
 
  private:
-  std::unordered_map<caf::actor_id, DrainTarget> sessions_;
+  std::map<caf::actor_id, Entry> sessions_;
   std::function<void()> emptied_;
 };
 

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/door/caller.hpp"
 
+#include "actors/core/connected_client.hpp"
 #include "actors/door/door.hpp"
 
 namespace braid {
@@ -23,8 +24,31 @@ LoopServices& Caller::loop_services() const {
   return door_.services();
 }
 
+Caller Caller::deputy() const {
+  Caller made(door_, protocol_, nullptr);
+  made.unlimited_ = unlimited_;
+  if (!limited_) return made;
+  made.limited_ = std::make_unique<Limited>();
+  made.limited_->rights = rights();
+  made.limited_->seen = limited_->seen;
+  return made;
+}
+
+void Caller::describe(ClientFacts& facts) const {
+  facts.protocol = protocol_;
+  facts.user = principal().name;
+  facts.tenant = tenant();
+  facts.peer_ip = stream_->peer().ip;
+  facts.peer_port = stream_->peer().port;
+  facts.local_ip = stream_->local_address().ip;
+  facts.local_port = stream_->local_address().port;
+  facts.encrypted = stream_->tls() != nullptr;
+  facts.unsent_bytes = stream_->unsent_bytes();
+}
+
 security::AddressRange Caller::address() const {
-  const std::string_view ip = stream_.peer().ip;
+  if (!stream_) return rights().from();
+  const std::string_view ip = stream_->peer().ip;
   return security::AddressRange::parse(ip.substr(0, ip.find('%'))).value_or(security::AddressRange{});
 }
 

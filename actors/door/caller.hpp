@@ -17,6 +17,7 @@
 
 namespace braid {
 
+struct ClientFacts;
 struct LoginAttempt;
 
 using security::kCluster;
@@ -29,15 +30,20 @@ class Caller {
  public:
   /// `stream` is there until `leave`.
   Caller(Door& door, const char* protocol, const Stream& stream, Admission admission)
-      : door_(door), protocol_(protocol), stream_(stream), admission_(std::move(admission)) {}
+      : door_(door), protocol_(protocol), stream_(&stream), admission_(std::move(admission)) {}
+
+  /// One with the same rights and no connection, for work that may outlive this: it is in, and never logs in again.
+  Caller deputy() const;
 
   LoopServices& loop_services() const;
+  /// Its protocol, its user and its connection.
+  void describe(ClientFacts& facts) const;
 
   // Who it is.
   bool needs_login() const;
   bool takes_anonymous() const;
   /// Whom TLS has proved; empty: nobody.
-  std::string_view transport_user() const { return stream_.tls() ? stream_.tls()->user : std::string_view(); }
+  std::string_view transport_user() const { return stream_->tls() ? stream_->tls()->user : std::string_view(); }
   /// Whether a broker that needs no log-in would look at this claim at all.
   bool can_judge(const security::Claim& claim) const;
   /// As whom TLS has proved, else as nobody where that is allowed.
@@ -113,6 +119,7 @@ class Caller {
     std::int64_t refusals_since_ms = 0;
     std::uint32_t refusals = 0;
   };
+  Caller(Door& door, const char* protocol, std::nullptr_t) : door_(door), protocol_(protocol), stream_(nullptr) {}
   security::AddressRange address() const;
   void verify(security::Claim claim, std::function<void(const security::Verdict&)> done);
   Login adopt(const security::Verdict& verdict);
@@ -123,7 +130,7 @@ class Caller {
 
   Door& door_;
   const char* protocol_;
-  const Stream& stream_;
+  const Stream* stream_;  ///< null: a deputy
   Admission admission_;
   std::shared_ptr<LoginAttempt> attempt_;
   std::unique_ptr<Limited> limited_;

@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "actors/core/spans.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
 #include "actors/kafka/record_count.hpp"
@@ -177,6 +178,8 @@ void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition
   if (asked.current_leader_epoch >= 0) source.epoch = LeaderEpoch{asked.current_leader_epoch};
   if (asked.last_fetched_epoch >= 0) source.last_read_epoch = LeaderEpoch{asked.last_fetched_epoch};
   source.next = Offset{asked.fetch_offset};
+  if (session_.services().spans) [[unlikely]]
+    source.traced.emplace(known.ref(), source.next);
   source.max_bytes = std::max(asked.partition_max_bytes, 0);
 }
 
@@ -405,6 +408,10 @@ FetchResponse::Topic& FetchWork::place_of(std::size_t topic) {
 
 void FetchWork::tell_of(Source& source) {
   for (const Bytes& batches : source.batches) session_.services().metrics.kafka_fetched += count_records(batches);
+  if (source.traced) [[unlikely]]
+    for (const Bytes& batches : source.batches)
+      session_.services().spans->note_batches(SpanRecorder::Step::deliver, source.traced->first->name,
+                                              source.place.partition_index, batches, source.traced->second.value);
   source.place.records = Records(std::move(source.batches));
   if (source.kept) {
     const bool has_records = !source.place.records->empty();

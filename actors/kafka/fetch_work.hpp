@@ -61,8 +61,9 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     std::int64_t max_bytes = 0;  ///< what it may still bring
     std::int64_t offered = -1;   ///< to the last read
     bool reading = false, parked = false, failed = false;
-    bool asked_for_one = false;  ///< a whole batch, of whatever size
-    bool asked_again = false;    ///< after the partition ended with the first question
+    bool asked_for_one = false;                         ///< a whole batch, of whatever size
+    bool asked_again = false;                           ///< after the partition ended with the first question
+    std::optional<std::pair<TopicRef, Offset>> traced;  ///< while spans are made: what was asked for
     std::vector<Bytes> batches;
     std::size_t counted = 0;  ///< of `batches`, that `next` is behind
   };

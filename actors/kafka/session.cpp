@@ -74,7 +74,7 @@ Session::behavior_type Session::make_behavior() {
   peer_ip_ = stream().peer().ip;
   endpoint_ = endpoint_for(settings(), stream());
   is_encrypted_ = static_cast<bool>(stream().tls());
-  services_.sessions.add(id(), DrainTarget(SessionActor(this)));
+  services_.sessions.add(id(), {DrainTarget(SessionActor(this)), this, loop().wall_clock().value});
   registered_ = true;
   ++services_.metrics.connections;
   ++services_.metrics.connections_accepted;

@@ -18,6 +18,7 @@
 
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/quotas.hpp"
+#include "actors/core/connected_client.hpp"
 #include "actors/kafka/call.hpp"
 #include "actors/kafka/fetch_sessions.hpp"
 #include "actors/kafka/parked_reads.hpp"
@@ -51,13 +52,15 @@ class AnswersOfParts : public PartsOfRequest {
   virtual void answered(std::uint32_t part, Response response) = 0;
 };
 
-class Session : public ConnectionActor<SessionActor::base> {
+class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
   Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
           FetchSessions& fetch_sessions);
   ~Session() override;
   const char* name() const override { return "kafka-session"; }
   void on_exit() override;
+  bool describe_client(ClientFacts& facts, bool with_details) override;
+  void kick(std::string_view reason) override;
 
   // For handlers.
 

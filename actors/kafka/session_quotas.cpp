@@ -91,6 +91,7 @@ std::int32_t Session::muted_for_ms() const {
 void Session::mute(std::int64_t pause_us) {
   const std::int64_t until_us = loop().now_us() + pause_us;
   if (pause_us <= 0 || until_us <= muted_until_us_) return;
+  ++services_.metrics.quota_pauses;
   muted_until_us_ = until_us;
   mute_timer_ = after(muted_for_ms(), [this] {
     muted_until_us_ = 0;

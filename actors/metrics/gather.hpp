@@ -30,7 +30,17 @@ struct NodeFigures {
   std::uint64_t memory_used_bytes = 0, memory_budget_bytes = 0;
   std::uint64_t disk_free_bytes = 0;
   std::uint64_t topics = 0;
-  ClientFigures pushed;  ///< not gathered from the loops: who shows it fills it in
+  // Not gathered from the loops: who shows them fills them in.
+  ClientFigures pushed;
+  std::uint64_t started_s = 0;  ///< since 1970
+  std::uint64_t vhosts = 0, queues = 0, exchanges = 0;
+  std::uint64_t nodes = 0, nodes_unreachable = 0, has_leader = 0, healthy = 0;
+
+  LoopMetrics counted() const {
+    LoopMetrics all;
+    for (const LoopFigures& loop : loops) all += loop.counted;
+    return all;
+  }
 };
 
 /// Calls `done` on the loop `home`. Never when a loop stops before it has answered.

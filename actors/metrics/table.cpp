@@ -71,6 +71,13 @@ void write_long(PrometheusText& text, const NodeFigures& node) {
 
 const Metric kTable[] = {
     {"build_info", kNone, kGauge, "version=\"1.2.3\"", "Always 1; the version is the label", write_build},
+    {"start_timestamp", kSeconds, kGauge, "", "When the counters began, since 1970", &NodeFigures::started_s},
+    {"healthy", kNone, kGauge, "", "1 while /healthz finds nothing that needs a person", &NodeFigures::healthy},
+    {"cluster_nodes", kNone, kGauge, "", "Nodes of the cluster; 1 for a node alone", &NodeFigures::nodes},
+    {"cluster_nodes_unreachable", kNone, kGauge, "", "Those of them that this node has no connection to",
+     &NodeFigures::nodes_unreachable},
+    {"cluster_has_leader", kNone, kGauge, "", "1 while this node knows who leads the catalog",
+     &NodeFigures::has_leader},
 
     {"open_connections", kNone, kGauge, "", "Connections of all protocols, those that have just begun included",
      &LoopMetrics::connections, "connections/count"},
@@ -80,6 +87,18 @@ const Metric kTable[] = {
     {"connections", kNone, kGauge, kAmqp, "", &LoopMetrics::amqp_connections, "amqp/connections"},
     {"connections_accepted", kNone, kCounter, "", "Connections that were accepted", &LoopMetrics::connections_accepted,
      "connections/accepted"},
+    {"connections_refused", kNone, kCounter, "",
+     "Connections that were closed at once, because the node or their address had as many as it may",
+     &LoopMetrics::connections_refused},
+    {"connections_kicked", kNone, kCounter, "", "Connections that an operator has ended",
+     &LoopMetrics::connections_kicked},
+    {"quota_pauses", kNone, kCounter, "", "Times that a client had to wait because its quota was used up",
+     &LoopMetrics::quota_pauses},
+    {"http_answers", kNone, kCounter, "status=\"2xx\"", "Answers of the admin port", &LoopMetrics::http_done},
+    {"http_answers", kNone, kCounter, "status=\"4xx\"", "", &LoopMetrics::http_refused},
+    {"http_answers", kNone, kCounter, "status=\"5xx\"", "", &LoopMetrics::http_failed},
+    {"http_streams", kNone, kGauge, "", "Answers that are being sent piece by piece: live tails, and very long lists",
+     &LoopMetrics::http_streams},
     {"protocol_errors", kNone, kCounter, "", "Connections that were ended because a client broke its protocol",
      &LoopMetrics::protocol_errors, "connections/protocol errors"},
 
@@ -93,6 +112,10 @@ const Metric kTable[] = {
      "What clients asked for and the rules forbid, dropped publishes of MQTT 3 included", &LoopMetrics::access_denied},
     {"audit_events_left_out", kNone, kCounter, "",
      "Events that `__audit` does not name: there were too many, or the disk had no room", &LoopMetrics::audit_left_out},
+    {"spans", kNone, kCounter, "outcome=\"exported\"",
+     "Spans for `traces.endpoint`. dropped: it did not take them, or not as quickly as they came",
+     &LoopMetrics::spans_exported},
+    {"spans", kNone, kCounter, "outcome=\"dropped\"", "", &LoopMetrics::spans_dropped},
     {"tls_connections", kNone, kGauge, "", "Encrypted connections, those of the admin port included",
      &LoopMetrics::tls_connections},
     {"tls_open_handshakes", kNone, kGauge, "", "Connections to a TLS port whose handshake is not over",
@@ -131,6 +154,10 @@ const Metric kTable[] = {
     {"messages_redelivered", kNone, kCounter, kMqtt,
      "Messages that were sent again because nobody had acknowledged them", &LoopMetrics::mqtt_redelivered},
     {"messages_redelivered", kNone, kCounter, kAmqp, "", &LoopMetrics::amqp_redelivered},
+    {"messages_acknowledged", kNone, kCounter, kAmqp, "Messages that consumers of queues have acknowledged",
+     &LoopMetrics::amqp_acknowledged},
+    {"messages_redriven", kNone, kCounter, "", "Dead letters that an operator has sent back to a queue",
+     &LoopMetrics::amqp_redriven},
     {"messages_dead_lettered", kNone, kCounter, "reason=\"rejected\"",
      "Messages that queues gave to their dead-letter exchanges, by why", &LoopMetrics::amqp_dead_rejected},
     {"messages_dead_lettered", kNone, kCounter, "reason=\"expired\"", "", &LoopMetrics::amqp_dead_expired},
@@ -157,6 +184,12 @@ const Metric kTable[] = {
     {"mqtt_sessions_dropped", kNone, kCounter, "",
      "Sessions of MQTT that ended before their expiry, because there was no room for them",
      &LoopMetrics::mqtt_sessions_ended},
+    {"mqtt_sessions_expired", kNone, kCounter, "", "Sessions of MQTT whose client did not come back in time",
+     &LoopMetrics::mqtt_sessions_expired},
+    {"mqtt_takeovers", kNone, kCounter, "",
+     "Connections that ended because another had their client identifier; it keeps growing while two devices share one",
+     &LoopMetrics::mqtt_takeovers},
+    {"mqtt_wills", kNone, kCounter, "", "Wills that were published", &LoopMetrics::mqtt_wills},
     {"mqtt_subscriptions", kNone, kGauge, "", "Filters that MQTT clients are subscribed to",
      &LoopMetrics::mqtt_subscriptions, "subscriptions/count"},
     {"mqtt_retained_messages", kNone, kGauge, "", "Retained messages", &LoopMetrics::mqtt_retained,
@@ -180,6 +213,7 @@ const Metric kTable[] = {
     {"kafka_client_samples_dropped", kNone, kCounter, "",
      "Samples that Kafka clients have pushed, and for which there was no room", write_not_kept},
     {"amqp_channels", kNone, kGauge, "", "Open channels of AMQP", &LoopMetrics::amqp_channels, "amqp/channels"},
+    {"amqp_consumers", kNone, kGauge, "", "Consumers of queues and streams", &LoopMetrics::amqp_consumers},
 
     {"request", kSeconds, kHistogram, "protocol=\"mqtt\",operation=\"publish\"",
      "From a request to its answer; a fetch that had to wait for records counts from when there were some, and "
@@ -199,6 +233,8 @@ const Metric kTable[] = {
     {"delivery", kSeconds, kHistogram, kAmqp, "", &LoopMetrics::amqp_delivery},
 
     {"topics", kNone, kGauge, "", "Topics that clients see", &NodeFigures::topics},
+    {"queues", kNone, kGauge, "", "Queues of AMQP, of all virtual hosts", &NodeFigures::queues},
+    {"exchanges", kNone, kGauge, "", "Exchanges beside those that every virtual host has", &NodeFigures::exchanges},
     {"records_appended", kNone, kCounter, "", "Records that topics have taken, by whatever protocol they came",
      &LoopMetrics::records_appended},
     {"appended", kBytes, kCounter, "", "Batches that topics have taken, as they are stored",
@@ -223,6 +259,8 @@ const Metric kTable[] = {
     {"journal", kBytes, kGauge, "", "What journals take on the disk", &Journal::Statistics::disk_bytes},
     {"journal_memory", kBytes, kGauge, "", "The latest records, which journals keep in memory",
      &Journal::Statistics::memory_bytes},
+    {"relayed_connections", kNone, kGauge, "",
+     "Connections of clients that it passes on to the node that leads the shards", &LoopMetrics::relayed_connections},
     {"shards_led", kNone, kGauge, "", "Shards that this node leads: in a cluster all or none, but for a moment",
      &write_of_shards<&cluster::LaneFigures::led>},
     {"shards_followed", kNone, kGauge, "", "Shards of which it has a whole replica, and that it does not lead",
@@ -315,8 +353,7 @@ struct Writer {
 }  // namespace
 
 std::string exposition(const NodeFigures& node) {
-  LoopMetrics counted;
-  for (const LoopFigures& loop : node.loops) counted += loop.counted;
+  const LoopMetrics counted = node.counted();
   PrometheusText text;
   for (const Metric& metric : kTable) {
     if (!metric.text.empty()) text.family(full_name(metric), name_of(metric.kind), metric.text);

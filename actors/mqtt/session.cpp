@@ -57,7 +57,7 @@ void spawn_session(Access access, std::unique_ptr<Stream> stream) {
 }
 
 Session::behavior_type Session::make_behavior() {
-  services_.sessions.add(id(), DrainTarget(SessionActor(this)));
+  services_.sessions.add(id(), {DrainTarget(SessionActor(this)), this, loop().wall_clock().value});
   ++services_.metrics.connections;
   ++services_.metrics.connections_accepted;
   stream().set_marks(services_.settings.limits.max_send_buffer_bytes / 4,

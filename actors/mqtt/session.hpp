@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "actors/access/mqtt_access.hpp"
+#include "actors/core/connected_client.hpp"
 #include "actors/mqtt/stored_window.hpp"
 #include "actors/sessions/acknowledger.hpp"
 #include "actors/sessions/clients.hpp"
@@ -35,11 +36,13 @@ using SessionActor = caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<Ta
                                       caf::reacts_to<MessagesStored>, caf::reacts_to<RoutingDelayed>,
                                       caf::reacts_to<DeliverMessages>, caf::reacts_to<ConsumerCancelled>>;
 
-class Session : public ConnectionActor<SessionActor::base> {
+class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
   Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream);
   const char* name() const override { return "mqtt-session"; }
   void on_exit() override;
+  bool describe_client(ClientFacts& facts, bool with_details) override;
+  void kick(std::string_view reason) override;
   /// As routers know who has published something.
   PublishingActor source() { return this; }
 

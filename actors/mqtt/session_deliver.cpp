@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Messages to the client: its window, its limits, and the retained messages of its new subscriptions.
+#include "actors/core/spans.hpp"
 #include "actors/mqtt/session.hpp"
 
 namespace braid::mqtt {
@@ -127,6 +128,9 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
   if (publish.topic_alias != 0 && !publish.topic.empty())
     outbound_aliases_->sent(publish.topic, {publish.topic_alias, false});
   ++services_.metrics.mqtt_packets_sent;
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_mqtt(SpanRecorder::Step::deliver, publication.topic.view(), publication.properties.view(),
+                               access_.whole_id());
   encode_publish_header(out(), level_, publish);
   if (!access_.is_unlimited()) charge(Direction::consume, publish.topic.size() + publish.payload_bytes);
   if (publication.payload.size() <= kCopiedPayloadBytes) {

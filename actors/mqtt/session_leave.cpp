@@ -103,6 +103,7 @@ void Session::end_after_protocol_error(ReasonCode reason, std::string_view sente
 void Session::taken_over(const TakenOver& by) {
   if (by.memory_is_short)
     return end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
+  ++services_.metrics.mqtt_takeovers;
   taken_over_ = true;
   discarded_ = discarded_ || by.clean_start;
   end(ReasonCode::session_taken_over, "another connection has the client identifier");

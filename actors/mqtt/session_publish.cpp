@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Messages from the client.
+#include "actors/core/spans.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -70,6 +71,8 @@ void Session::handle(const Publish& publish) {
     // MQTT 3 has no word for it, and a client that is told nothing would send it again (3.1.1: [MQTT-3.3.5-2]).
     return acknowledger_.finish(receipt, v5() ? ReasonCode::not_authorized : ReasonCode::success);
   }
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_mqtt(SpanRecorder::Step::receive, topic, publish.properties.block, access_.whole_id());
   acknowledger_.finish(receipt, ReasonCode::success);
 }
 

@@ -93,6 +93,10 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
       [this](const StopConsuming& request) { return gate_.when_open(this, request, &QueueHostActor::stop_consuming); },
       [this](const GrantCredit& message) { gate_.when_open(this, message, &QueueHostActor::grant); },
       [this](const GetMessage& request) { return gate_.when_open(this, request, &QueueHostActor::get); },
+      [this](const PeekQueue& request) { return gate_.when_open(this, request, &QueueHostActor::peek); },
+      [this](const RemoveMessages& request) {
+        return gate_.when_open(this, request, &QueueHostActor::remove_messages);
+      },
       [this](const Settle& message) { gate_.when_open(this, message, &QueueHostActor::settle); },
       [this](const SyncSettlements& request) { return gate_.when_open(this, request, &QueueHostActor::sync); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
@@ -226,14 +230,16 @@ void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> pr
 void QueueHostActor::purge(const PurgeQueue& request, Promise<QueueEmptied> promise) {
   Row* row = find(request.queue);
   if (!row) return promise.deliver({QueueErrc::unknown_queue});
-  Active& active = activate(*row);
-  const std::uint64_t purged = active.queue.purge();
-  used(*row);
-  schedule_pump(*row);
-  mark_dirty(*row);
-  if (!row->is_stored()) return promise.deliver({QueueErrc::none, purged});
-  when_synced([purged, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](Errc error) {
-    held->deliver({error == Errc::none ? QueueErrc::none : QueueErrc::unknown_outcome, purged});
+  emptied(*row, activate(*row).queue.purge(), std::move(promise));
+}
+
+void QueueHostActor::emptied(Row& row, std::uint64_t messages, Promise<QueueEmptied> promise) {
+  used(row);
+  schedule_pump(row);
+  mark_dirty(row);
+  if (!row.is_stored()) return promise.deliver({QueueErrc::none, messages});
+  when_synced([messages, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](Errc error) {
+    held->deliver({error == Errc::none ? QueueErrc::none : QueueErrc::unknown_outcome, messages});
   });
 }
 

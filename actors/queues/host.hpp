@@ -12,6 +12,7 @@
 //   host_publish.cpp   messages in
 //   host_sessions.cpp  the same for queues of sessions, which nobody declares
 //   host_consume.cpp   messages out
+//   host_peek.cpp      messages that an operator looks at, and takes out of the middle
 //   host_state.cpp     what survives
 #pragma once
 
@@ -141,6 +142,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void change(const ChangeQueue& request, Promise<QueueChanged> promise);
   void remove(const DeleteQueue& request, Promise<QueueEmptied> promise);
   void purge(const PurgeQueue& request, Promise<QueueEmptied> promise);
+  /// Answers when it is durable that so many have left it.
+  void emptied(Row& row, std::uint64_t messages, Promise<QueueEmptied> promise);
   void describe(const DescribeQueues& request, Promise<QueuesDescribed> promise);
   void listen(const ListenToQueues& request, Promise<QueuesDescribed> promise);
   Row* find(QueueId queue);
@@ -216,6 +219,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void pump(Row& row);
   void read(Row& row, const QueueOutput::Read& read);
   void route(Row& row, QueueOutput::Dead dead);
+
+  // host_peek.cpp
+  void peek(const PeekQueue& request, Promise<QueuePeeked> promise);
+  QueuePeeked peeked(const PeekQueue& request, const ReadResult& read);
+  void remove_messages(const RemoveMessages& request, Promise<QueueEmptied> promise);
 
   // host_state.cpp
   void adopt_shards();

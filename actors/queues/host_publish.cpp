@@ -82,7 +82,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
       job->reply.unknown.push_back(id);
       continue;
     }
-    const std::uint32_t room = activate(*row).queue.room(sizes_);
+    const std::uint32_t room = activate(*row).queue.room(sizes_, !request.only_if_room);
     if (room < count) refuse(*row, request, room, job->reply);
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
@@ -171,6 +171,7 @@ void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const std:
 
 void QueueHostActor::refuse(Row& row, const PublishToQueues& request, std::uint32_t from, Published& reply) {
   reply.refused.push_back({row.id, from});
+  if (request.only_if_room) return;
   const auto& listener = listeners_[static_cast<std::size_t>(row.queue.owner)];
   if (row.queue.settings.overflow != Overflow::reject_publish_dead_letter || !row.queue.settings.dead_letter ||
       !listener)

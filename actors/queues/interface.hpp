@@ -104,7 +104,7 @@ struct DeleteQueue {
   bool if_unused = false;
   bool if_empty = false;
 };
-/// Answer to DeleteQueue and PurgeQueue.
+/// Answer to DeleteQueue, PurgeQueue and RemoveMessages.
 struct QueueEmptied {
   QueueErrc error = QueueErrc::none;
   std::uint64_t messages = 0;  ///< ready ones that went
@@ -143,6 +143,8 @@ struct PublishToQueues {
   std::vector<QueueId> queues;  ///< without repetitions
   std::uint8_t priority = 0;    ///< of all its messages; cut to what each queue has
   bool persistent = true;       ///< a durable queue has synced it when Published comes
+  /// Its sender keeps what a full queue refuses, so that neither drops its head nor makes dead letters for it.
+  bool only_if_room = false;
 };
 struct Published {
   QueueErrc error = QueueErrc::none;  ///< for the whole batch
@@ -262,6 +264,27 @@ struct SettlementsSynced {
   QueueErrc error = QueueErrc::none;
 };
 
+// -- for operators ----------------------------------------------------------------------------------------------------
+
+/// Messages from a place on, which stay as they are. A queue is read by falling priorities, each by its offsets.
+struct PeekQueue {
+  QueueId queue;
+  std::uint8_t priority = 0;
+  Offset from{0};
+  std::uint32_t most = 100;
+  bool only_ready = true;  ///< else all that the log still has
+};
+struct QueuePeeked {
+  QueueErrc error = QueueErrc::none;
+  std::vector<MessageRun> runs;  ///< of one message each; there may be none, and more behind them
+  Offset next{0}, end{0};        ///< to go on from; behind the last of that priority
+};
+/// Those of the messages that are ready leave the queue, wherever they stand in it. Answered when that is durable.
+struct RemoveMessages {
+  QueueId queue;
+  std::vector<MessageRun> runs;  ///< as they were peeked at
+};
+
 // -- what a protocol does for its queues ------------------------------------------------------------------------------
 
 /// Messages that left a queue with a dead-letter output. They stay in the log until the answer says that they are
@@ -296,7 +319,8 @@ using QueueHost = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<Change
                             Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
                             Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
                             Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-                            Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>>;
+                            Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+                            Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>>;
 
 }  // namespace braid
 
@@ -328,6 +352,9 @@ BRAID_MESSAGE(braid::MessageGot)
 BRAID_MESSAGE(braid::Settle)
 BRAID_MESSAGE(braid::SyncSettlements)
 BRAID_MESSAGE(braid::SettlementsSynced)
+BRAID_MESSAGE(braid::PeekQueue)
+BRAID_MESSAGE(braid::QueuePeeked)
+BRAID_MESSAGE(braid::RemoveMessages)
 BRAID_MESSAGE(braid::DeadLetters)
 BRAID_MESSAGE(braid::DeadLettersRouted)
 BRAID_MESSAGE(braid::QueueGone)

@@ -127,13 +127,28 @@ struct FindSubscribers {
 struct SubscribersFound {
   bool any = false;
 };
-using RouterActor =
-    caf::typed_actor<caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
-                     caf::replies_to<InterestChanged>::with<InterestNoted>,
-                     caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
-                     caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
-                     caf::replies_to<Redispatch>::with<Redispatched>,
-                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>>;
+/// The subscriptions of this loop that a topic name matches, for an operator.
+struct ListSubscribers {
+  Bytes topic;
+  std::uint32_t limit = 100;
+};
+struct SubscribersListed {
+  struct Match {
+    std::uint64_t client = 0;  ///< client_number; 0 for a shared subscription
+    std::string shared = {};   ///< its filter, with "$share/"
+    std::uint8_t qos = 0;
+    bool connected = true;  ///< of a shared one: any member
+    bool lasting = false;
+  };
+  std::vector<Match> matches;
+  bool more = false;
+};
+using RouterActor = caf::typed_actor<
+    caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
+    caf::replies_to<ListSubscribers>::with<SubscribersListed>, caf::replies_to<InterestChanged>::with<InterestNoted>,
+    caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
+    caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
+    caf::replies_to<Redispatch>::with<Redispatched>, caf::replies_to<RestoreSubscriptions>::with<Subscribed>>;
 
 /// What No Local compares: the same for all connections and sessions of a client identifier [MQTT-3.8.3-3]. Never 0.
 inline std::uint64_t client_number(std::string_view client_id) {
@@ -179,6 +194,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Redispatch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Redispatched)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindSubscribers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::SubscribersFound)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::ListSubscribers)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::SubscribersListed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RestoreSubscriptions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MarkRetained)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RetainedMarked)

@@ -15,6 +15,7 @@ Router::behavior_type Router::make_behavior() {
   return {
       [this](const PublishBatch& batch) { publish(batch); },
       [this](const FindSubscribers& request) { return find_subscribers(request); },
+      [this](const ListSubscribers& request) { return list_subscribers(request); },
       [this](const InterestChanged& change) {
         services_.interest.note(change);
         return InterestNoted{};

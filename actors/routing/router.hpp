@@ -130,6 +130,7 @@ class Router : public Pinned<RouterActor::base> {
   bool to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication, std::uint32_t besides,
                  const Routing* routing = nullptr);
   SubscribersFound find_subscribers(const FindSubscribers& request);
+  SubscribersListed list_subscribers(const ListSubscribers& request);
   void redispatch(const Redispatch& request, Promise<Redispatched> promise);
   /// The subscriber's deliveries of this batch, as yet none or some.
   std::vector<Delivery>& pending_of(std::uint32_t slot);

@@ -241,6 +241,27 @@ SubscribersFound Router::find_subscribers(const FindSubscribers& request) {
   return found;
 }
 
+SubscribersListed Router::list_subscribers(const ListSubscribers& request) {
+  SubscribersListed listed;
+  const auto is_connected = [this](const routing::Posting& one) { return subscribers_[one.subscriber()].connected; };
+  const auto add = [&](const routing::Posting& posting) {
+    constexpr std::uint32_t group_bit = routing::SharedGroups::group_bit;
+    if (const std::uint32_t group = posting.subscriber() & ~group_bit; posting.subscriber() & group_bit)
+      return listed.matches.push_back({0, groups_.name(group), posting.qos(), groups_.any(group, is_connected)});
+    if (const Subscriber& one = subscribers_[posting.subscriber()]; !one.is_foreign(request.topic))
+      listed.matches.push_back({one.client, {}, posting.qos(), one.connected, is_lasting(one.session)});
+  };
+  routing::SubscriptionIndex::Match match;
+  index_.begin(match, request.topic.view());
+  std::size_t steps = steps_per_turn;
+  listed.more = !index_.go_on(match, steps, [&](std::span<const routing::Posting> postings) {
+    for (const auto& posting : postings) add(posting);
+  });
+  listed.more = listed.more || listed.matches.size() > request.limit;
+  listed.matches.resize(std::min<std::size_t>(listed.matches.size(), request.limit));
+  return listed;
+}
+
 void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise) {
   const auto group = groups_.find(request.share);
   if (!group) return promise.deliver({false});

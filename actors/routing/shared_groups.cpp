@@ -18,6 +18,7 @@ SharedGroups::Joined SharedGroups::join(std::string_view shared_filter, const Po
     }
     joined.first = true;
     groups_[at->second].number = number_of(shared_filter);
+    groups_[at->second].name = &at->first;
     numbers_.emplace(groups_[at->second].number, at->second);
   }
   joined.group = at->second;

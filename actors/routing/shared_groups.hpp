@@ -57,6 +57,7 @@ class SharedGroups {
   Left leave(std::string_view shared_filter, std::uint32_t subscriber);
 
   std::uint64_t number(std::uint32_t group) const { return groups_[group].number; }
+  const std::string& name(std::uint32_t group) const { return *groups_[group].name; }
   std::optional<std::uint32_t> find(std::uint64_t number) const;
 
   /// The member whose turn it is among those of the best standing; null when all are unfit.
@@ -88,6 +89,7 @@ class SharedGroups {
  private:
   struct Group {
     std::uint64_t number = 0;
+    const std::string* name = nullptr;  ///< its key in names_
     std::size_t turn = 0;
     std::vector<Posting> members;
   };

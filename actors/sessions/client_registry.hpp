@@ -5,6 +5,7 @@
 //   clients.cpp           claims of client identifiers, how connections leave them, wills
 //   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they end
 //   clients_restore.cpp   the same in the log: the start, and snapshots
+//   clients_facts.cpp     what an operator sees of them
 #pragma once
 
 #include <cstdint>
@@ -126,6 +127,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);
   void redispatch(std::uint64_t session, const Delivery& delivery);
+  ClientsNamed name_clients(const NameClients& request) const;
   Shard* shard_of_client(std::string_view client_id);
   Entry* find(std::string_view client_id);
   /// The client's session, if that is the one.
@@ -160,6 +162,12 @@ class Registry : public Pinned<ClientRegistry::base> {
   void unschedule(Entry& entry);
   void arm();
   void fire();
+
+  // clients_facts.cpp
+  struct Walk;
+  void walk(const WalkSessions& request, Promise<SessionsWalked> promise);
+  void walk_on(const std::shared_ptr<Walk>& walk);
+  SessionsDescribed describe_sessions(const DescribeSessions& request);
 
   // clients_restore.cpp
   /// Writes the session's record, if it would say something new; else false, and `stored` is not called.

@@ -3,6 +3,8 @@
 // Claims of client identifiers, how connections leave them, and wills.
 #include "actors/sessions/clients.hpp"
 
+#include <algorithm>
+
 #include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/shared_groups.hpp"
@@ -28,6 +30,20 @@ Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& servi
   services_.health->reads("MQTT sessions");
 }
 
+ClientsNamed Registry::name_clients(const NameClients& request) const {
+  constexpr std::size_t clients_per_turn = 8192;
+  ClientsNamed named;
+  for (std::size_t shard = request.from_shard, seen = 0; shard < shards_.size(); ++shard) {
+    if (seen >= clients_per_turn) return named.next_shard = shard, named;
+    if (!shards_[shard]) continue;
+    seen += shards_[shard]->clients.size();
+    for (const Entry& entry : shards_[shard]->clients)
+      if (std::binary_search(request.numbers.begin(), request.numbers.end(), client_number(entry.first)))
+        named.client_ids.push_back(entry.first);
+  }
+  return named;
+}
+
 Registry::behavior_type Registry::make_behavior() {
   adopt_shards();
   const auto answer_later = [this]<class Request, class Reply>(const Request& request,
@@ -41,9 +57,12 @@ Registry::behavior_type Registry::make_behavior() {
       [=](const ClaimClient& request) { return answer_later(request, &Registry::claim); },
       [this](const ReleaseClient& told) { release(told); },
       [=](const ChangeSubscriptions& request) { return answer_later(request, &Registry::change); },
+      [=](const WalkSessions& request) { return answer_later(request, &Registry::walk); },
+      [this](const DescribeSessions& request) { return describe_sessions(request); },
       [this](const RetainedSent& told) { retained_sent(told); },
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
       [this](const PublishWill& request) { publish(*request.will, request.client_id); },
+      [this](const NameClients& request) { return name_clients(request); },
       [this](const SessionsRestored& told) { restored(told); },
       [this](const MessagesStored& message) { publisher_.stored(message, [](const auto&, ReasonCode) {}); },
       [this](const Deliver& message) {
@@ -181,6 +200,7 @@ void Registry::publish(const WillMessage& will, std::string_view client_id) {
   publish.retain = will.retain;
   if (parse_properties(will.properties.view(), PropertyPlace::will, Sender::client, UINT16_MAX, publish.properties))
     return;
+  ++services_.metrics.mqtt_wills;
   Acknowledger nobody;
   publisher_.speak_for(will.publisher, tenant_of_client(client_id));
   publisher_.add(will.topic.view(), publish, nobody, Acknowledger::none, loop().wall_clock());

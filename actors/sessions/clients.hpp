@@ -18,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -131,11 +132,47 @@ struct SessionsRestored {
   std::vector<std::uint64_t> names;  ///< PublishNames of its shards
 };
 
+/// Which client identifiers have these numbers (client_number). A registry looks through some of its shards at a time.
+struct NameClients {
+  std::vector<std::uint64_t> numbers;  ///< sorted
+  std::size_t from_shard = 0;
+};
+struct ClientsNamed {
+  std::vector<std::string> client_ids;
+  std::size_t next_shard = 0;  ///< 0: that was all
+};
+
+/// For operators: `visit` is called for each session with an expiry, on the registry's loop, for some of them a turn.
+/// While many come it may miss one, or meet it twice.
+struct WalkSessions {
+  std::function<void(const std::string& client_id, bool connected)> visit;
+};
+struct SessionsWalked {};
+struct DescribeSessions {
+  std::vector<std::string> client_ids;
+  std::size_t most_filters = 0;
+};
+struct SessionFacts {
+  std::string client_id;
+  std::uint64_t connection = 0;  ///< 0: its client is away
+  std::uint32_t expiry_s = 0;
+  std::int64_t away_since_ms = 0;  ///< wall clock; 0: not known
+  QueueId queue;
+  std::uint64_t logged = 0;  ///< in the log of that queue: all that waits, unless the queue has a row
+  std::uint64_t subscriptions = 0;
+  bool has_will = false;
+  std::vector<std::pair<std::string, std::uint8_t>> filters;  ///< with their QoS
+};
+struct SessionsDescribed {
+  std::vector<SessionFacts> sessions;  ///< unknown ones are left out
+};
+
 using ClientRegistry =
     Interface<Answers<ClaimClient, ClientClaimed>, Takes<ReleaseClient>,
               Answers<ChangeSubscriptions, SubscriptionsChanged>, Takes<RetainedSent>, Answers<NoteIds, IdsNoted>,
               Takes<PublishWill>, Takes<SessionsRestored>, Takes<MessagesStored>, Takes<Deliver>,
-              Takes<DeliverMessages>, Takes<ConsumerCancelled>>;
+              Answers<NameClients, ClientsNamed>, Takes<DeliverMessages>, Takes<ConsumerCancelled>,
+              Answers<WalkSessions, SessionsWalked>, Answers<DescribeSessions, SessionsDescribed>>;
 
 ClientRegistry spawn_client_registry(SessionServices& services);
 
@@ -154,4 +191,10 @@ BRAID_MESSAGE(braid::mqtt::RetainedSent)
 BRAID_MESSAGE(braid::mqtt::NoteIds)
 BRAID_MESSAGE(braid::mqtt::IdsNoted)
 BRAID_MESSAGE(braid::mqtt::PublishWill)
+BRAID_MESSAGE(braid::mqtt::NameClients)
+BRAID_MESSAGE(braid::mqtt::ClientsNamed)
 BRAID_MESSAGE(braid::mqtt::SessionsRestored)
+BRAID_MESSAGE(braid::mqtt::WalkSessions)
+BRAID_MESSAGE(braid::mqtt::SessionsWalked)
+BRAID_MESSAGE(braid::mqtt::DescribeSessions)
+BRAID_MESSAGE(braid::mqtt::SessionsDescribed)

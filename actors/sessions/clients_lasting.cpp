@@ -459,6 +459,7 @@ void Registry::fire() {
     Entry& entry = *due_.next();
     Lasting& session = *entry.second.session;
     if (session.is_over(now_us)) {
+      ++services_.metrics.mqtt_sessions_expired;
       end(entry);
       go_on(entry);
       continue;

@@ -26,6 +26,7 @@ class Outbound {
   void connect(std::uint16_t receive_maximum, std::uint64_t max_kept_bytes);
 
   bool window_open() const { return count_ < receive_maximum_ && (kept_bytes_ == 0 || kept_bytes_ < max_kept_bytes_); }
+  std::uint32_t in_flight() const { return count_; }
   /// The identifier for a message that is sent now; only while the window is open.
   PacketId begin(std::uint8_t qos);
   /// Keeps the message that `begin` gave the identifier to.

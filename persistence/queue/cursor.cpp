@@ -83,6 +83,31 @@ std::optional<QueueCursor::Ready> QueueCursor::peek() const {
   return ready;
 }
 
+Offset QueueCursor::first_ready(Offset from) const {
+  for (Offset at = std::max(from, first_); at < end_; at = Offset((at.value / kPage + 1) * kPage)) {
+    if (!is_taken(at)) return at;
+    const Page* page = find(at);
+    if (!page) continue;
+    Bits taken;
+    for (std::size_t word = 0; word < kWords; ++word) taken[word] = page->acknowledged[word] | page->held[word];
+    if (const std::size_t place = next_place(taken, inside(at), false); place < kPageOffsets)
+      return std::min(Offset(at.value / kPage * kPage + static_cast<std::int64_t>(place)), end_);
+  }
+  return end_;
+}
+
+bool QueueCursor::take_out(Offset offset) {
+  if (offset >= end_ || is_taken(offset)) return false;
+  if (const Page* page = find(offset); offset <= next_ || (page && test(page->returned, inside(offset)))) {
+    discard(offset, 1);
+    return true;
+  }
+  mark_acknowledged(page_of(offset), offset);
+  ++taken_ahead_;
+  fold(offset);
+  return true;
+}
+
 void QueueCursor::hold(Offset offset, Holder holder, std::uint32_t bytes) {
   Page& page = page_of(offset);
   const std::size_t at = inside(offset);
@@ -289,7 +314,9 @@ void QueueCursor::advance() {
 }
 
 void QueueCursor::skip_taken_ahead() {
-  while (taken_ahead_ > 0 && next_ < end_ && is_taken(next_)) {
+  // What a lasting holder had ahead may have come back since.
+  const auto is_returned = [this] { return find(next_) && test(find(next_)->returned, inside(next_)); };
+  while (taken_ahead_ > 0 && next_ < end_ && (is_taken(next_) || is_returned())) {
     next_ = Offset(next_.value + 1);
     --taken_ahead_;
   }

@@ -57,10 +57,15 @@ class QueueCursor {
   /// The messages that are to be delivered next.
   std::optional<Ready> peek() const;
 
+  /// The first that is ready at or behind `from`; end() when there is none.
+  Offset first_ready(Offset from) const;
+
   /// Of what peek() shows: a consumer gets the first of them.
   void hold(Offset offset, Holder holder, std::uint32_t bytes);
   /// Of what peek() shows: the first `count` leave the queue, delivered without acknowledgement, dropped or lost.
   void discard(Offset first, std::uint32_t count);
+  /// One that is ready leaves, wherever it stands. False when it is not ready.
+  bool take_out(Offset offset);
   /// Everything that is ready leaves; returns how many.
   std::uint64_t discard_ready();
 
@@ -157,7 +162,7 @@ class QueueCursor {
   std::int64_t base_;  ///< number of the first slot's page
   std::vector<Slot> slots_;
   std::uint64_t held_ = 0, returned_ = 0;
-  std::uint64_t taken_ahead_ = 0;           ///< at or behind `next`: not ready, as is known from before a restart
+  std::uint64_t taken_ahead_ = 0;           ///< at or behind `next`: not ready: from before a restart, or taken out
   mutable std::int64_t returned_from_ = 0;  ///< no page before this one has anything returned
   std::vector<std::uint64_t> changed_;
 };

@@ -85,9 +85,9 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
   return sound;
 }
 
-std::uint32_t Queue::room(std::span<const std::uint32_t> sizes) const {
+std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) const {
   const auto count = static_cast<std::uint32_t>(sizes.size());
-  if (settings_.overflow == Overflow::drop_head) return count;
+  if (may_drop && settings_.overflow == Overflow::drop_head) return count;
   std::uint32_t room = count;
   if (settings_.max_length) {
     const std::uint64_t length = ready() + kept_dead_;

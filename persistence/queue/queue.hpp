@@ -110,7 +110,7 @@ class Queue {
   bool restore(std::uint8_t priority, const Stored& stored);
 
   /// How many of the messages of a batch, from its front, the queue's limits let in now.
-  std::uint32_t room(std::span<const std::uint32_t> sizes) const;
+  std::uint32_t room(std::span<const std::uint32_t> sizes, bool may_drop = true) const;
   void arrived(std::uint8_t priority, const Bytes& batch, Offset base, std::uint32_t messages, std::uint64_t bytes);
   /// The log lost something that had arrived. Who was given it has it; nobody else will find it.
   void failed(std::uint8_t priority);
@@ -141,6 +141,15 @@ class Queue {
   void dead_done(std::uint64_t token, bool done, std::span<const std::uint32_t> kept = {});
   /// Drops what is ready; returns how many.
   std::uint64_t purge();
+
+  // -- for who looks at the log itself
+
+  /// At or behind `from`; the end of that priority when there is none.
+  Offset first_ready(std::uint8_t priority, Offset from) const;
+  /// Fills in whether a ready message was delivered before, and how often it came back.
+  void tell_past(MessageRun& one) const;
+  /// One that is ready leaves, as if it was acknowledged; `bytes` of its body. False when it is not ready.
+  bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes);
 
   std::uint64_t ready() const;
   std::uint64_t held() const;

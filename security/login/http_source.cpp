@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "security/login/http_post.hpp"
 #include "security/login/jwt.hpp"
 #include "security/login/sources.hpp"
 
@@ -44,6 +45,20 @@ Result<HttpAnswer, std::string> call(const SourceSettings& settings, const std::
 }
 
 }  // namespace
+
+Outcome<std::string> post_spans(const TraceSettings& settings, const std::string& body) {
+  httplib::Request request;
+  request.method = "POST";
+  request.set_header("Content-Type", "application/x-protobuf");
+  if (!settings.authorization.empty()) request.set_header("Authorization", settings.authorization);
+  request.body = body;
+  SourceSettings patience;
+  patience.ca = settings.collector_ca;
+  const auto answer = call(patience, settings.endpoint, std::move(request));
+  if (!answer) return Unexpected{answer.error()};
+  if (answer->status / 100 != 2) return Unexpected{"status " + std::to_string(answer->status)};
+  return ok;
+}
 
 SourceAnswer ask_http_service(const SourceSettings& settings, const std::string& user, const std::string& password) {
   httplib::Request request;

@@ -1,10 +1,12 @@
 // Braid, Apache-2.0.
 //
 // What a Kafka client pushes as its metrics. Whatever it is, a point stays within its bounds and within the message.
+// The same bytes as a `traceparent`: its ids have their lengths.
 #include <cstdint>
 #include <cstdlib>
 
 #include "codecs/otlp/metrics.hpp"
+#include "codecs/otlp/traces.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using braid::otlp::Point;
@@ -17,5 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (const auto& [key, value] : point.attributes)
       if (!is_inside(key) || value.size() > Point::kMostValueBytes) std::abort();
   });
+  const auto parent = braid::otlp::parse_sampled_parent(message);
+  if (parent && (parent->trace_id.size() != 16 || parent->span_id.size() != 8)) std::abort();
   return 0;
 }

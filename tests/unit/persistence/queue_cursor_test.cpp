@@ -89,7 +89,7 @@ void live_beside_cursor_model(std::uint64_t seed) {
   // Some of these are lasting.
   const auto some_holder = [&] { return static_cast<QueueCursor::Holder>(QueueCursor::kLastLasting - 1 + below(4)); };
   for (int step = 0; step < 300; ++step) {
-    switch (below(9)) {
+    switch (below(10)) {
       case 0: {
         const std::int64_t more = below(static_cast<std::uint64_t>(largest));
         for (std::int64_t i = 0; i < more; ++i) model.messages[end++];
@@ -168,6 +168,22 @@ void live_beside_cursor_model(std::uint64_t seed) {
             if (message.state == State::fresh || message.state == State::returned) message.state = State::acknowledged;
         }
         break;
+      case 9: {  // an operator takes some out of the middle: all of a stretch, or here and there
+        const auto is_ready = [](const auto& entry) {
+          return entry.second.state == State::fresh || entry.second.state == State::returned;
+        };
+        const std::int64_t from = begin + below(static_cast<std::uint64_t>(end - begin + 1)), stride = below(2) ? 1 : 7;
+        const auto ready = std::find_if(model.messages.lower_bound(from), model.messages.end(), is_ready);
+        REQUIRE(cursor.first_ready(Offset(from)).value == (ready == model.messages.end() ? end : ready->first));
+        const std::int64_t behind = from + below(static_cast<std::uint64_t>(largest));
+        for (std::int64_t at = from; at < behind; at += stride) {
+          const auto message = model.messages.find(at);
+          const bool was_ready = message != model.messages.end() && is_ready(*message);
+          if (cursor.take_out(Offset(at)) != was_ready) FAIL("offset " << at);
+          if (was_ready) message->second.state = State::acknowledged;
+        }
+        break;
+      }
       case 8: {
         kept.take(cursor);
         if (below(4) != 0) break;

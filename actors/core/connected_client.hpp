@@ -1,0 +1,59 @@
+// Braid, Apache-2.0.
+//
+// A client's session as an operator sees it, whatever its protocol. Nothing is kept for this: a session says what it
+// has anyway, when it is asked, on its loop.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace braid {
+
+struct ClientFacts {
+  /// Of filters, channels and consumers, each.
+  static constexpr std::size_t kMostDetails = 1000;
+
+  std::uint64_t id = 0;  ///< of its actor
+  std::int64_t connected_ms = 0;
+  std::string_view protocol, version;
+  std::string client_id, software, user, tenant, vhost;
+  std::string peer_ip, local_ip;
+  std::uint16_t peer_port = 0, local_port = 0;
+  bool encrypted = false;
+  std::uint64_t unsent_bytes = 0;
+  // Nothing where the protocol has no such thing, or the session does not know.
+  std::optional<std::uint64_t> keep_alive_s, subscriptions, waiting, in_flight, dropped, channel_count, consumer_count;
+  std::optional<bool> has_session;  ///< one that outlives the connection
+
+  struct Channel {
+    std::uint16_t number = 0, prefetch = 0, prefetch_all = 0;
+    std::uint64_t consumers = 0, unacknowledged = 0;
+    bool confirms = false, transactional = false;
+  };
+  struct Consumer {
+    std::string tag, queue;
+    std::uint16_t channel = 0;
+    std::uint32_t prefetch = 0;
+    bool acknowledges = true, exclusive = false;
+  };
+  // Details.
+  std::vector<std::string> filters;
+  std::vector<Channel> channels;
+  std::vector<Consumer> consumers;
+};
+
+class ConnectedClient {
+ public:
+  /// False while it has not come in, and when it is leaving.
+  virtual bool describe_client(ClientFacts& facts, bool with_details) = 0;
+  /// Ends the connection; the client is told `reason` if its protocol can.
+  virtual void kick(std::string_view reason) = 0;
+
+ protected:
+  ~ConnectedClient() = default;
+};
+
+}  // namespace braid

@@ -1,0 +1,58 @@
+// Braid, Apache-2.0.
+//
+// What an operator sees of the sessions that outlive their connection.
+#include "actors/sessions/client_registry.hpp"
+
+namespace braid::mqtt {
+
+struct Registry::Walk {
+  WalkSessions request;
+  Promise<SessionsWalked> promise;
+  std::size_t shard = 0, bucket = 0;
+};
+
+void Registry::walk(const WalkSessions& request, Promise<SessionsWalked> promise) {
+  walk_on(std::make_shared<Walk>(Walk{request, std::move(promise)}));
+}
+
+void Registry::walk_on(const std::shared_ptr<Walk>& walk) {
+  constexpr std::size_t buckets_per_turn = 2000;
+  for (std::size_t left = buckets_per_turn; walk->shard < shards_.size(); ++walk->shard, walk->bucket = 0) {
+    if (!shards_[walk->shard]) continue;
+    const Clients& clients = shards_[walk->shard]->clients;
+    for (; walk->bucket < clients.bucket_count(); ++walk->bucket) {
+      if (left-- == 0) return loop().post(guard([this, walk] { walk_on(walk); }));
+      for (auto at = clients.begin(walk->bucket); at != clients.end(walk->bucket); ++at)
+        if (at->second.session) walk->request.visit(at->first, at->second.is_connected());
+    }
+  }
+  walk->promise.deliver({});
+}
+
+SessionsDescribed Registry::describe_sessions(const DescribeSessions& request) {
+  SessionsDescribed described;
+  for (const std::string& client_id : request.client_ids) {
+    const Entry* entry = find(client_id);
+    if (!entry || !entry->second.session) continue;
+    const Lasting& session = *entry->second.session;
+    SessionFacts& facts = described.sessions.emplace_back();
+    facts.client_id = client_id;
+    facts.connection = entry->second.is_connected() ? entry->second.presence->connection : 0;
+    facts.expiry_s = session.expiry_s;
+    facts.away_since_ms = session.is_away ? session.away_since_ms : 0;
+    facts.queue = queue_of_session(session.number);
+    const LogState log = services_.log_of(shard_of(facts.queue)).state(queue_partition(facts.queue, 0));
+    facts.logged = static_cast<std::uint64_t>(log.end.value - log.log_start.value);
+    facts.subscriptions = session.filters.size();
+    facts.has_will = session.will != nullptr;
+    FilterSet::Walk from;
+    session.filters.walk(from, [&](std::string_view filter, const char* note) {
+      if (facts.filters.size() == request.most_filters) return false;
+      facts.filters.emplace_back(filter, read_note(note).options.qos);
+      return true;
+    });
+  }
+  return described;
+}
+
+}  // namespace braid::mqtt
