@@ -7,6 +7,7 @@ braid_inner_room(tls HEADERS caf DEPENDS core)
 
 braid_headers(log "actors/log/services.hpp" "runtime/log.hpp" "runtime/pinned.hpp")
 braid_inner_room(log HEADERS log DEPENDS core)
+braid_inner_room(relay HEADERS log DEPENDS log)
 braid_inner_room(metrics HEADERS log DEPENDS log)
 braid_inner_room(groups HEADERS log DEPENDS log)
 braid_inner_room(transactions HEADERS log DEPENDS groups)
@@ -25,7 +26,10 @@ braid_inner_room(access HEADERS access DEPENDS door transactions sessions vhosts
 braid_inner_room(mqtt HEADERS access DEPENDS access)
 braid_inner_room(kafka HEADERS access DEPENDS access)
 braid_inner_room(amqp HEADERS access DEPENDS access)
-braid_inner_room(admin HEADERS access DEPENDS access registry)
-braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp admin member topic_bridge)
+braid_inner_room(admin HEADERS access DEPENDS access registry tls)
+target_link_libraries(braid_admin PRIVATE braid_page)
+# No message of a client passes it: optimizing it further only costs the build its time.
+target_compile_options(braid_admin PRIVATE $<$<CONFIG:Release>:-O1>)
+braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp admin member relay topic_bridge)
 
 add_library(braid_actors ALIAS braid_node)

@@ -208,6 +208,19 @@ void begin_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   reply({.status = 201, .body = Json::Object{{"user", name}}, .allow = {}, .session = std::move(secret)});
 }
 
+void describe_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const security::Rights& rights = request.rights;
+  const security::Roles roles = rights.roles();
+  reply({200,
+         Json::Object{{"user", rights.principal().name},
+                      {"tenant", rights.principal().tenant},
+                      {"roles", Json::Array(roles.begin(), roles.end())},
+                      {"login_needed", request.caller->needs_login()},
+                      {"may", Json::Object{{"administer", rights.decide(Verb::alter, kCluster).allowed},
+                                           {"describe_cluster", rights.decide(Verb::describe, kCluster).allowed}}}},
+         {}});
+}
+
 void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.caller->end_session(request.session);
   reply({.status = 204, .body = {}, .allow = {}, .session = ""});
@@ -225,6 +238,7 @@ constexpr AdminRoute kAccountRoutes[] = {
     {"POST", "/api/v1/rules/test", kLookAtCluster, test_rules, AdminRoute::Body::needed},
     {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
     {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
+    {"GET", "/api/v1/session", kLogIn, describe_session},
     {"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional},
     {"DELETE", "/api/v1/session", kLogIn, end_session},
 };

@@ -2,7 +2,8 @@
 //
 // What can be asked of a running broker over the admin port, as plain C++: routes know nothing of actors, and whoever
 // implements this knows nothing of HTTP. Nothing waits: an answer comes by its callback, once, on the loop of whoever
-// asked; whoever can't wait for ever sets a timer.
+// asked; whoever can't wait for ever sets a timer. Routes about messages, queues, groups and clients take many steps
+// and share little: each of these is a task, which gets an actor of its own.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/admin/pager.hpp"
 #include "actors/log/health/report.hpp"
 #include "actors/registry/registry.hpp"
 #include "config/json.hpp"
@@ -37,12 +39,25 @@ struct NewTopicRequest {
   TopicConfig config;
 };
 
+/// Of all partitions together.
+struct TopicFigures {
+  std::uint64_t records = 0, bytes = 0;
+  std::uint64_t appended = 0;  ///< ever
+};
+
 struct TopicInfo {
   std::string name;
   TopicId id;
   std::int32_t partitions = 0;
   bool internal = false;
   TopicConfig config;  ///< what was set on the topic, not the defaults
+  std::optional<TopicFigures> figures = {};
+};
+
+struct TopicPage {
+  std::vector<TopicInfo> topics;
+  std::uint64_t total = 0;
+  std::optional<std::string> next;
 };
 
 struct PartitionInfo {
@@ -64,6 +79,7 @@ struct GroupLag {
   std::int32_t partition = 0;
   std::uint64_t records = 0;
   std::int64_t age_ms = 0;  ///< of the batch that it has to read next; 0 when there is none
+  Offset committed{0}, end{0};
 };
 /// There may be very many, which are not to be moved when there is one more.
 using GroupLags = std::deque<GroupLag>;
@@ -97,15 +113,24 @@ using SettingEdits = std::map<std::string, std::optional<std::string>>;
 template <class T>
 using AdminReply = std::function<void(Result<T, AdminError>)>;
 
+class AdminCall;
+struct AdminRequest;
+struct AdminResponse;
+/// A route that works on the node itself (call/call.hpp).
+struct AdminTask {
+  void (*begin)(AdminCall&);
+  bool needs_data = true;  ///< only the node that leads the shards can answer it
+};
+
 class AdminApi {
  public:
   virtual ~AdminApi() = default;
+  virtual void begin(AdminTask task, const AdminRequest& request, std::function<void(AdminResponse)> reply) = 0;
   virtual void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) = 0;
   virtual void delete_topic(const std::string& name, AdminReply<std::monostate> reply) = 0;
-  /// At most `limit` topics whose names come after `after`, sorted by name: those that `rights` may describe, under the
-  /// names that they have for it.
-  virtual void list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
-                           AdminReply<std::vector<TopicInfo>> reply) = 0;
+  /// By name: those that `rights` may describe, under the names that they have for it.
+  virtual void list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
+                           AdminReply<TopicPage> reply) = 0;
   virtual void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) = 0;
   /// Of an MQTT name; empty: none.
   virtual std::string topic_keeping(std::string_view name) = 0;
@@ -128,9 +153,11 @@ class AdminApi {
                                   AdminReply<std::vector<std::string>> reply) = 0;
   /// Read index: answers when this node has every change of the catalog that anybody was told of before.
   virtual void catch_up(AdminReply<std::monostate> reply) = 0;
-  /// These five in the form of docs/cluster.md.
+  /// These six in the form of docs/cluster.md.
   virtual Json describe_cluster() = 0;
   virtual void remove_node(NodeId node, bool by_force, AdminReply<Json> reply) = 0;
+  /// Answers when that has begun.
+  virtual void drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) = 0;
   /// A node that is alone becomes a cluster of one, which others reach at `host`; empty: as its settings say.
   virtual void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) = 0;
   virtual Json list_settings() = 0;

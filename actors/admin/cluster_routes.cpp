@@ -34,6 +34,10 @@ std::optional<Json> find_node(AdminApi& api, const std::string& name) {
   return std::nullopt;
 }
 
+NodeId id_of(const Json& node) {
+  return NodeId{static_cast<std::int32_t>(*node.find("id")->get<std::int64_t>())};
+}
+
 AdminResponse no_such_node(const std::string& name) {
   return error_response(404, "unknown_node", "the cluster has no node " + name);
 }
@@ -47,8 +51,14 @@ void remove_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
   const auto node = find_node(api, request.names.front());
   if (!node) return reply(no_such_node(request.names.front()));
   const bool by_force = request.query.contains("force") && request.query.at("force") == "true";
-  api.remove_node(NodeId{static_cast<std::int32_t>(*node->find("id")->get<std::int64_t>())}, by_force,
-                  as_json(std::move(reply)));
+  api.remove_node(id_of(*node), by_force, as_json(std::move(reply)));
+}
+
+template <bool kIsDrained>
+void drain_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const auto node = find_node(api, request.names.front());
+  if (!node) return reply(no_such_node(request.names.front()));
+  api.drain_node(id_of(*node), kIsDrained, as_json(std::move(reply)));
 }
 
 void make_join_token(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
@@ -89,6 +99,8 @@ constexpr AdminRoute kMemberRoutes[] = {
 };
 constexpr AdminRoute kClusterRoutes[] = {
     {"DELETE", "/api/v1/nodes/*", kAdminister, remove_node},
+    {"PUT", "/api/v1/nodes/*/drain", kAdminister, drain_node<true>},
+    {"DELETE", "/api/v1/nodes/*/drain", kAdminister, drain_node<false>},
     {"POST", "/api/v1/cluster/join-tokens", kAdminister, make_join_token, AdminRoute::Body::needed},
     {"GET", "/api/v1/settings", kLookAtCluster, list_settings},
     {"PATCH", "/api/v1/settings", kAdminister, change_settings, AdminRoute::Body::needed, 32 << 10},

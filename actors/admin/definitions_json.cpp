@@ -68,14 +68,14 @@ Json to_json_object(const PolicyInfo& policy) {
                            {"priority", Json(policy.priority)}});
 }
 
-/// Exports repeat what is said under "metadata".
+/// Exports repeat what is said under "metadata"; rabbitmqadmin adds its own "vhost" to everything.
 Result<VhostInfo, std::string> read_vhost(const Json& body, const std::string& name) {
   VhostInfo vhost{name};
   if (body.get<std::nullptr_t>()) return vhost;
   const auto* members = body.get<Json::Object>();
   if (!members) return Unexpected{"expected an object, not " + std::string(body.type_name())};
   for (const auto& [key, value] : *members) {
-    if (is_nothing(value) || key == "name" || key == "metadata") continue;
+    if (is_nothing(value) || key == "name" || key == "vhost" || key == "metadata") continue;
     const auto* text = value.get<std::string>();
     if (key == "tags") {
       auto tags = read_tags(value);

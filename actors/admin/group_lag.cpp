@@ -12,117 +12,128 @@
 namespace braid {
 namespace {
 
-using kafka::ErrorCode;
+Unexpected<AdminError> groups_not_there() {
+  return {{Errc::overloaded, "groups are still being read, or the broker stops"}};
+}
 
-/// Group by group, and some partitions at a time: each brings a whole batch for the sake of its time.
 class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
  public:
-  LagSurvey(AdminAgent* self, Services& services, AdminReply<GroupLags> reply)
-      : self_(self), services_(services), reply_(std::move(reply)) {}
+  LagSurvey(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply)
+      : self_(self), groups_(std::move(groups)), with_ages_(with_ages), reply_(std::move(reply)) {}
 
-  void survey(std::string group) {
-    groups_.push_back(std::move(group));
-    next_group();
-  }
-  void survey_all() {
-    missing_ = services_.coordinators.size();
-    for (const GroupCoordinator& coordinator : services_.coordinators)
-      ask_coordinator<GroupsListed>(coordinator, ListGroups{}, [this](const GroupsListed& listed) {
-        for (const ListedGroup& group : listed.groups) groups_.push_back(group.group);
-        if (--missing_ != 0) return;
-        next_group();
-      });
+  void next_group() {
+    if (groups_.empty()) return reply_(std::move(lags_));
+    const ListedGroup group = std::move(groups_.front());
+    groups_.pop_front();
+    group_ = group.group;
+    const auto coordinator = coordinator_of(self_->services, self_->services.coordinators, group_);
+    if (!coordinator) return reply_(groups_not_there());
+    ask(
+        self_, *coordinator, FetchOffsets{group_, true, {}, false, group.kind == GroupKind::share},
+        [self = shared_from_this()](OffsetsFetched& fetched) {
+          if (fetched.error != kafka::ErrorCode::none && fetched.error != kafka::ErrorCode::group_id_not_found)
+            return self->reply_(groups_not_there());
+          self->offsets_ = std::move(fetched.offsets);
+          self->next_offset_ = 0;
+          self->measure_some();
+        },
+        [self = shared_from_this()](const caf::error&) { self->reply_(groups_not_there()); });
   }
 
  private:
-  static constexpr std::size_t kAtOnce = 8;
-
-  template <class Reply, class Request, class Done>
-  void ask_coordinator(const GroupCoordinator& coordinator, Request request, Done done) {
-    ask(
-        self_, coordinator, std::move(request),
-        [self = shared_from_this(), done](const Reply& answer) {
-          if (answer.error != ErrorCode::none) return self->fail(Errc::overloaded, "groups are still being read");
-          done(answer);
-        },
-        [self = shared_from_this()](const caf::error&) { self->fail(Errc::shutting_down, "the broker stops"); });
-  }
-  void fail(Errc error, std::string text) {
-    if (auto reply = std::exchange(reply_, nullptr)) reply(Unexpected{AdminError{error, std::move(text)}});
-  }
-
-  void next_group() {
-    if (!reply_) return;
-    if (groups_.empty()) return std::exchange(reply_, nullptr)(std::move(lags_));
-    group_ = std::move(groups_.back());
-    groups_.pop_back();
-    const auto coordinator = coordinator_of(services_, services_.coordinators, group_);
-    if (!coordinator) return fail(Errc::overloaded, "groups are still being read");
-    ask_coordinator<OffsetsFetched>(*coordinator, FetchOffsets{group_, true, {}},
-                                    [this](const OffsetsFetched& fetched) {
-                                      offsets_ = fetched.offsets;
-                                      next_offset_ = 0;
-                                      measure_some();
-                                    });
-  }
+  /// Each brings a whole batch for the sake of its time.
+  static constexpr std::size_t kReadsAtOnce = 8;
 
   void measure_some() {
-    for (; missing_ < kAtOnce && next_offset_ < offsets_.size(); ++next_offset_) {
-      const auto& [key, committed] = offsets_[next_offset_];
-      const TopicRef topic = services_.directory.find(key.topic);
+    if (next_offset_ == offsets_.size()) return next_group();
+    std::vector<AdminAgent::LogFigures> logs;
+    for (std::size_t left = AdminAgent::kPerStep; left > 0 && next_offset_ < offsets_.size(); --left) {
+      const auto& [key, committed] = offsets_[next_offset_++];
+      const TopicRef topic = self_->services.directory.find(key.topic);
       const PartitionPlacement* place = topic ? topic->partition(PartitionIndex{key.partition}) : nullptr;
       if (!place || committed.offset.value < 0) continue;
-      ++missing_;
-      read(place->id, committed.offset, lags_.size());
-      lags_.push_back({group_, key.topic, key.partition});
+      logs.push_back({place->shard, place->id});
+      lags_.push_back({group_, key.topic, key.partition, 0, 0, committed.offset});
     }
-    if (missing_ == 0) next_group();
+    self_->measure_logs(std::move(logs), [self = shared_from_this()](const auto& measured) { self->have(measured); });
   }
 
-  void read(PartitionId partition, Offset from, std::size_t place) {
-    ReadBatches request;
-    request.from = from;
-    request.max_bytes = 1;
-    services_.partitions.request(self_, partition, std::move(request),
-                                 [self = shared_from_this(), partition, from, place](const BatchesRead& found) {
-                                   // What the group has to read next may be gone; then it goes on with what is left.
-                                   if (found.error == Errc::offset_out_of_range && from < found.log_start)
-                                     return self->read(partition, found.log_start, place);
-                                   self->measured(self->lags_[place], from, found);
-                                   --self->missing_;
-                                   self->measure_some();
-                                 });
+  void have(const std::vector<AdminAgent::LogFigures>& logs) {
+    auto lag = lags_.end() - static_cast<std::ptrdiff_t>(logs.size());
+    for (const AdminAgent::LogFigures& log : logs) {
+      // What the group has to read next may be gone; then it goes on with what is left.
+      const Offset from = std::clamp(lag->committed, log.start, log.end);
+      lag->end = log.end;
+      lag->records = static_cast<std::uint64_t>(log.end.value - from.value);
+      if (with_ages_ && lag->records != 0) behind_.push_back({&*lag, log.partition, from});
+      ++lag;
+    }
+    read_some();
   }
 
-  void measured(GroupLag& lag, Offset from, const BatchesRead& found) {
-    lag.records = static_cast<std::uint64_t>(std::max<std::int64_t>(found.high_watermark.value - from.value, 0));
-    if (found.batches.empty()) return;
-    const auto header = read_batch_header(found.batches.front());
-    if (!header) return;
+  void read_some() {
+    if (behind_.empty() && reading_ == 0) return self_->later([self = shared_from_this()] { self->measure_some(); });
+    while (!behind_.empty() && reading_ < kReadsAtOnce) {
+      const Behind one = behind_.back();
+      behind_.pop_back();
+      ++reading_;
+      self_->services.partitions.request(self_, one.partition, ReadBatches{one.from, 1},
+                                         [self = shared_from_this(), lag = one.lag](const BatchesRead& found) {
+                                           if (!found.batches.empty())
+                                             lag->age_ms = self->age_ms(found.batches.front());
+                                           --self->reading_;
+                                           self->read_some();
+                                         });
+    }
+  }
+
+  std::int64_t age_ms(const Bytes& batch) const {
+    const auto header = read_batch_header(batch);
+    if (!header) return 0;
     const bool by_arrival = header->timestamp_type() == TimestampType::log_append_time;
     const Timestamp time = by_arrival ? header->max_timestamp : header->base_timestamp;
-    if (time.value >= 0) lag.age_ms = std::max<std::int64_t>(self_->loop().wall_clock().value - time.value, 0);
+    return time.value < 0 ? 0 : std::max<std::int64_t>(self_->loop().wall_clock().value - time.value, 0);
   }
 
+  struct Behind {
+    GroupLag* lag;
+    PartitionId partition;
+    Offset from;
+  };
   AdminAgent* self_;
-  Services& services_;
+  GroupList groups_;  ///< still to be measured
+  const bool with_ages_;
   AdminReply<GroupLags> reply_;
-  std::vector<std::string> groups_;  ///< still to be measured, the next one last
   std::string group_;
   std::vector<std::pair<OffsetKey, CommittedOffset>> offsets_;  ///< of that group
   std::size_t next_offset_ = 0;
-  std::size_t missing_ = 0;  ///< answers
+  std::vector<Behind> behind_;  ///< whose age is not known yet
+  std::size_t reading_ = 0;
   GroupLags lags_;
 };
 
 }  // namespace
 
-void measure_lag(AdminAgent* self, Services& services, std::optional<std::string> group, AdminReply<GroupLags> reply) {
-  const auto survey = std::make_shared<LagSurvey>(self, services, std::move(reply));
-  if (group)
-    survey->survey(*std::move(group));
-  else
-    survey->survey_all();
+void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
+  const auto all = std::make_shared<GroupList>();
+  const auto add = [self, all, reply](GroupsListed& listed, const AdminAgent::Then& next) {
+    if (listed.error != kafka::ErrorCode::none) return reply(groups_not_there());
+    const auto more = std::make_shared<std::vector<ListedGroup>>(std::move(listed.groups));
+    self->elsewhere([all, more] { std::ranges::move(std::exchange(*more, {}), std::back_inserter(*all)); }, next);
+  };
+  self->one_by_one(
+      self->services.coordinators.size(),
+      [self, add, reply](std::size_t i, const AdminAgent::Then& next) {
+        ask(
+            self, self->services.coordinators[i], ListGroups{},
+            [add, next](GroupsListed& listed) { add(listed, next); },
+            [reply](const caf::error&) { reply(groups_not_there()); });
+      },
+      [all, reply] { reply(std::move(*all)); });
+}
+
+void measure_groups(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply) {
+  std::make_shared<LagSurvey>(self, std::move(groups), with_ages, std::move(reply))->next_group();
 }
 
 }  // namespace braid

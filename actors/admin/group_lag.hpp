@@ -4,16 +4,18 @@
 // they have to read next.
 #pragma once
 
-#include <optional>
-#include <string>
+#include <deque>
 
-#include "actors/access/services.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/admin_api.hpp"
 
 namespace braid {
 
-/// Of one group, or of all. Nothing of a group that has committed nothing.
-void measure_lag(AdminAgent* self, Services& services, std::optional<std::string> group, AdminReply<GroupLags> reply);
+/// Whole names, in no order.
+using GroupList = std::deque<ListedGroup>;
+void list_groups(AdminAgent* self, AdminReply<GroupList> reply);
+
+/// Group by group; nothing of one that has committed nothing. An age takes a read of a partition that is behind.
+void measure_groups(AdminAgent* self, GroupList groups, bool with_ages, AdminReply<GroupLags> reply);
 
 }  // namespace braid

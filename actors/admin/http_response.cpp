@@ -7,9 +7,34 @@
 #include <ctime>
 
 #include "actors/admin/http_login.hpp"
+#include "actors/admin/page.hpp"
 
 namespace braid {
 namespace {
+
+/// RFC 9110, section 5.6.7: "Sun, 06 Nov 1994 08:49:37 GMT".
+std::string http_date(Timestamp when) {
+  constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const std::time_t seconds = when.value / 1000;
+  std::tm utc{};
+  ::gmtime_r(&seconds, &utc);
+  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT", kDays.at(static_cast<std::size_t>(utc.tm_wday)),
+                     utc.tm_mday, kMonths.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
+                     utc.tm_min, utc.tm_sec);
+}
+
+/// Counts down for each value and each 64 bytes of text; negative when there are more.
+void count_down(const Json& value, std::int64_t& left) {
+  if (--left < 0) return;
+  if (const auto* text = value.get<std::string>()) left -= static_cast<std::int64_t>(text->size() / 64);
+  if (const auto* list = value.get<Json::Array>())
+    for (auto at = list->begin(); at != list->end() && left >= 0; ++at) count_down(*at, left);
+  if (const auto* members = value.get<Json::Object>())
+    for (auto at = members->begin(); at != members->end() && left >= 0; ++at) count_down(at->second, left);
+}
+
+}  // namespace
 
 std::string_view reason_phrase(int status) {
   constexpr std::pair<int, std::string_view> kPhrases[] = {
@@ -40,30 +65,6 @@ std::string_view reason_phrase(int status) {
   return "";
 }
 
-/// RFC 9110, section 5.6.7: "Sun, 06 Nov 1994 08:49:37 GMT".
-std::string http_date(Timestamp when) {
-  constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::time_t seconds = when.value / 1000;
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT", kDays.at(static_cast<std::size_t>(utc.tm_wday)),
-                     utc.tm_mday, kMonths.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
-                     utc.tm_min, utc.tm_sec);
-}
-
-/// Counts down for each value and each 64 bytes of text; negative when there are more.
-void count_down(const Json& value, std::int64_t& left) {
-  if (--left < 0) return;
-  if (const auto* text = value.get<std::string>()) left -= static_cast<std::int64_t>(text->size() / 64);
-  if (const auto* list = value.get<Json::Array>())
-    for (auto at = list->begin(); at != list->end() && left >= 0; ++at) count_down(*at, left);
-  if (const auto* members = value.get<Json::Object>())
-    for (auto at = members->begin(); at != members->end() && left >= 0; ++at) count_down(at->second, left);
-}
-
-}  // namespace
-
 bool is_soon_written(const Json& body) {
   std::int64_t left = 1000;
   count_down(body, left);
@@ -74,19 +75,25 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   const bool is_json = response.text_type.empty() && !response.body.get<std::nullptr_t>();
   const std::string written = is_json ? to_json(response.body) + "\n" : std::string();
   const std::string& body = is_json ? written : response.text;
-  const std::string_view type = is_json ? "application/json" : response.text_type;
+  const std::string_view type = !is_json              ? response.text_type
+                                : response.is_problem ? "application/problem+json"
+                                                      : "application/json";
   std::string head = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nCache-Control: no-store\r\n", response.status,
                                  reason_phrase(response.status), http_date(framing.now));
-  head +=
-      "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'\r\nCross-Origin-Resource-Policy: "
-      "same-origin\r\n";
-  if (response.status == 401) head += "WWW-Authenticate: Basic realm=\"Braid\", charset=\"UTF-8\"\r\n";
+  head += "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'";
+  if (type.starts_with("text/html")) head.append("; ").append(kPagePolicy);
+  head += "\r\nCross-Origin-Resource-Policy: same-origin\r\n";
+  if (response.status == 401 && !framing.is_for_script)
+    head += "WWW-Authenticate: Basic realm=\"Braid\", charset=\"UTF-8\"\r\n";
   if (const auto& secret = response.session)
     head += fmt::format("Set-Cookie: {}={}; Path=/; HttpOnly; SameSite=Strict{}{}\r\n", kSessionCookie, *secret,
                         framing.encrypted ? "; Secure" : "", secret->empty() ? "; Max-Age=0" : "");
   if (!response.allow.empty()) head += fmt::format("Allow: {}\r\n", response.allow);
   if (!type.empty()) head += fmt::format("Content-Type: {}\r\nX-Content-Type-Options: nosniff\r\n", type);
-  if (response.status != 204) head += fmt::format("Content-Length: {}\r\n", body.size());
+  if (!response.location.empty()) head += fmt::format("Location: {}\r\n", response.location);
+  // A proxy is not to gather the pieces.
+  if (response.outlet) head += framing.is_1_0 ? "" : "Transfer-Encoding: chunked\r\nX-Accel-Buffering: no\r\n";
+  if (response.status != 204 && !response.outlet) head += fmt::format("Content-Length: {}\r\n", body.size());
   if (!framing.keep_alive)
     head += "Connection: close\r\n";
   else if (framing.is_1_0)

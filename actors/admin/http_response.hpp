@@ -17,9 +17,13 @@ struct HttpFraming {
   bool without_body = false;  ///< it asked for the head alone
   bool encrypted = false;
   Timestamp now{};
+  bool is_for_script = false;  ///< that has a form to log in: the browser is not to open its own
 };
 
 std::vector<Bytes> http_response(const AdminResponse& response, const HttpFraming& framing);
+
+/// "Not Found"
+std::string_view reason_phrase(int status);
 
 /// Whether the text of this takes less than a millisecond; what takes longer is not written on a loop.
 bool is_soon_written(const Json& body);

@@ -6,6 +6,7 @@
 
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_response.hpp"
+#include "actors/admin/page.hpp"
 #include "actors/admin/routes.hpp"
 #include "codecs/http/request_parser.hpp"
 #include "codecs/protocol_guess.hpp"
@@ -18,7 +19,7 @@
 namespace braid {
 namespace {
 
-constexpr std::size_t kMaxPathBytes = 512;
+constexpr std::size_t kMaxPathBytes = 2048;
 /// Of a body that a route has no use for.
 constexpr std::size_t kIgnoredBodyBytes = 16 << 10;
 /// What is longer is parsed beside the loop.
@@ -29,6 +30,16 @@ constexpr std::size_t kTreeBytesPerByte = 8;
 constexpr std::int64_t kLeastBytesPerMs = 64;
 /// Further requests wait while more than this is unsent.
 constexpr std::size_t kLowMark = 64 << 10, kHighMark = 256 << 10;
+
+/// Also all that the page asks, and whatever has to do with a cookie: only the node that has given one knows it. But
+/// who says `self` means the node that it has dialled.
+bool is_for_data_node(const http::RequestHead& head) {
+  const std::string_view path = std::string_view(head.target).substr(0, head.target.find('?'));
+  if (path.starts_with("/api/v1/nodes/self")) return false;
+  const auto claim = claim_of(head);
+  return find_route(head.method, path).needs_data_node || path == "/api/v1/session" ||
+         (claim && claim->by == security::Claim::By::session) || !head.field("x-requested-with").empty();
+}
 
 class HttpSession final : public ConnectionActor<DrainTarget::base> {
  public:
@@ -45,22 +56,24 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
  protected:
   behavior_type make_behavior() override {
-    services_.sessions.add(id(), DrainTarget(this));
+    services_.sessions.add(id(), {DrainTarget(this)});
     stream().set_marks(kLowMark, kHighMark);
     enter_phase(Phase::reading, port_.request_ms);
     return {[this](const DrainSession&) {
       draining_ = true;
-      if (phase_ == Phase::idle) end();
+      if (phase_ == Phase::idle || phase_ == Phase::streaming) end();
     }};
   }
   void on_exit() override {
     services_.sessions.remove(id());
+    close_outlet();
     caller_.leave();
     ConnectionActor::on_exit();
   }
 
   void received(ReceiveBuffer& buffer) override {
     spoke_ = true;
+    if (phase_ == Phase::streaming) return buffer.clear();
     if (!known_ && !is_http(buffer.readable())) return;
     std::string_view bytes = buffer.readable();
     received_bytes_ += static_cast<std::int64_t>(bytes.size());
@@ -71,10 +84,11 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   }
   void drained() override {
     if (phase_ == Phase::idle) stream().resume_reading();
+    if (const auto outlet = outlet_; outlet && std::exchange(outlet->is_full, false)) outlet->drained();
   }
 
  private:
-  enum class Phase : std::uint8_t { idle, reading, verifying, answering, ended };
+  enum class Phase : std::uint8_t { idle, reading, verifying, answering, streaming, ended };
 
   void enter_phase(Phase phase, std::int64_t ms) {
     phase_ = phase;
@@ -99,14 +113,21 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
       return false;
     }
     if (start.size() < 4) return false;
-    if (!port_.take_mqtt) return known_ = true;
-    if (mqtt.starts_with(start)) return false;
-    if (websocket::is_for_mqtt(start)) {
-      port_.take_mqtt(take_over(stream()));
-      quit();
-      return false;
-    }
+    if (port_.take_mqtt && mqtt.starts_with(start)) return false;
+    if (port_.take_mqtt && websocket::is_for_mqtt(start)) return give_to(port_.take_mqtt);
+    if (!port_.is_entrance()) return known_ = true;
+    is_last_ = true;
+    http::RequestParser ahead;
+    const auto event = ahead.advance(start);
+    if (event == http::RequestParser::Event::need_more) return false;
+    if (event != http::RequestParser::Event::failed && is_for_data_node(ahead.head()) && port_.reaches_data_node())
+      return give_to(port_.pass_on);
     return known_ = true;
+  }
+  bool give_to(const std::function<void(std::unique_ptr<Stream>)>& taker) {
+    taker(take_over(stream()));
+    quit();
+    return false;
   }
 
   void advance(std::string_view& bytes) {
@@ -133,7 +154,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     query_ = target.substr(std::min(path_.size() + 1, target.size()));
     route_ = find_route(head.method, path_);
     caller_.leave();
-    const auto claim = is_cross_site(head) ? std::nullopt : claim_of(head);
+    const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
     session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
     if (!claim) return await_body(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
     caller_.log_in(this, *claim, [this](Login login) {
@@ -176,11 +197,16 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
       return refused(414, "path_too_long", "the path is longer than " + std::to_string(kMaxPathBytes) + " bytes");
     if (!is_addressed_to_us(head.field("host")))
       return refused(421, "wrong_host", "this port answers to an address or to localhost, not to other names");
-    if (is_cross_site(head)) return refused(403, "cross_site", "a page of another site has no business here");
+    // A link to the page may stand anywhere.
+    if (is_cross_site(head) && path_ != "/")
+      return refused(403, "cross_site", "a page of another site has no business here");
     if (login != Login::accepted && !(route_.route && route_.route->need.of == Need::Of::nothing && !head.has_body)) {
       if (login == Login::unavailable) return refused(503, "login_unavailable", "the log-in cannot be checked now");
       if (!login) caller_.note_unnamed();
-      return refused(401, "not_authorized", login ? "the log-in is refused" : "this broker needs a log-in");
+      auto refusal = refused(401, "not_authorized", login ? "the log-in is refused" : "this broker needs a log-in");
+      // Or a browser would come with it for ever, also to a broker that asks for none.
+      if (!session_.empty()) refusal.session = "";
+      return refusal;
     }
     if (!route_.route) return std::move(route_.refusal);
     if (const Need need = route_.route->need; need.of == Need::Of::cluster && !caller_.allow(need.verb, kCluster))
@@ -214,8 +240,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   AdminResponse denied(Verb verb, const Resource& resource) const {
     const std::string& user = caller_.principal().name;
-    return error_at(path_, user == security::kAnonymous ? 401 : 403, "denied",
-                    fmt::format("{} may not {} {}", user, to_string(verb), to_string(resource)));
+    return denial_at(path_, user, fmt::format("{} may not {} {}", user, to_string(verb), to_string(resource)));
   }
 
   AdminResponse overloaded() const {
@@ -229,8 +254,9 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     });
   }
 
-  bool is_addressed_to_us(std::string_view host) const {
-    if (!port_.local_only || host.empty()) return true;
+  bool is_addressed_to_us(std::string_view host) {
+    const bool is_local = port_.is_behind_entrance ? is_loopback(stream().local_address().ip) : port_.local_only;
+    if (!is_local || host.empty()) return true;
     const auto name = host.front() == '[' ? host.substr(1, host.find(']') - 1) : host.substr(0, host.find(':'));
     return name == "localhost" || is_ip_address(std::string(name));
   }
@@ -247,6 +273,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     auto query = parse_query(query_);
     if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not in percent form"));
     query_values_ = std::move(*query);
+    // From a browser that has lost its stream of events.
+    if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
     if (!route_.asks_cluster) return parse_body();
     port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
       if (number != answers_) return;
@@ -264,7 +292,9 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     if (wanted == AdminRoute::Body::none || (wanted == AdminRoute::Body::optional && text->empty())) return run(Json());
     if (text->size() <= kParsedHereBytes) return run(parse_json(*text));
     auto json = std::make_shared<Result<Json, std::string>>(Json());
-    loop().offload([text, json] { *json = parse_json(*text); }, guard([this, json] { run(std::move(*json)); }));
+    loop().offload([text, json] { *json = parse_json(*text); }, guard([this, json, number = answers_] {
+                     if (number == answers_) run(std::move(*json));
+                   }));
   }
 
   void run(Result<Json, std::string> body) {
@@ -290,8 +320,14 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
                                .iterations = services_.settings.security.scram_iterations,
                                .caller = &caller_,
                                .session = session_,
-                               .body_bytes = body_bytes_};
+                               .body_bytes = body_bytes_,
+                               .route = route_.route};
     if (need.of == Need::Of::cluster && !request.accounts) return respond(denied(Verb::describe, kCluster));
+    rights_changed_ = false;
+    caller_.watch(this, [this] {
+      rights_changed_ = true;
+      if (outlet_) end();
+    });
     route_.route->answer(
         port_.api, request, guard([this, number = answers_](AdminResponse response) {
           // It may come behind the answer that its time was up.
@@ -318,9 +354,16 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     if (!allowed) reply(denied(Verb::alter, kCluster));
   }
 
-  void respond(AdminResponse response) {
+  void count_answer(int status) {
     ++answers_;
     memory_.set(0);
+    LoopMetrics& counted = services_.metrics;
+    ++(status >= 500 ? counted.http_failed : status >= 400 ? counted.http_refused : counted.http_done);
+  }
+
+  void respond(AdminResponse response) {
+    count_answer(response.status);
+    if (response.outlet) return open_outlet(response);
     if (const auto accepted = parser_.head().field("accept");
         response.text_type == kRegistryType && accepted.find("application/json") != std::string_view::npos &&
         accepted.find(kRegistryType) == std::string_view::npos)
@@ -339,10 +382,38 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
         }));
   }
 
+  void open_outlet(const AdminResponse& response) {
+    const HttpFraming how = framing(false);
+    stream().write(http_response(response, how));
+    if (how.without_body || draining_ || rights_changed_) return end();
+    phase_ = Phase::streaming;
+    deadline_.cancel();
+    stream().resume_reading();  // or nobody would notice that the client is gone
+    outlet_ = response.outlet;
+    ++services_.metrics.http_streams;
+    outlet_->write = guard([this, chunked = !how.is_1_0](Bytes piece) {
+      if (!outlet_ || piece.empty()) return;
+      if (chunked) stream().write(Bytes::copy(fmt::format("{:x}\r\n", piece.size())));
+      stream().write(std::move(piece));
+      if (chunked) stream().write(Bytes::literal("\r\n"));
+      outlet_->is_full = outlet_->is_full || stream().unsent_bytes() > kHighMark;
+    });
+    outlet_->end = guard([this, chunked = !how.is_1_0](bool is_whole) {
+      if (!outlet_) return;
+      if (chunked && is_whole) stream().write(Bytes::literal("0\r\n\r\n"));
+      end();
+    });
+  }
+
+  void close_outlet() {
+    if (!outlet_) return;
+    --services_.metrics.http_streams;
+    std::exchange(outlet_, nullptr)->closed();
+  }
+
   /// Answers in the middle of a request, whose rest nobody reads.
   void refuse(AdminResponse response) {
-    ++answers_;
-    memory_.set(0);
+    count_answer(response.status);
     phase_ = Phase::answering;
     draining_ = true;
     send(http_response(response, framing(false)));
@@ -350,17 +421,18 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   HttpFraming framing(bool may_stay) {
     const auto& head = parser_.head();
-    return {.keep_alive = may_stay && head.keep_alive && !draining_,
+    return {.keep_alive = may_stay && head.keep_alive && !draining_ && !is_last_,
             .is_1_0 = head.is_1_0,
             .without_body = head.method == "HEAD",
             .encrypted = stream().tls() != nullptr,
-            .now = loop().wall_clock()};
+            .now = loop().wall_clock(),
+            .is_for_script = !head.field("x-requested-with").empty()};
   }
 
   void send(std::vector<Bytes> chunks) {
     if (phase_ != Phase::answering) return;
     stream().write(std::move(chunks));
-    if (!parser_.head().keep_alive || draining_) return end();
+    if (!parser_.head().keep_alive || draining_ || is_last_) return end();
     enter_phase(Phase::idle, port_.idle_ms);
     if (stream().unsent_bytes() <= kHighMark) stream().resume_reading();
   }
@@ -368,6 +440,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void end() {
     phase_ = Phase::ended;
     deadline_.cancel();
+    close_outlet();
     stream().close(port_.request_ms + static_cast<std::int64_t>(stream().unsent_bytes()) / kLeastBytesPerMs);
   }
 
@@ -399,9 +472,10 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   Phase phase_ = Phase::reading;
   std::int64_t phase_began_ms_ = 0, phase_ms_ = 0, received_bytes_ = 0;
   Timer deadline_;
-  bool spoke_ = false;     ///< something was received
-  bool known_ = false;     ///< to speak HTTP
-  bool draining_ = false;  ///< no request is taken behind this one
+  bool spoke_ = false;                       ///< something was received
+  bool known_ = false;                       ///< to speak HTTP
+  bool draining_ = false;                    ///< no request is taken behind this one
+  bool is_last_ = port_.is_behind_entrance;  ///< likewise, but it may stream
   std::uint64_t answers_ = 0;
 
   // Of the request that is under way.
@@ -410,6 +484,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   FoundRoute route_{};
   std::optional<AdminResponse> refusal_;
   std::map<std::string, std::string> query_values_;
+  std::shared_ptr<AdminOutlet> outlet_;
+  bool rights_changed_ = false;  ///< since its route was called
 };
 
 }  // namespace

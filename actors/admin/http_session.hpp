@@ -10,7 +10,8 @@
 // Registry, for which browsers ask leave, and while only loopback is bound the Host has to be an address or localhost
 // (DNS rebinding).
 //
-// Each request logs in for itself, between its head and its body.
+// Each request logs in for itself, between its head and its body. An answer that comes piece by piece is the last of
+// its connection, and is cut off when the rights of its reader change.
 #pragma once
 
 #include <functional>
@@ -31,6 +32,11 @@ struct AdminPort {
   /// Takes a connection that asks for /mqtt, which is nobody's yet and has everything still to be read; without it
   /// there is no such path.
   std::function<void(std::unique_ptr<Stream>)> take_mqtt = {};
+  /// Whether another node leads the shards. Then each request has a connection of its own, and one that is for that
+  /// node goes to `pass_on`, as to `take_mqtt`, if it is in reach.
+  std::function<bool()> is_entrance = [] { return false; }, reaches_data_node = {};
+  std::function<void(std::unique_ptr<Stream>)> pass_on = {};
+  bool is_behind_entrance = false;   ///< so the next request may be for the other node
   std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body
   std::int64_t answer_ms = 60'000;
   std::int64_t idle_ms = 60'000;  ///< between requests

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "actors/admin/data/figures.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 
 namespace braid {
@@ -16,19 +17,23 @@ struct DetailMetric {
 };
 
 constexpr DetailMetric<PartitionInfo> kOfTopics[] = {
-    {"braid_partition_first_offset", "The first record that the partition still has",
+    {kFirstOffsetMetric.name, kFirstOffsetMetric.meaning,
      [](auto& text, const auto& part, auto labels) {
        text.sample(static_cast<std::uint64_t>(part.log_start.value), labels);
      }},
-    {"braid_partition_next_offset", "What the next record gets",
+    {kNextOffsetMetric.name, kNextOffsetMetric.meaning,
      [](auto& text, const auto& part, auto labels) {
        text.sample(static_cast<std::uint64_t>(part.end.value), labels);
      }},
-    {"braid_partition_bytes", "What the partition takes on the disk",
+    {kPartitionBytesMetric.name, kPartitionBytesMetric.meaning,
      [](auto& text, const auto& part, auto labels) { text.sample(part.bytes, labels); }},
 };
 
 constexpr DetailMetric<GroupLag> kOfGroups[] = {
+    {"braid_group_committed_offset", "What the group reads next",
+     [](auto& text, const auto& part, auto labels) {
+       text.sample(static_cast<std::uint64_t>(part.committed.value), labels);
+     }},
     {"braid_group_lag_records", "Records behind the group's committed offset",
      [](auto& text, const auto& part, auto labels) { text.sample(part.records, labels); }},
     {"braid_group_lag_seconds", "The age of the batch that the group has to read next, by its own time; 0: of none",
@@ -79,14 +84,13 @@ std::string exposition(const GroupLags& lags) {
 
 std::string detail_reference() {
   std::string page =
-      "\n## Of one topic, and of consumer groups\n\n"
-      "`GET /metrics/detail` with `?topic=NAME`, `?group=NAME`, or `?group=*` for all groups. Each partition is a "
-      "gauge of\n"
+      "\n## Of topics, and of consumer groups\n\n"
+      "`GET /metrics/detail` with `?topic=NAME` or `?group=NAME`; `*` stands for all. Each partition is a gauge of\n"
       "its own, with the labels `topic` and `partition`, those of groups with `group` as well.\n\n"
       "| name | asked for by | meaning |\n|---|---|---|\n";
   add_rows(page, "`topic`", kOfTopics);
   add_rows(page, "`group`", kOfGroups);
-  return page;
+  return page + figures_reference();
 }
 
 }  // namespace braid

@@ -10,6 +10,14 @@
 
 namespace braid {
 
+struct DetailName {
+  std::string_view name, meaning;
+};
+inline constexpr DetailName kFirstOffsetMetric{"braid_partition_first_offset",
+                                               "The first record that the partition still has"};
+inline constexpr DetailName kNextOffsetMetric{"braid_partition_next_offset", "What the next record gets"};
+inline constexpr DetailName kPartitionBytesMetric{"braid_partition_bytes", "What the partition takes on the disk"};
+
 std::string exposition(const TopicDescription& topic);
 std::string exposition(const GroupLags& lags);
 /// Their part of docs/metrics.md.

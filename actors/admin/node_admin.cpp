@@ -6,15 +6,16 @@
 
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/amqp_table.hpp"
+#include "actors/admin/call/call.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/group_lag.hpp"
+#include "actors/admin/topic_page.hpp"
 #include "actors/door/caller.hpp"
-#include "actors/log/client_topics.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/metrics/table.hpp"
+#include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
-#include "model/tenant.hpp"
 
 namespace braid {
 
@@ -22,9 +23,6 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
-TopicInfo info_of(const Topic& topic) {
-  return {topic.name, topic.id, static_cast<std::int32_t>(topic.partitions.size()), topic.internal, topic.config};
-}
 AdminError error_of(Errc code, std::string text) {
   return {code, text.empty() ? std::string(to_string(code)) : text};
 }
@@ -50,7 +48,8 @@ void define(AdminAgent* self, const Services& services, const Request& request, 
 template <class Work>
 void NodeAdmin::as_agent(Work work) {
   const auto agent = [this] { return static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent_)); };
-  if (!agent_ || agent()->getf(caf::abstract_actor::is_cleaned_up_flag)) agent_ = spawn_on<AdminAgent>(services_.loop);
+  if (!agent_ || agent()->getf(caf::abstract_actor::is_cleaned_up_flag))
+    agent_ = spawn_on<AdminAgent>(services_.loop, all_, services_);
   agent()->enter([&] { work(agent()); });
 }
 
@@ -66,6 +65,16 @@ void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
           reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
         });
   });
+}
+
+void NodeAdmin::begin(AdminTask task, const AdminRequest& request, AdminAnswer reply) {
+  auto arguments = read_arguments(request);
+  if (!arguments) return reply(arguments.error());
+  if (task.needs_data && !has_data())
+    return reply(error_at(request.route->path, 503, "not_leader", data_is_elsewhere().text));
+  const auto handle =
+      spawn_on<AdminCall>(services_.loop, all_, services_, *this, request, std::move(*arguments), std::move(reply));
+  static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))->begin(task);
 }
 
 void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) {
@@ -108,31 +117,9 @@ void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate>
   });
 }
 
-void NodeAdmin::list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
-                            AdminReply<std::vector<TopicInfo>> reply) {
-  as_agent([&](AdminAgent* self) {
-    std::vector<TopicRef> topics;
-    services_.directory.for_each([&](const TopicRef& topic) {
-      if (is_for_clients(*topic)) topics.push_back(topic);
-    });
-    // A topic does not change while somebody has it: what takes long with very many is done elsewhere.
-    auto infos = std::make_shared<std::vector<TopicInfo>>();
-    self->loop().offload(
-        [topics = std::move(topics), limit, infos, rights, after]() mutable {
-          const auto said = [&](const TopicRef& topic) {
-            return name_within(rights.principal().tenant, topic->name).value_or("");
-          };
-          std::erase_if(topics, [&](const TopicRef& topic) {
-            return said(topic) <= after || !rights.decide(Verb::describe, {Kind::topic, said(topic)});
-          });
-          const auto count = std::min(limit, topics.size());
-          std::partial_sort(topics.begin(), topics.begin() + static_cast<std::ptrdiff_t>(count), topics.end(),
-                            [](const TopicRef& x, const TopicRef& y) { return x->name < y->name; });
-          for (std::size_t i = 0; i < count; ++i) infos->emplace_back(info_of(*topics[i])).name = said(topics[i]);
-          topics = {};
-        },
-        [reply, infos] { reply(std::move(*infos)); });
-  });
+void NodeAdmin::list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
+                            AdminReply<TopicPage> reply) {
+  as_agent([&](AdminAgent* self) { page_topics(self, rights, wish, with_figures && has_data(), std::move(reply)); });
 }
 
 void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescription> reply) {
@@ -275,6 +262,14 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
     const bool counts = probe == Probe::healthy || !status->awaited.empty();
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
+    if (probe == Probe::ready && !counts && status->lacks_majority)
+      report.checks.back().problems.emplace_back("this node has no majority in reach");
+    if (const auto data = status->data_node(); probe == Probe::ready && !counts && data &&
+                                               *data != status->replica.replica.node &&
+                                               !status->replica.peers.contains(*data))
+      report.checks.back().problems.emplace_back("the node that leads the shards is not in reach");
+    if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
+      report.checks.back().problems.emplace_back("this node is drained");
   }
   reply(report);
 }
@@ -294,18 +289,39 @@ void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
   });
 }
 
-void NodeAdmin::metrics(AdminReply<std::string> reply) {
+void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
   as_agent([&](AdminAgent* self) {
-    gather_metrics({all_.begin(), all_.end()}, services_.loop, self->guard([this, reply](NodeFigures node) {
+    gather_metrics({all_.begin(), all_.end()}, services_.loop, self->guard([this, done](NodeFigures node) {
       node.pushed = services_.telemetry->figures(services_.loop.now_ms());
-      reply(exposition(node));
+      node.started_s = static_cast<std::uint64_t>(started_.value / 1000);
+      services_.amqp.for_each([&](amqp::VhostView& vhost) {
+        const amqp::QueuePlace* bridge = vhost.find_queue(amqp::bridge_queue);
+        node.queues += vhost.topology().queues() - (bridge && bridge->exclusive_to == amqp::bridge_owner ? 1 : 0);
+        node.exchanges += vhost.topology().declared_exchanges();
+        ++node.vhosts;
+      });
+      const Json cluster = describe_cluster();
+      node.nodes = cluster.items("nodes").size();
+      for (const Json& each : cluster.items("nodes")) node.nodes_unreachable += each.text("state") == "unreachable";
+      node.has_leader = *cluster.find("leader") != Json();
+      probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });
+      done(node);
     }));
   });
 }
 
+void NodeAdmin::metrics(AdminReply<std::string> reply) {
+  gather_figures([reply](const NodeFigures& node) { reply(exposition(node)); });
+}
+
 void NodeAdmin::measure_lag(const std::optional<std::string>& group, AdminReply<GroupLags> reply) {
   if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
-  as_agent([&](AdminAgent* self) { braid::measure_lag(self, services_, group, std::move(reply)); });
+  as_agent([&](AdminAgent* self) {
+    if (group) return measure_groups(self, {{*group, ""}, {*group, "", {}, GroupKind::share}}, true, reply);
+    list_groups(self, [self, reply](Result<GroupList, AdminError> groups) {
+      groups ? measure_groups(self, std::move(*groups), true, reply) : reply(Unexpected{groups.error()});
+    });
+  });
 }
 
 }  // namespace braid

@@ -5,24 +5,33 @@
 #pragma once
 
 #include "actors/access/services.hpp"
+#include "actors/admin/admin_agent.hpp"
 #include "actors/admin/admin_api.hpp"
 
 namespace braid {
 
-class AdminAgent;
+struct NodeFigures;
 
 class NodeAdmin : public AdminApi {
  public:
   /// The services of all loops and the one whose connections ask; they outlive this.
   NodeAdmin(const std::vector<Services*>& all, Services& own, const Settings& own_settings)
-      : all_(all), services_(own), own_settings_(own_settings) {}
+      : all_(all), services_(own), own_settings_(own_settings), started_(own.loop.wall_clock()) {}
   /// When the node gets its residents.
   void set_registry(SchemaRegistry registry) { registry_ = std::move(registry); }
 
+  /// Of the listeners that are open, by their names: "kafka", "kafka_tls".
+  const Json::Object& ports() const { return ports_; }
+  void note_port(const std::string& listener, std::uint16_t port) { ports_.emplace_back(listener, std::int32_t{port}); }
+
+  /// Of all loops, and what only the admin port knows.
+  void gather_figures(std::function<void(const NodeFigures&)> done);
+
+  void begin(AdminTask task, const AdminRequest& request, std::function<void(AdminResponse)> reply) override;
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override;
   void delete_topic(const std::string& name, AdminReply<std::monostate> reply) override;
-  void list_topics(const security::Rights& rights, const std::string& after, std::size_t limit,
-                   AdminReply<std::vector<TopicInfo>> reply) override;
+  void list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
+                   AdminReply<TopicPage> reply) override;
   void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) override;
   std::string topic_keeping(std::string_view name) override;
   void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) override;
@@ -38,6 +47,7 @@ class NodeAdmin : public AdminApi {
   void catch_up(AdminReply<std::monostate> reply) override;
   Json describe_cluster() override;
   void remove_node(NodeId node, bool by_force, AdminReply<Json> reply) override;
+  void drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) override;
   void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) override;
   Json list_settings() override;
   void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) override;
@@ -61,7 +71,9 @@ class NodeAdmin : public AdminApi {
   Services& services_;
   const Settings& own_settings_;  ///< as the node was started with
   SchemaRegistry registry_;
-  caf::actor agent_;
+  Json::Object ports_;
+  const Timestamp started_;
+  AdminActor agent_;
 };
 
 }  // namespace braid

@@ -12,8 +12,17 @@ using cluster::MemberAnswer;
 using cluster::MemberRequests;
 using cluster::MemberStatus;
 
+Json::Array roles_of(const cluster::Traits& traits) {
+  Json::Array roles;
+  if (traits.is_broker) roles.emplace_back("broker");
+  if (traits.is_journal) roles.emplace_back("journal");
+  if (traits.is_meta) roles.emplace_back("meta");
+  return roles;
+}
+
 Json node_json(NodeId id, const std::string& address, const char* role, const char* state, const MemberStatus* status,
-               std::optional<std::uint64_t> index, const std::string& note) {
+               std::optional<std::uint64_t> index, const std::string& note, const cluster::Traits& traits) {
+  const bool is_drained = status && status->wishes.drained.contains(id);
   const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
   const bool leads = !status || (id == status->data_node() && !status->lacks_data);
   const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
@@ -23,14 +32,20 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
                       {"state", state},
                       {"has_messages", has_copy},
                       {"shards", leads                        ? "leader"
-                                 : !has_copy                  ? "none"
+                                 : !has_copy                  ? (data && data->keeps_any(id) ? "behind" : "none")
                                  : data->in_sync.contains(id) ? "in sync"
                                                               : "behind"},
                       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
+                      {"roles", roles_of(traits)},
+                      {"rack", traits.rack},
+                      {"version", std::int32_t{traits.version}},
+                      {"drain", !is_drained                    ? "no"
+                                : status->is_drained_empty(id) ? "done"
+                                                               : "under way"},
                       {"note", note}};
 }
 
-Json::Array nodes_of(const MemberStatus& status, NodeId own) {
+Json::Array nodes_of(const MemberStatus& status, NodeId own, const cluster::Traits& traits) {
   const cluster::ReplicaStatus& it = status.replica;
   const auto role_of = [&](cluster::ReplicaId id) {
     if (it.roster.find(id) && !it.roster.is_enrolled(id)) return "leaving";
@@ -45,16 +60,27 @@ Json::Array nodes_of(const MemberStatus& status, NodeId own) {
     if (standing != cluster::Standing::enrolled && (nodes.contains(id) || !it.members.is_member(card.replica)))
       continue;
     const bool is_up = it.peers.contains(id);
-    nodes[id] = node_json(id, card.address, role_of(card.replica), is_up ? "up" : "unreachable", &status,
-                          is_up ? std::optional(it.peers.at(id)) : std::nullopt,
-                          !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "");
+    nodes[id] =
+        node_json(id, card.address, role_of(card.replica), is_up ? "up" : "unreachable", &status,
+                  is_up ? std::optional(it.peers.at(id)) : std::nullopt,
+                  !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "", card.traits);
   }
   const std::string& note = status.awaited.empty() ? it.sentence : status.awaited;
   nodes[own] = node_json(own, status.address, role_of(it.replica), note.empty() ? "up" : "waiting", &status,
-                         it.catalog.applied_index, note);
+                         it.catalog.applied_index, note, traits);
   Json::Array all;
   for (auto& [id, node] : nodes) all.push_back(std::move(node));
   return all;
+}
+
+/// Those that keep the cluster from a version that others speak.
+Json::Array nodes_to_upgrade(const cluster::Roster& roster) {
+  std::uint16_t newest = 0;
+  for (const auto each : roster.enrolled()) newest = std::max(newest, roster.find(each)->card.traits.version);
+  Json::Array behind;
+  for (const auto each : roster.enrolled())
+    if (roster.find(each)->card.traits.version < newest) behind.emplace_back(each.node.value);
+  return behind;
 }
 
 Unexpected<AdminError> invalid(std::string text) {
@@ -85,18 +111,21 @@ Json NodeAdmin::describe_cluster() {
   const auto status = services_.member->status();
   const auto problems = status ? status->problems() : std::vector<std::string>();
   const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
-  return Json::Object{
-      {"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
-      {"state", !status                    ? "alone"
-                : !status->awaited.empty() ? "waiting"
-                : !leader                  ? "no majority"
-                : problems.empty()         ? "healthy"
-                                           : "degraded"},
-      {"asked", own.value},
-      {"leader", leader ? Json(leader->node.value) : Json()},
-      {"term", status ? Json(static_cast<std::int64_t>(status->replica.term.value)) : Json()},
-      {"nodes", status ? nodes_of(*status, own) : Json::Array{node_json(own, "", "leader", "up", nullptr, {}, "")}},
-      {"problems", Json::Array(problems.begin(), problems.end())}};
+  const cluster::Traits traits = cluster::traits_of(services_.settings);
+  return Json::Object{{"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
+                      {"state", !status                    ? "alone"
+                                : !status->awaited.empty() ? "waiting"
+                                : !leader                  ? "no majority"
+                                : problems.empty()         ? "healthy"
+                                                           : "degraded"},
+                      {"asked", own.value},
+                      {"leader", leader ? Json(leader->node.value) : Json()},
+                      {"term", status ? Json(static_cast<std::int64_t>(status->replica.term.value)) : Json()},
+                      {"nodes", status ? nodes_of(*status, own, traits)
+                                       : Json::Array{node_json(own, "", "leader", "up", nullptr, {}, "", traits)}},
+                      {"version", std::int32_t{status ? status->replica.roster.version() : traits.version}},
+                      {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
+                      {"problems", Json::Array(problems.begin(), problems.end())}};
 }
 
 void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {
@@ -106,6 +135,18 @@ void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) 
     reply(Json(Json::Object{{"removed", node.value}}));
   });
   services_.member->visit([=](MemberRequests& member) { member.remove_node(node, by_force, answered); });
+}
+
+void NodeAdmin::drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) {
+  if (!services_.member->status()) return reply(invalid("this node is in no cluster"));
+  const auto answered = services_.member->back_to(services_.loop, [=](const MemberAnswer& answer) {
+    if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
+    reply(Json(Json::Object{{is_drained ? "draining" : "undrained", node.value}}));
+  });
+  using enum cluster::Direction::Kind;
+  services_.member->visit([=](MemberRequests& member) {
+    member.direct({is_drained ? drain : undrain, {node}}, answered);
+  });
 }
 
 void NodeAdmin::make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) {
@@ -140,6 +181,9 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     const std::string usual = setting ? shared_setting_text(*setting, setting->get({})) : "";
     const auto value = parse_shared_setting(name, text.value_or(usual));
     if (!value) return invalid(value.error());
+    if (const auto status = services_.member->status();
+        status && setting->since_version > status->replica.roster.version())
+      return invalid(name + ": first upgrade all nodes");
     // In a cluster no node goes back to a value of its own.
     if (!text && services_.member->status()) text = usual;
     shared.erase(name);

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Figures of the broker itself.
+#include "actors/admin/data/figures.hpp"
 #include "actors/admin/metrics_detail.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/metrics/prometheus_text.hpp"
@@ -26,8 +27,11 @@ AdminResponse figures(Found found) {
 
 void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto topic = request.query.find("topic"), group = request.query.find("group"), none = request.query.end();
-  if ((topic == none) == (group == none))
-    return reply(error_response(400, "bad_request", "expected ?topic=NAME, ?group=NAME, or ?group=* for all groups"));
+  if ((topic != none) + (group != none) + request.query.count("queue") != 1)
+    return reply(error_response(400, "bad_request", "expected one of ?topic=NAME, ?group=NAME and ?queue=NAME",
+                                "* stands for all"));
+  if (request.query.contains("queue")) return task<figures_of_queues>(api, request, std::move(reply));
+  if (topic != none && topic->second == "*") return task<figures_of_topics>(api, request, std::move(reply));
   const auto is_forbidden = [rights = request.rights](Kind kind, std::string_view name) {
     return rights.decide(Verb::describe, {kind, name}).is_forbidden();
   };
@@ -53,6 +57,7 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 constexpr AdminRoute kNodeRoutes[] = {
     {"GET", "/metrics", kLookAtCluster, metrics},
     {"GET", "/metrics/detail", kLookAtCluster, detail},
+    {"GET", "/metrics/compat", kLookAtCluster, task<compatible_figures>},
 };
 
 }  // namespace

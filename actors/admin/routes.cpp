@@ -3,8 +3,13 @@
 // Finding the route of a request, and the errors that all routes share.
 #include "actors/admin/routes.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <array>
+
+#include "actors/admin/http_response.hpp"
+#include "actors/admin/page.hpp"
+#include "config/suggest.hpp"
 
 namespace braid {
 namespace {
@@ -16,32 +21,55 @@ int hex_digit(char c) {
   return -1;
 }
 
-/// Nothing when it is not in percent form.
-std::optional<std::string> unescaped(std::string_view text, bool plus_is_blank = false) {
-  std::string result;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      result += plus_is_blank && text[i] == '+' ? ' ' : text[i];
-      continue;
-    }
-    const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-    const int low = high >= 0 ? hex_digit(text[i + 2]) : -1;
-    if (low < 0) return std::nullopt;
-    result += static_cast<char>(high * 16 + low);
-    i += 2;
-  }
-  return result;
-}
+enum class About { this_node, clients, catalog, data };
 
-bool is_about_this_node(std::span<const AdminRoute> table) {
-  return table.data() == health_routes().data() || table.data() == node_routes().data() ||
-         table.data() == member_routes().data();
-}
+struct RouteTableOf {
+  std::span<const AdminRoute> (*routes)();
+  About about;
+};
+constexpr RouteTableOf kRouteTables[] = {
+    {health_routes, About::this_node},
+    {node_routes, About::this_node},
+    {member_routes, About::this_node},
+    {overview_routes, About::clients},
+    {client_routes, About::clients},
+    {upkeep_routes, About::this_node},
+    {backup_routes, About::data},
+    {trace_routes, About::data},
+    {cluster_routes, About::catalog},
+    {topic_routes, About::catalog},
+    {topic_change_routes, About::data},
+    {topic_message_routes, About::data},
+    {mqtt_routes, About::data},
+    {group_routes, About::data},
+    {queue_routes, About::data},
+    {queue_message_routes, About::data},
+    {redrive_routes, About::data},
+    {exchange_routes, About::data},
+    {binding_routes, About::data},
+    {account_routes, About::catalog},
+    {rabbitmq_routes, About::data},
+    {rabbitmq_broker_routes, About::data},
+    {rabbitmq_account_routes, About::catalog},
+    {schema_routes, About::data},
+    {page_routes, About::this_node},
+};
 
-std::array<std::span<const AdminRoute>, 9> tables() {
-  return {health_routes(),  node_routes(),     member_routes(),           cluster_routes(), topic_routes(),
-          account_routes(), rabbitmq_routes(), rabbitmq_account_routes(), schema_routes()};
-}
+constexpr std::pair<std::string_view, std::string_view> kUsualHints[] = {
+    {"not_authorized", "send a user and its password (Basic), or a token (Bearer)"},
+    {"denied", "`braid acl test` says which rule decides"},
+    {"unknown_topic", "GET /api/v1/topics lists those that there are"},
+    {"topic_exists", "PATCH /api/v1/topics/NAME changes it"},
+    {"unknown_queue", "GET /api/v1/queues lists those that there are"},
+    {"unknown_vhost", "the virtual host / is written %2F"},
+    {"unknown_group", "GET /api/v1/groups lists those that there are"},
+    {"unknown_session", "only a session with an expiry is kept; GET /api/v1/clients lists who is connected"},
+    {"group_not_empty", "stop its consumers first"},
+    {"wrong_content_type", "with curl: -H 'Content-Type: application/json'"},
+    {"not_leader", "GET /api/v1/nodes says which node leads the shards"},
+    {"timed_out", "it may or may not have been done"},
+    {"unknown_outcome", "it may or may not have been done"},
+};
 
 /// Takes the first part of a path off its front.
 std::string_view next_part(std::string_view& path) {
@@ -65,20 +93,15 @@ std::optional<std::vector<std::string_view>> match(std::string_view pattern, std
   return names;
 }
 
-/// Whether the path is one of RabbitMQ's management API.
-bool is_rabbitmq_path(std::string_view path) {
-  return path.starts_with("/api/") && !path.starts_with("/api/v1/");
-}
-
 AdminResponse no_such_path(std::string_view path) {
   if (is_rabbitmq_path(path)) return rabbitmq_error(404, "Object Not Found", "Not Found");
   if (is_registry_path(path)) return registry_error(404, "HTTP 404 Not Found");
-  std::string known;
-  for (const auto table : tables())
-    for (const AdminRoute& route : table)
-      if (route.method == "GET" && route.path.find('*') == std::string_view::npos)
-        known.append(known.empty() ? "" : ", ").append(route.path);
-  return error_response(404, "not_found", "there is no such path; there are " + known);
+  std::vector<std::string_view> known;
+  for (const AdminRoute* route : all_routes())
+    if (route->path.find('*') == std::string_view::npos) known.push_back(route->path);
+  const std::string_view near = nearest_name(path.substr(0, 64), known);
+  return error_response(404, "not_found", "there is no such path",
+                        near.empty() ? "/api/openapi.json has them all" : fmt::format("did you mean {}?", near));
 }
 
 AdminResponse wrong_method(std::string_view path, std::string allow) {
@@ -89,19 +112,61 @@ AdminResponse wrong_method(std::string_view path, std::string allow) {
 
 }  // namespace
 
+std::optional<std::string> unescaped(std::string_view text, bool plus_is_blank) {
+  std::string result;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      result += plus_is_blank && text[i] == '+' ? ' ' : text[i];
+      continue;
+    }
+    const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
+    const int low = high >= 0 ? hex_digit(text[i + 2]) : -1;
+    if (low < 0) return std::nullopt;
+    result += static_cast<char>(high * 16 + low);
+    i += 2;
+  }
+  return result;
+}
+
+std::string escaped(std::string_view text) {
+  std::string result;
+  for (const char c : text) {
+    const bool is_plain =
+        (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z') || c == '-' || c == '.' || c == '_';
+    result += is_plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return result;
+}
+
+bool is_rabbitmq_path(std::string_view path) {
+  return path.starts_with("/api/") && !path.starts_with("/api/v1/") && path != "/api/openapi.json";
+}
+
+std::vector<const AdminRoute*> all_routes() {
+  std::vector<const AdminRoute*> all;
+  for (const RouteTableOf& table : kRouteTables)
+    for (const AdminRoute& route : table.routes())
+      if (!is_page_path(route.path)) all.push_back(&route);  // files are no calls
+  return all;
+}
+
 FoundRoute find_route(std::string_view method, std::string_view path) {
   if (method == "HEAD") method = "GET";
-  if (is_registry_path(path) && path.ends_with('/')) path.remove_suffix(1);
+  if ((is_registry_path(path) || is_rabbitmq_path(path)) && path.ends_with('/')) path.remove_suffix(1);
   std::string allow;
-  for (const auto table : tables())
-    for (const AdminRoute& route : table) {
+  for (const RouteTableOf& table : kRouteTables)
+    for (const AdminRoute& route : table.routes()) {
       const auto parts = match(route.path, path);
       if (!parts) continue;
       if (route.method != method) {
         allow.append(allow.empty() ? "" : ", ").append(route.method);
         continue;
       }
-      FoundRoute found{&route, {}, {}, !is_about_this_node(table)};
+      FoundRoute found{&route,
+                       {},
+                       {},
+                       table.about == About::catalog || table.about == About::data,
+                       table.about == About::clients || table.about == About::data};
       for (const auto part : *parts) {
         auto name = unescaped(part);
         if (!name) return {nullptr, {}, no_such_path(path)};
@@ -137,7 +202,12 @@ int status_of(Errc code) {
     case Errc::invalid_topic_name:
     case Errc::invalid_partitions:
     case Errc::invalid_setting:
+    case Errc::offset_out_of_range:
+    case Errc::invalid_record:
+    case Errc::invalid_timestamp:
       return 400;
+    case Errc::batch_too_large:
+      return 413;
     case Errc::storage_failed:
     case Errc::not_leader:
     case Errc::overloaded:
@@ -151,11 +221,16 @@ int status_of(Errc code) {
   }
 }
 
-AdminResponse error_response(int status, std::string_view code, std::string message) {
-  return {
-      status,
-      Json(Json::Object{{"error", Json(Json::Object{{"code", Json(code)}, {"message", Json(std::move(message))}})}}),
-      {}};
+AdminResponse error_response(int status, std::string_view code, std::string message, std::string hint) {
+  for (const auto& [of, usual] : kUsualHints)
+    if (hint.empty() && of == code) hint = usual;
+  Json::Object problem{{"type", fmt::format("urn:braid:problem:{}", code)},
+                       {"title", reason_phrase(status)},
+                       {"status", status},
+                       {"code", code},
+                       {"detail", std::move(message)}};
+  if (!hint.empty()) problem.emplace_back("hint", std::move(hint));
+  return {.status = status, .body = std::move(problem), .allow = {}, .is_problem = true};
 }
 
 AdminResponse error_response(const AdminError& error) {
@@ -173,10 +248,15 @@ AdminResponse rabbitmq_error(const AdminError& error) {
   return rabbitmq_error(status, status == 400 ? "bad_request" : to_string(error.code), error.text);
 }
 
-AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message) {
+AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message,
+                       std::string hint) {
   if (is_registry_path(path)) return registry_error(status, std::move(message));
   return is_rabbitmq_path(path) ? rabbitmq_error(status, code, std::move(message))
-                                : error_response(status, code, std::move(message));
+                                : error_response(status, code, std::move(message), std::move(hint));
+}
+
+AdminResponse denial_at(std::string_view path, const std::string& user, std::string message) {
+  return error_at(path, user == security::kAnonymous ? 401 : 403, "denied", std::move(message));
 }
 
 }  // namespace braid

@@ -17,8 +17,19 @@
 #include "actors/admin/admin_api.hpp"
 #include "actors/door/caller.hpp"
 #include "config/json.hpp"
+#include "persistence/catalog/topic.hpp"
 
 namespace braid {
+
+/// For an answer that comes piece by piece. Both of its ends are on one loop.
+struct AdminOutlet {
+  // The session's, from when it has the answer; never, if the client is gone by then.
+  std::function<void(Bytes)> write;
+  std::function<void(bool is_whole)> end;
+  bool is_full = false;  ///< until `drained`
+  // The writer's.
+  std::function<void()> drained, closed;
+};
 
 struct AdminResponse {
   int status = 200;
@@ -30,6 +41,9 @@ struct AdminResponse {
   std::function<void(AdminResponse&)> make_body = {};
   std::optional<std::string> session = {};     ///< the secret for a cookie; an empty one takes the cookie back
   std::optional<schemas::Denial> denial = {};  ///< that the route has found, for the session to audit and to word
+  bool is_problem = false;                     ///< the body is one of RFC 9457
+  std::string location = {};                   ///< of what was made
+  std::shared_ptr<AdminOutlet> outlet = {};    ///< the body follows, of `text_type`
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
@@ -41,6 +55,8 @@ AdminResponse made_elsewhere(Make make) {
   response.make_body = [make = std::move(make)](AdminResponse& made) { made.body = make(); };
   return response;
 }
+
+struct AdminRoute;
 
 struct AdminRequest {
   std::vector<std::string> names;  ///< what stood in the path where the route has a '*', decoded
@@ -54,6 +70,7 @@ struct AdminRequest {
   Caller* caller = nullptr;      ///< until the route returns
   std::string session = {};      ///< that it came with
   std::size_t body_bytes = 0;    ///< of memory
+  const AdminRoute* route = nullptr;
 };
 
 /// What the session checks before a route is called.
@@ -74,6 +91,7 @@ inline constexpr Need kLookAtCluster{Need::Of::cluster, Verb::describe}, kAdmini
 struct AdminRoute {
   enum class Body { none, optional, needed };
   static constexpr std::size_t kUsualBodyBytes = 256 << 10;
+  static constexpr std::size_t kMessageBodyBytes = 2 << 20;  ///< a megabyte in base64, and its headers
 
   std::string_view method, path;
   Need need;
@@ -82,6 +100,16 @@ struct AdminRoute {
   Body body = Body::none;
   std::size_t max_body_bytes = kUsualBodyBytes;
 };
+
+/// In a table, for a task (call/call.hpp).
+template <void (*begin)(AdminCall&)>
+void task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.begin({begin}, request, std::move(reply));
+}
+template <void (*begin)(AdminCall&)>
+void task_of_any_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.begin({begin, false}, request, std::move(reply));
+}
 
 /// The tables.
 std::span<const AdminRoute> health_routes();
@@ -93,12 +121,30 @@ std::span<const AdminRoute> rabbitmq_routes();
 std::span<const AdminRoute> account_routes();
 std::span<const AdminRoute> rabbitmq_account_routes();
 std::span<const AdminRoute> schema_routes();
+std::span<const AdminRoute> overview_routes();
+std::span<const AdminRoute> client_routes();
+std::span<const AdminRoute> group_routes();
+std::span<const AdminRoute> mqtt_routes();
+std::span<const AdminRoute> topic_change_routes();
+std::span<const AdminRoute> topic_message_routes();
+std::span<const AdminRoute> queue_routes();
+std::span<const AdminRoute> queue_message_routes();
+std::span<const AdminRoute> redrive_routes();
+std::span<const AdminRoute> exchange_routes();
+std::span<const AdminRoute> binding_routes();
+std::span<const AdminRoute> rabbitmq_broker_routes();
+std::span<const AdminRoute> upkeep_routes();
+std::span<const AdminRoute> backup_routes();
+std::span<const AdminRoute> trace_routes();
+/// Of all of them.
+std::vector<const AdminRoute*> all_routes();
 
 struct FoundRoute {
   const AdminRoute* route;  ///< null: there is none, and `refusal` says why
   std::vector<std::string> names;
   AdminResponse refusal;
   bool asks_cluster = false;  ///< else it is about this node, and answers whatever the others do
+  bool needs_data_node = false;
 };
 /// `path` as it came, without the query. HEAD finds what GET finds.
 FoundRoute find_route(std::string_view method, std::string_view path);
@@ -106,8 +152,18 @@ FoundRoute find_route(std::string_view method, std::string_view path);
 /// Also `a=b&c=d` of a query; nothing when something in it is not in percent form.
 std::optional<std::map<std::string, std::string>> parse_query(std::string_view query);
 
+/// Nothing when it is not in percent form.
+std::optional<std::string> unescaped(std::string_view text, bool plus_is_blank = false);
+/// All but letters, digits and "-._" in percent form.
+std::string escaped(std::string_view text);
+
+inline Json count_json(std::uint64_t count) {
+  return static_cast<std::int64_t>(count);
+}
+
 int status_of(Errc code);
-AdminResponse error_response(int status, std::string_view code, std::string message);
+/// A problem of RFC 9457. Without a hint it gets the one that its code always has, if there is one.
+AdminResponse error_response(int status, std::string_view code, std::string message, std::string hint = {});
 AdminResponse error_response(const AdminError& error);
 /// As RabbitMQ's management API words it: {"error": ..., "reason": ...}.
 AdminResponse rabbitmq_error(int status, std::string_view error, std::string reason);
@@ -115,9 +171,16 @@ AdminResponse rabbitmq_error(const AdminError& error);
 /// As Confluent's Schema Registry words it: {"error_code": ..., "message": ...}.
 AdminResponse registry_error(int status, std::string message);
 bool is_registry_path(std::string_view path);
+bool is_rabbitmq_path(std::string_view path);
 inline constexpr std::string_view kRegistryType = "application/vnd.schemaregistry.v1+json";
 /// One of the three, as clients of the path expect it.
-AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message);
+AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message,
+                       std::string hint = {});
+/// 401 for who has not said who it is, else 403.
+AdminResponse denial_at(std::string_view path, const std::string& user, std::string message);
+
+Json to_json_object(const TopicInfo& topic);
+TopicInfo info_of(const Topic& topic);
 
 /// Kafka's form of a topic id: 16 bytes in base64url, without padding.
 std::string format_topic_id(const TopicId& id);

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <limits>
 
+#include "actors/admin/openapi/arguments.hpp"
 #include "actors/admin/routes.hpp"
 #include "config/suggest.hpp"
-#include "config/units.hpp"
 #include "model/names.hpp"
 #include "model/tenant.hpp"
 
@@ -14,23 +14,12 @@ namespace braid {
 namespace {
 
 constexpr std::int64_t default_page = 1000;
-constexpr std::int64_t largest_page = 10000;
 
 AdminResponse bad_request(std::string message) {
   return error_response(400, "bad_request", std::move(message));
 }
 
-Json to_json_object(const TopicInfo& topic) {
-  Json::Object config;
-  for (const auto& [name, value] : topic.config) config.emplace_back(name, Json(value));
-  return Json(Json::Object{{"name", Json(topic.name)},
-                           {"id", Json(format_topic_id(topic.id))},
-                           {"partitions", Json(topic.partitions)},
-                           {"internal", Json(topic.internal)},
-                           {"config", Json(std::move(config))}});
-}
-
-Json to_json_object(const TopicDescription& description) {
+Json description_json(const TopicDescription& description) {
   Json::Array partitions;
   for (const auto& partition : description.partitions)
     partitions.push_back(Json(Json::Object{{"partition", Json(partition.index.value)},
@@ -106,35 +95,21 @@ void create_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply)
 }
 
 void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  std::string after;
-  std::int64_t limit = default_page;
-  for (const auto& [name, value] : request.query) {
-    if (name == "after") {
-      after = value;
-    } else if (name == "limit") {
-      const auto number = parse_integer(value);
-      if (!number || *number < 1 || *number > largest_page)
-        return reply(bad_request("'limit': expected a number from 1 to " + std::to_string(largest_page)));
-      limit = *number;
-    } else {
-      return reply(bad_request("unknown parameter '" + name + "'; there are 'after' and 'limit'"));
-    }
-  }
-  // One more than asked for tells whether there are more.
-  api.list_topics(request.rights, after, static_cast<std::size_t>(limit) + 1,
-                  [reply = std::move(reply), limit](Result<std::vector<TopicInfo>, AdminError> found) {
-                    if (!found) return reply(error_response(found.error()));
-                    AdminResponse response;
-                    response.make_body = [topics = std::move(*found), limit](AdminResponse& made) {
-                      const auto count = std::min(topics.size(), static_cast<std::size_t>(limit));
-                      Json::Array list;
-                      for (std::size_t i = 0; i < count; ++i) list.push_back(to_json_object(topics[i]));
-                      Json::Object body{{"topics", Json(std::move(list))}};
-                      if (topics.size() > count) body.emplace_back("next", Json(topics[count - 1].name));
-                      made.body = Json(std::move(body));
-                    };
-                    reply(std::move(response));
-                  });
+  const auto query = read_arguments(request);
+  if (!query) return reply(query.error());
+  const PageWish wish{query->text("after"), static_cast<std::size_t>(query->number("limit", default_page)),
+                      query->text("search"), query->text("prefix")};
+  api.list_topics(request.rights, wish, query->flag("figures"), [reply](Result<TopicPage, AdminError> found) {
+    if (!found) return reply(error_response(found.error()));
+    reply(made_elsewhere([page = std::move(*found)] {
+      Json::Array list;
+      for (const TopicInfo& topic : page.topics) list.push_back(to_json_object(topic));
+      Json::Object body{{"topics", Json()}, {"total", count_json(page.total)}};
+      body.front().second = std::move(list);
+      if (page.next) body.emplace_back("next", *page.next);
+      return body;
+    }));
+  });
 }
 
 /// The topic that the path names; false when it has been refused.
@@ -146,12 +121,14 @@ bool is_topic_name(const std::string& name, const AdminAnswer& reply) {
 
 void describe_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!is_topic_name(request.names[0], reply)) return;
-  api.describe_topic(
-      whole_name(request.rights.principal().tenant, request.names[0]),
-      [reply = std::move(reply), said = request.names[0]](Result<TopicDescription, AdminError> description) {
-        if (description) description->topic.name = said;
-        reply(description ? AdminResponse{200, to_json_object(*description), {}} : error_response(description.error()));
-      });
+  api.describe_topic(whole_name(request.rights.principal().tenant, request.names[0]), [reply = std::move(reply),
+                                                                                       said = request.names[0]](
+                                                                                          Result<TopicDescription,
+                                                                                                 AdminError>
+                                                                                              description) {
+    if (description) description->topic.name = said;
+    reply(description ? AdminResponse{200, description_json(*description), {}} : error_response(description.error()));
+  });
 }
 
 void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
@@ -175,6 +152,25 @@ constexpr AdminRoute kTopicRoutes[] = {
 
 std::span<const AdminRoute> topic_routes() {
   return kTopicRoutes;
+}
+
+TopicInfo info_of(const Topic& topic) {
+  return {topic.name, topic.id, static_cast<std::int32_t>(topic.partitions.size()), topic.internal, topic.config};
+}
+
+Json to_json_object(const TopicInfo& topic) {
+  Json::Object config;
+  for (const auto& [name, value] : topic.config) config.emplace_back(name, Json(value));
+  Json::Object object{{"name", topic.name},
+                      {"id", format_topic_id(topic.id)},
+                      {"partitions", topic.partitions},
+                      {"internal", topic.internal},
+                      {"config", std::move(config)}};
+  if (!topic.figures) return object;
+  object.emplace_back("records", count_json(topic.figures->records));
+  object.emplace_back("bytes", count_json(topic.figures->bytes));
+  object.emplace_back("appended", count_json(topic.figures->appended));
+  return object;
 }
 
 std::string format_topic_id(const TopicId& id) {

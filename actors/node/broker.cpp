@@ -21,8 +21,10 @@
 #include "actors/node/node.hpp"
 #include "config/address.hpp"
 #include "config/check.hpp"
+#include "config/log_components.hpp"
 #include "runtime/freed_memory.hpp"
-#include "runtime/log.hpp"
+#include "runtime/log_control.hpp"
+#include "runtime/machine_facts.hpp"
 #include "runtime/memory_reserve.hpp"
 #include "runtime/node_runtime.hpp"
 #include "runtime/signals.hpp"
@@ -40,6 +42,10 @@ void configure_log(const Settings& settings) {
   log::parse_level(settings.log_level, level);
   log::parse_format(settings.log_format, format);
   log::configure(level, format);
+  log::change_levels([&](log::Levels& levels) {
+    for (const auto& [component, name] : parse_log_components(settings.log_components).value_or({}))
+      log::parse_level(name, levels.components[component]);
+  });
 }
 
 /// Not through the log, which may be off, and is kept and sent to places.
@@ -144,6 +150,8 @@ class Broker {
     auto locked = DataDirectory::lock(disk, settings_);
     if (!locked) return fail("open the data directory", locked.error());
     directory_.emplace(std::move(*locked));
+    if (disk.open(settings_.storage.path + "/" + std::string(kUnfinishedRestore), Disk::Open::existing))
+      return fail("open the data directory", "a restore of it was cut off; run `braid restore` again");
     make_room_to_start(disk, settings_.storage.path, settings_.limits.disk_free_bytes);
     if (!settings_.cluster.seeks_cluster() && !directory_->address()) return true;
     if (auto placed = place_member(directory_->address().value_or("")); !placed)
@@ -179,6 +187,7 @@ class Broker {
     runtime.run_on(0, [&] {
       running_->signals = watch_signals(*loops.front(), [this](int signal) {
         log::info("broker", "signal {}: stopping; a second one ends at once", signal);
+        notify_supervisor("STOPPING=1");
         chores_.add([this] { is_stopping_ = true; });
       });
     });
@@ -196,18 +205,23 @@ class Broker {
       running_->addresses.listeners.emplace_back(protocol, address);
       log::info("broker", "{} on {}", protocol, address.text());
     }
-    const Duty duty = running_->node->services(0).duty;
-    if (duty == Duty::waiting) return true;
+    const bool waits = running_->node->services(0).duty == Duty::waiting;
+    // Also while it waits for others, who may be started only behind it.
+    notify_supervisor(waits ? "READY=1\nSTATUS=waiting for its cluster" : "READY=1\nSTATUS=serving");
+    if (!waits) tell_readiness();
+    return true;
+  }
+
+  void tell_readiness() {
     if (member_) announce();
-    if (const auto status = link_->status(); duty == Duty::catalog) {
-      if (!status->awaited.empty()) return true;
+    if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
+      if (!status->awaited.empty()) return;
       if (!status->lacks_data)
         log::info("broker",
-                  "node {} leads the shards: Kafka's clients are sent there, MQTT's and AMQP's have to dial it",
+                  "node {} leads the shards: Kafka's clients are sent there, the others' connections are passed on",
                   status->data_node().value_or(NodeId{}).value);
     }
     log::info("broker", "data in {}; ready", settings_.storage.path);
-    return true;
   }
 
   void promote(member::Handover promotion) {
@@ -225,7 +239,7 @@ class Broker {
     };
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
     log::info("broker", "this node leads the shards, and serves every protocol");
-    listen();
+    tell_readiness();
   }
 
   /// All that can fail, before anything is changed.

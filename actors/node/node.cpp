@@ -9,8 +9,10 @@
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
+#include "actors/admin/upkeep/backups.hpp"
 #include "actors/amqp/session.hpp"
 #include "actors/core/listener.hpp"
+#include "actors/core/spans.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
@@ -35,7 +37,9 @@
 #include "cluster/shards/lane.hpp"
 #include "config/address.hpp"
 #include "config/ports.hpp"
+#include "config/version.hpp"
 #include "runtime/log.hpp"
+#include "security/login/http_post.hpp"
 
 namespace braid {
 
@@ -47,23 +51,10 @@ constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainP
 /// To an address that only this machine reaches no site's name should lead (DNS rebinding).
 websocket::Policy websocket_policy(const Settings& settings, const Stream& stream) {
   websocket::Policy policy;
+  policy.root_path = true;  // on the admin port only /mqtt comes here
   policy.local_hosts = is_loopback(stream.local_address().ip);
   policy.origins = settings.mqtt_protocol.websocket_origins;
   return policy;
-}
-
-/// Starts the session of a client, as soon as what it publishes finds all who are to have it.
-void let_in(Services& services, const std::function<void(Services&, std::unique_ptr<Stream>, Admission)>& start,
-            std::unique_ptr<Stream> stream, Admission admission) {
-  if (services.clients_may_come.is_open() || !services.has_residents)
-    return start(services, std::move(stream), std::move(admission));
-  struct Waiting {
-    std::unique_ptr<Stream> stream;
-    Admission admission;
-  };
-  const auto waiting = std::make_shared<Waiting>(Waiting{std::move(stream), std::move(admission)});
-  services.clients_may_come.when_open(
-      [&services, start, waiting] { start(services, std::move(waiting->stream), std::move(waiting->admission)); });
 }
 
 }  // namespace
@@ -98,6 +89,7 @@ Outcome<std::string> Node::open() {
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
   const auto telemetry = std::make_shared<ClientTelemetry>();
+  const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
@@ -109,6 +101,7 @@ Outcome<std::string> Node::open() {
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->telemetry = telemetry;
+    services_.back()->backups = backups;
     services_.back()->disk_space = disk_space;
     services_.back()->health = health;
     services_.back()->lasting_sessions = lasting_sessions;
@@ -122,7 +115,9 @@ Outcome<std::string> Node::open() {
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
+  open_relays();
   open_admin_ports();
+  open_traces();
   spawn_actors();
   start_.contents = {};
   return ok;
@@ -188,9 +183,47 @@ Caller Node::caller_of(const Services& services, const char* protocol, const Str
   return {*doors_[services.loop.index().value], protocol, stream, std::move(admission)};
 }
 
-void Node::start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admission admission) {
-  mqtt::Access access(caller_of(services, "mqtt", *stream, std::move(admission)), services);
-  mqtt::spawn_session(std::move(access), std::move(stream));
+void Node::open_relays() {
+  std::vector<cluster::MemberLink::Relay> all;
+  for (auto& services : services_) {
+    relay::Relay& relay = relays_.emplace_back(*services, *start_.link, std::bind_front(&Node::gate_of, this),
+                                               std::bind_front(&Node::start_session, this, std::ref(*services)));
+    all.push_back({services->loop, std::bind_front(&relay::Relay::hear, &relay)});
+  }
+  start_.link->open_relays(std::move(all));
+}
+
+void Node::start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
+                         Admission admission) {
+  const std::size_t loop = services.loop.index().value;
+  const auto caller = [&](const char* protocol) {
+    return caller_of(services, protocol, *stream, std::move(admission));
+  };
+  if (listener == "http" || listener == "relayed http") {
+    Caller its = caller("http");
+    spawn_http_session((listener == "http" ? admin_ports_ : relayed_admin_ports_)[loop], std::move(its),
+                       std::move(stream));
+  } else if (services.has_residents && !services.clients_may_come.is_open()) {
+    // Until what it publishes finds all who are to have it.
+    const auto waiting =
+        std::make_shared<std::pair<std::unique_ptr<Stream>, Admission>>(std::move(stream), std::move(admission));
+    services.clients_may_come.when_open([this, &services, listener, waiting] {
+      start_session(services, listener, std::move(waiting->first), std::move(waiting->second));
+    });
+  } else if (listener == "kafka") {
+    kafka::Access access(caller("kafka"), services);
+    kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[loop]);
+  } else if (listener == "amqp") {
+    amqp::Access access(caller("amqp"), services);
+    amqp::spawn_session(std::move(access), std::move(stream));
+  } else if (listener == "mqtt" || listener == "mqtt_websocket") {
+    if (listener == "mqtt_websocket") {
+      const auto policy = websocket_policy(services.settings, *stream);
+      stream = mqtt::open_websocket(services.loop, std::move(stream), policy);
+    }
+    mqtt::Access access(caller("mqtt"), services);
+    mqtt::spawn_session(std::move(access), std::move(stream));
+  }
 }
 
 template <class Handle>
@@ -285,49 +318,23 @@ void Node::spawn_residents() {
   }
   const SchemaRegistry registry = spawn_schema_registry(*all.front());
   guard_against_failure("the schema registry", registry);
-  for (std::size_t i = 0; i < loops_.size(); ++i) {
-    admins_[i]->set_registry(registry);
-    if (settings_.mqtt.enabled)
-      admin_ports_[i].take_mqtt = [this, i](std::unique_ptr<Stream> stream) {
-        take_websocket(*services_[i], std::move(stream));
-      };
-  }
+  for (auto& admin : admins_) admin->set_registry(registry);
 }
 
 Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
   struct Protocol {
     std::string name;
-    cluster::Duty least_duty;
     const ListenerSettings& settings;
-    ConnectionGate& gate;
-    std::function<void(Services&, std::unique_ptr<Stream>, Admission)> start;
+    bool is_open, is_relayed;
   };
+  const cluster::Traits own = cluster::traits_of(settings_);
   const Protocol protocols[] = {
-      {"mqtt", cluster::Duty::data, settings_.mqtt, gate_,
-       [this](Services& services, auto stream, auto admission) {
-         start_mqtt(services, std::move(stream), std::move(admission));
-       }},
-      {"mqtt_websocket", cluster::Duty::data, settings_.mqtt_websocket, gate_,
-       [this](Services& services, auto stream, auto admission) {
-         auto policy = websocket_policy(services.settings, *stream);
-         policy.root_path = true;
-         start_mqtt(services, mqtt::open_websocket(services.loop, std::move(stream), policy), std::move(admission));
-       }},
-      {"kafka", cluster::Duty::catalog, settings_.kafka, gate_,
-       [this](Services& services, auto stream, auto admission) {
-         kafka::Access access(caller_of(services, "kafka", *stream, std::move(admission)), services);
-         kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[services.loop.index().value]);
-       }},
-      {"amqp", cluster::Duty::data, settings_.amqp, gate_,
-       [this](Services& services, auto stream, auto admission) {
-         amqp::Access access(caller_of(services, "amqp", *stream, std::move(admission)), services);
-         amqp::spawn_session(std::move(access), std::move(stream));
-       }},
-      {"http", cluster::Duty::waiting, settings_.http, admin_gate_,
-       [this](Services& services, auto stream, auto admission) {
-         Caller caller = caller_of(services, "http", *stream, std::move(admission));
-         spawn_http_session(admin_ports_[services.loop.index().value], std::move(caller), std::move(stream));
-       }},
+      {"mqtt", settings_.mqtt, has_journals() && own.is_broker, true},
+      {"mqtt_websocket", settings_.mqtt_websocket, has_journals() && own.is_broker, true},
+      // Kafka's clients go to the leader themselves.
+      {"kafka", settings_.kafka, has_journals() && (own.is_broker || own.is_journal), false},
+      {"amqp", settings_.amqp, has_journals() && own.is_broker, true},
+      {"http", settings_.http, true, false},
   };
   NodeAddresses addresses;
   const auto open_port = [&](const Protocol& protocol, ListenerPort port) -> Outcome<std::string> {
@@ -335,17 +342,17 @@ Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
     for (std::size_t i = 0; i < loops_.size(); ++i) {
       Result<Address, std::string> bound = Unexpected{std::string("the loop has stopped")};
       run_on(i, [&] {
-        SessionFactory factory = [&services = *services_[i], start = protocol.start,
-                                  is_admin = &protocol.gate == &admin_gate_](std::unique_ptr<Stream> stream,
-                                                                             Admission admission) {
-          stream->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
-          if (is_admin) return start(services, std::move(stream), std::move(admission));
-          let_in(services, start, std::move(stream), std::move(admission));
+        SessionFactory factory = [this, i, protocol](std::unique_ptr<Stream> stream, Admission admission) {
+          stream->limit_backlog(budget_, services_[i]->settings.limits.send_timeout_ms);
+          if (protocol.is_relayed) return relays_[i].take(protocol.name, std::move(stream), std::move(admission));
+          start_session(*services_[i], protocol.name, std::move(stream), std::move(admission));
         };
         if (port.encrypted) factory = behind_tls(i, std::move(factory));
-        auto actor = spawn_on<ProtocolListener>(*loops_[i], protocol.name, protocol.gate, std::move(factory));
+        auto actor = spawn_on<ProtocolListener>(*loops_[i], protocol.name, gate_of(protocol.name),
+                                                services_[i]->metrics, std::move(factory));
         bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))
                     ->bind(protocol.settings.bind, port.number);
+        if (bound) admins_[i]->note_port(name, bound->port);
         if (bound)
           listeners_[i].push_back(actor);
         else
@@ -359,11 +366,10 @@ Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
     return ok;
   };
   for (const auto& protocol : protocols) {
-    if (start_.duty < protocol.least_duty || listens_for_ >= protocol.least_duty) continue;
+    if (!protocol.is_open) continue;
     for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
       if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
   }
-  listens_for_ = start_.duty;
   services_.front()->health->listens();
   return addresses;
 }
@@ -375,22 +381,42 @@ void Node::open_admin_ports() {
     admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
     AdminPort port{*admins_.back()};
     port.local_only = is_loopback(settings_.http.bind);
+    if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
+      port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
+    port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
+    port.reaches_data_node = [&relay = relays_[services->loop.index().value]] {
+      return relay.find_target().has_value();
+    };
+    port.pass_on = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "relayed http");
+    relayed_admin_ports_.push_back({.api = port.api, .is_behind_entrance = true});
     admin_ports_.push_back(std::move(port));
   }
 }
 
-void Node::take_websocket(Services& services, std::unique_ptr<Stream> stream) {
+void Node::open_traces() {
+  if (settings_.traces.endpoint.empty()) return;
+  const otlp::SpanAttributes resource{{"service.name", settings_.traces.service_name},
+                                      {"service.version", std::string(version)},
+                                      {"service.instance.id", std::to_string(settings_.node_id)}};
+  const auto send = [&traces = settings_.traces](const std::string& body) {
+    return security::post_spans(traces, body);
+  };
+  for (auto& services : services_)
+    services->spans =
+        span_recorders_.emplace_back(std::make_unique<SpanRecorder>(services->loop, services->metrics, resource, send))
+            .get();
+}
+
+void Node::take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream) {
+  ConnectionGate& gate = gate_of(listener);
   const auto peer = stream->peer();
-  if (gate_.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
+  if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
     BRAID_LOG_LIMITED(warning, "http", {{"peer", peer.text()}},
                       "refused: as many connections as limits.max_connections or its limit per address allow");
+    ++services.metrics.connections_refused;
     return;
   }
-  const auto policy = websocket_policy(settings_, *stream);
-  const auto start = [this, policy](Services& on, std::unique_ptr<Stream> taken, Admission admission) {
-    start_mqtt(on, mqtt::open_websocket(on.loop, std::move(taken), policy), std::move(admission));
-  };
-  let_in(services, start, std::move(stream), Admission(gate_, peer.ip));
+  relays_[services.loop.index().value].take(listener, std::move(stream), Admission(gate, peer.ip));
 }
 
 void Node::stop(std::function<void(bool)> done) {
@@ -415,6 +441,7 @@ void Node::stop(std::function<void(bool)> done) {
                      for (auto& listener : listeners_[services.loop.index().value])
                        caf::anon_send(listener, StopListening{});
                      if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
+                     relays_[services.loop.index().value].stop();
                      services.clients_may_come.clear();
                      doors_[services.loop.index().value]->audit().flush();
                      finished();
@@ -424,7 +451,7 @@ void Node::stop(std::function<void(bool)> done) {
                      services.sessions.drain(std::move(finished));
                    }));
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
-    const auto agent = spawn_on<AdminAgent>(home);
+    const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
     auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
     self->enter([&] {
       ask(

@@ -17,6 +17,7 @@
 #include "actors/core/listener.hpp"
 #include "actors/door/door.hpp"
 #include "actors/member/member.hpp"
+#include "actors/relay/relay.hpp"
 #include "cluster/growing_catalog.hpp"
 #include "config/settings.hpp"
 #include "model/internal_topics.hpp"
@@ -30,6 +31,7 @@
 namespace braid {
 
 class NodeAdmin;
+class SpanRecorder;
 namespace kafka {
 class FetchSessions;
 }
@@ -60,9 +62,9 @@ class Node {
   using RunOn = std::function<void(std::size_t, const std::function<void()>&)>;
   /// Runs work while no loop turns.
   using RunAlone = std::function<void(const std::function<void()>&)>;
-  /// Binds the listeners of all loops: those that its duty has, and that were not bound before.
+  /// Binds the listeners of all loops: those that its duty and its roles have.
   Result<NodeAddresses, std::string> listen(const RunOn& run_on);
-  /// For a node that has followed the shards, and leads them now: it gets their residents, and is to `listen` again.
+  /// For a node that has followed the shards, and leads them now: it gets their residents.
   /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
   bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
   /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, syncs and closes the
@@ -122,10 +124,15 @@ class Node {
   void spawn_hosts();
   void spawn_residents();
   void open_admin_ports();
+  void open_traces();
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
-  void start_mqtt(Services& services, std::unique_ptr<Stream> stream, Admission admission);
-  /// A connection to the admin port that asks for MQTT over WebSocket.
-  void take_websocket(Services& services, std::unique_ptr<Stream> stream);
+  ConnectionGate& gate_of(const std::string& listener) { return listener.ends_with("http") ? admin_gate_ : gate_; }
+  void open_relays();
+  /// The session for a connection to that listener, of this node or of an entrance.
+  void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
+                     Admission admission);
+  /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
+  void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 
@@ -145,13 +152,14 @@ class Node {
   std::vector<std::unique_ptr<Door>> doors_;                           ///< by loop
   std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop
   std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
-  std::vector<AdminPort> admin_ports_;                                 ///< by loop
+  std::vector<AdminPort> admin_ports_, relayed_admin_ports_;           ///< by loop
+  std::deque<relay::Relay> relays_;                                    ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
+  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop, with `traces.endpoint`
   std::string first_password_;
   bool first_start_ = false;
-  std::optional<cluster::Duty> listens_for_;
   std::atomic<bool> has_lost_term_ = false;
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;

@@ -167,16 +167,13 @@ void Node::open_lanes() {
       if (log) shards.push_back({*log, !with_lost_entries_.contains(&log->journal())});
     if (shards.empty()) continue;
     cluster::LaneOptions options;
-    options.send = [this](NodeId to, cluster::Parcel parcel) {
-      start_.link->visit([to, held = std::make_shared<cluster::Parcel>(std::move(parcel))](auto& member) {
-        member.send(to, std::move(*held));
-      });
-    };
+    options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
     options.report = [this, &own = *services](cluster::LaneStatus status) {
       if (!status.ending.empty()) has_lost_term_ = true;
       start_.link->report(own.lane, std::move(status));
     };
     options.serves = has_data();
+    if (!all.empty()) options.copies_paid_until_us = all.front()->options().copies_paid_until_us;
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();

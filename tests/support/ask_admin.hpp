@@ -22,10 +22,10 @@ inline AdminResponse ask_admin(AdminApi& api, std::string_view method, std::stri
   if (found.route->body == AdminRoute::Body::needed || !body.empty()) json = parse_json(body);
   if (!json) return error_at(path, 400, "bad_request", "the body is not JSON: " + json.error());
   std::optional<AdminResponse> answer;
-  found.route->answer(api,
-                      {std::move(found.names), *query, std::make_shared<const Json>(std::move(*json)),
-                       security::Rights::unlimited(), std::make_shared<security::Accounts>()},
-                      [&](AdminResponse response) { answer = std::move(response); });
+  AdminRequest request{std::move(found.names), *query, std::make_shared<const Json>(std::move(*json)),
+                       security::Rights::unlimited(), std::make_shared<security::Accounts>()};
+  request.route = found.route;
+  found.route->answer(api, request, [&](AdminResponse response) { answer = std::move(response); });
   if (answer.value().make_body) answer->make_body(*answer);
   return std::move(*answer);
 }

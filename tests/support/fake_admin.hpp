@@ -7,12 +7,15 @@
 #include <map>
 #include <mutex>
 
-#include "actors/admin/admin_api.hpp"
+#include "actors/admin/routes.hpp"
 
 namespace braid::test {
 
 class FakeAdmin final : public AdminApi {
  public:
+  void begin(AdminTask, const AdminRequest&, AdminAnswer reply) override {
+    reply(error_response(503, "unavailable", "tasks need a node"));
+  }
   void create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) override {
     const std::scoped_lock lock(mutex);
     if (const auto settings = parse_topic_config(request.config, {}); !settings)
@@ -32,14 +35,15 @@ class FakeAdmin final : public AdminApi {
     reply(ok);
   }
   std::string topic_keeping(std::string_view) override { return {}; }
-  void list_topics(const security::Rights&, const std::string& after, std::size_t limit,
-                   AdminReply<std::vector<TopicInfo>> reply) override {
+  void list_topics(const security::Rights&, const PageWish& wish, bool, AdminReply<TopicPage> reply) override {
     const std::scoped_lock lock(mutex);
     if (failing) return reply(Unexpected{AdminError{Errc::shutting_down, "the broker is stopping"}});
-    std::vector<TopicInfo> list;
-    for (auto at = topics.upper_bound(after); at != topics.end() && list.size() < limit; ++at)
-      list.push_back(at->second);
-    reply(list);
+    Pager<TopicInfo> pager(wish);
+    for (const auto& each : topics)
+      if (wish.matches(each.first)) pager.offer(each.first, [&] { return each.second; });
+    TopicPage page{{}, pager.total, pager.next()};
+    for (const auto& [name, topic] : pager.things) page.topics.push_back(topic);
+    reply(page);
   }
   void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) override {
     const std::scoped_lock lock(mutex);
@@ -106,6 +110,7 @@ class FakeAdmin final : public AdminApi {
   void catch_up(AdminReply<std::monostate> reply) override { reply(ok); }
   Json describe_cluster() override { return {}; }
   void remove_node(NodeId, bool, AdminReply<Json> reply) override { reply(Json()); }
+  void drain_node(NodeId, bool, AdminReply<Json> reply) override { reply(Json()); }
   void make_join_token(const std::string&, std::int64_t, AdminReply<Json> reply) override { reply(Json()); }
   Json list_settings() override { return {}; }
   void change_settings(const SettingEdits&, bool, AdminReply<Json> reply) override { reply(Json()); }

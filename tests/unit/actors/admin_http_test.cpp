@@ -115,7 +115,7 @@ TEST_CASE("admin port: bodies without a length, compressed, too large or broken 
   CHECK(has_status(port.post("{"), 400));
   CHECK(has_status(port.post(R"({"name":")" + std::string(100'000, 'x') + "\"}"), 400));
   CHECK(has_status(port.post(R"({"name":")" + std::string(300'000, 'x') + "\"}"), 413));
-  CHECK(has_status(port.get("/" + std::string(600, 'x')), 414));
+  CHECK(has_status(port.get("/" + std::string(3000, 'x')), 414));
   CHECK(has_status(port.get("/" + std::string(10'000, 'x')), 414));
   CHECK(port.api.topics.empty());
 }

@@ -18,10 +18,8 @@ struct Admin {
 
   /// Status and message of a refused request.
   static std::string refusal(const AdminResponse& response) {
-    const auto* error = response.body.find("error");
-    if (!error || !error->find("message")) return "no error";
-    return std::to_string(response.status) + " " + *error->find("code")->get<std::string>() + ": " +
-           *error->find("message")->get<std::string>();
+    if (!response.is_problem) return "no error";
+    return std::to_string(response.status) + " " + response.body.text("code") + ": " + response.body.text("detail");
   }
 };
 
@@ -36,7 +34,7 @@ TEST_CASE("admin: a topic is created, listed, described and deleted") {
                                  R"("config":{"durability":"os","retention.ms":"60000"}})");
   const auto listed = admin.request("GET", "/api/v1/topics");
   CHECK(listed.status == 200);
-  CHECK(to_json(listed.body) == R"({"topics":[)" + to_json(created.body) + "]}");
+  CHECK(to_json(listed.body) == R"({"topics":[)" + to_json(created.body) + R"(],"total":1})");
   const auto described = admin.request("GET", "/api/v1/topics/sensors");
   CHECK(described.status == 200);
   REQUIRE(described.body.find("partitions"));
@@ -115,22 +113,18 @@ TEST_CASE("admin: a list longer than its limit is read page by page") {
   CHECK(pages == 3);
   CHECK(Admin::refusal(admin.request("GET", "/api/v1/topics?limit=0")) ==
         "400 bad_request: 'limit': expected a number from 1 to 10000");
-  CHECK(Admin::refusal(admin.request("GET", "/api/v1/topics?page=2")) ==
-        "400 bad_request: unknown parameter 'page'; there are 'after' and 'limit'");
+  CHECK(Admin::refusal(admin.request("GET", "/api/v1/topics?page=2")) == "400 bad_request: unknown parameter 'page'");
 }
 
 TEST_CASE("admin: paths and methods that do not exist are told apart") {
   Admin admin;
-  CHECK(Admin::refusal(admin.request("GET", "/")) ==
-        "404 not_found: there is no such path; there are /livez, /readyz, /healthz, /metrics, /metrics/detail, "
-        "/api/v1/cluster, /api/v1/nodes, /api/v1/settings, "
-        "/api/v1/topics, /api/v1/users, /api/v1/rules, /api/v1/mosquitto, /api/vhosts, /api/definitions, "
-        "/api/policies, /api/operator-policies, /api/whoami, /api/users, /api/permissions, /api/topic-permissions, "
-        "/subjects, /schemas, /schemas/types, /contexts, /config, /mode");
+  CHECK(to_json(admin.request("GET", "/helthz").body) ==
+        R"({"type":"urn:braid:problem:not_found","title":"Not Found","status":404,"code":"not_found",)"
+        R"("detail":"there is no such path","hint":"did you mean /healthz?"})");
   CHECK(admin.request("GET", "/api/v1/topicsx").status == 404);
   CHECK(admin.request("PUT", "/api/v1/topics").status == 405);
   CHECK(admin.request("PUT", "/api/v1/topics").allow == "GET, POST");
-  CHECK(admin.request("POST", "/api/v1/topics/t").allow == "GET, DELETE");
+  CHECK(admin.request("POST", "/api/v1/topics/t").allow == "GET, DELETE, PATCH");
   CHECK(admin.request("DELETE", "/healthz").allow == "GET");
   CHECK(admin.request("GET", "/api/v1/topics/").status == 400);
   CHECK(admin.request("GET", "/api/v1/topics/a%2Fb").status == 400);

@@ -1,0 +1,95 @@
+// Braid, Apache-2.0.
+#include "actors/admin/admin_agent.hpp"
+
+namespace braid {
+
+AdminAgent::behavior_type AdminAgent::make_behavior() {
+  return {
+      [this](const Wake& wake) {
+        if (on_wake) on_wake(wake);
+      },
+      [this](const Deliver& message) {
+        if (on_deliver) on_deliver(message);
+      },
+      [this](const MessagesStored& message) {
+        if (on_stored) on_stored(message);
+      },
+      // It takes single messages from queues, and never subscribes.
+      [](const DeliverMessages&) {},
+      [](const ConsumerCancelled&) {},
+  };
+}
+
+void AdminAgent::later(Then work) {
+  loop().post(guard(std::move(work)));
+}
+
+void AdminAgent::in_parts(std::function<bool()> step, Then then) {
+  later([this, step = std::move(step), then = std::move(then)]() mutable {
+    step() ? in_parts(std::move(step), std::move(then)) : then();
+  });
+}
+
+struct AdminAgent::Round {
+  std::vector<Services*> all;
+  Loop& home;
+  std::function<bool(Services&)> step;
+  Then then;
+  std::size_t at = 0;
+};
+
+void AdminAgent::on_every_loop(std::function<bool(Services&)> step, Then then) {
+  step_on(std::make_shared<Round>(Round{all_, loop(), std::move(step), guard(std::move(then))}));
+}
+
+void AdminAgent::step_on(const std::shared_ptr<Round>& round) {
+  if (round->at == round->all.size()) return round->home.post(std::exchange(round->then, nullptr));
+  round->all[round->at]->loop.post([round] {
+    if (!round->step(*round->all[round->at])) ++round->at;
+    step_on(round);
+  });
+}
+
+struct AdminAgent::Turns {
+  std::size_t count;
+  std::function<void(std::size_t, const Then&)> one;
+  Then then;
+  std::size_t next = 0;
+};
+
+void AdminAgent::one_by_one(std::size_t count, std::function<void(std::size_t, const Then&)> one, Then then) {
+  take_turn(std::make_shared<Turns>(Turns{count, std::move(one), std::move(then)}));
+}
+
+void AdminAgent::take_turn(const std::shared_ptr<Turns>& turns) {
+  if (turns->next == turns->count) return turns->then();
+  turns->one(turns->next++, [this, turns] { later([this, turns] { take_turn(turns); }); });
+}
+
+void AdminAgent::elsewhere(Then work, Then then) {
+  loop().offload(std::move(work), guard(std::move(then)));
+}
+
+void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void(std::vector<LogFigures>&)> then) {
+  const auto logs = std::make_shared<std::vector<LogFigures>>(std::move(wanted));
+  if (logs->empty()) return then(*logs);
+  on_every_loop(
+      [logs, next = std::size_t{0}](Services& there) mutable {
+        for (std::size_t left = kPerStep; left > 0 && next < logs->size(); --left) {
+          LogFigures& log = (*logs)[next++];
+          if (!there.has(log.shard)) continue;
+          const ShardLog& shard = there.log_of(log.shard);
+          const LogState state = shard.state(log.partition);
+          log.start = state.log_start;
+          log.end =
+              is_queue_partition(log.partition) ? state.end : std::max(shard.committed_end(log.partition), log.start);
+          log.bytes = state.bytes;
+        }
+        if (next < logs->size()) return true;
+        next = 0;
+        return false;
+      },
+      [logs, then = std::move(then)] { then(*logs); });
+}
+
+}  // namespace braid

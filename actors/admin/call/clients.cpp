@@ -1,0 +1,56 @@
+// Braid, Apache-2.0.
+#include "actors/admin/call/clients.hpp"
+
+namespace braid {
+namespace {
+
+bool describe_entry(caf::actor_id id, const SessionRegistry::Entry& entry, bool with_details, ClientFacts& facts) {
+  facts.id = id;
+  facts.connected_ms = entry.since_ms;
+  return entry.client && entry.client->describe_client(facts, with_details);
+}
+
+}  // namespace
+
+void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done) {
+  call.on_every_loop(
+      [with_details, visit = std::move(visit), next = caf::actor_id{0}](Services& there) mutable {
+        const auto& all = there.sessions.all();
+        std::size_t steps = 0;
+        for (auto at = all.lower_bound(std::exchange(next, 0)); at != all.end(); ++at) {
+          if (steps >= AdminAgent::kPerStep) {
+            next = at->first;
+            return true;
+          }
+          ClientFacts facts;
+          const bool is_in = describe_entry(at->first, at->second, with_details, facts);
+          steps += 2 + facts.filters.size() + facts.channels.size() + facts.consumers.size();
+          if (is_in) visit(facts);
+        }
+        return false;
+      },
+      std::move(done));
+}
+
+void find_client(AdminCall& call, std::uint64_t id, bool kicks,
+                 std::function<void(std::shared_ptr<ClientFacts>)> then) {
+  const auto found = std::make_shared<std::shared_ptr<ClientFacts>>();
+  call.on_every_loop(
+      [id, kicks, found](Services& there) {
+        const auto at = there.sessions.all().find(id);
+        ClientFacts facts;
+        if (at == there.sessions.all().end() || !describe_entry(id, at->second, true, facts)) return false;
+        *found = std::make_shared<ClientFacts>(std::move(facts));
+        if (!kicks) return false;
+        ++there.metrics.connections_kicked;
+        at->second.client->kick("an operator has ended the connection");
+        return false;
+      },
+      [found, then = std::move(then)] { then(*found); });
+}
+
+std::string peer_of(const ClientFacts& client) {
+  return Address{client.peer_ip, client.peer_port}.text();
+}
+
+}  // namespace braid

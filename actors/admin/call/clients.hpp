@@ -1,0 +1,18 @@
+// Braid, Apache-2.0.
+//
+// The clients that are connected to this node, on whichever loop.
+#pragma once
+
+#include "actors/admin/call/call.hpp"
+#include "actors/core/connected_client.hpp"
+
+namespace braid {
+
+/// `visit` runs on the clients' loops, for one at a time, and must own what it touches.
+void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done);
+/// With details; null: there is none. `kicks`: its connection ends.
+void find_client(AdminCall& call, std::uint64_t id, bool kicks, std::function<void(std::shared_ptr<ClientFacts>)> then);
+
+std::string peer_of(const ClientFacts& client);
+
+}  // namespace braid

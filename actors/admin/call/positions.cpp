@@ -1,0 +1,92 @@
+// Braid, Apache-2.0.
+#include "actors/admin/call/positions.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "actors/log/client_topics.hpp"
+#include "config/units.hpp"
+#include "model/tenant.hpp"
+
+namespace braid {
+
+std::optional<LogPosition> LogPosition::of(AdminCall& call, std::string_view name, std::string_view otherwise) {
+  const std::string text = call.given.has(name) ? call.given.text(name) : std::string(otherwise);
+  if (text == "start" || text == "end") return LogPosition{text == "start" ? Is::start : Is::end};
+  // In a query a plus that is not escaped has become a blank.
+  const Is is = text.starts_with('-')                            ? Is::back
+                : text.starts_with('+') || text.starts_with(' ') ? Is::forward
+                : text.starts_with('@')                          ? Is::time
+                                                                 : Is::offset;
+  const auto value = parse_integer(std::string_view(text).substr(is == Is::offset ? 0 : 1));
+  if (value && *value >= 0) return LogPosition{is, std::min<std::int64_t>(*value, INT64_MAX / 2)};
+  call.invalid(fmt::format("'{}' is no position", name),
+               "start, end, an offset, -N, +N, or @ and milliseconds since 1970");
+  return std::nullopt;
+}
+
+TopicRef find_topic(AdminCall& call, const std::string& name) {
+  TopicRef topic = ClientTopics(call.services.directory).find(whole_name(call.caller.tenant(), name));
+  if (!topic) call.fail(Errc::unknown_topic, "there is no topic '" + name + "'");
+  return topic;
+}
+
+std::optional<std::vector<TopicPlace>> places_of(AdminCall& call, const TopicRef& topic, std::size_t most) {
+  std::set<std::int64_t> named;
+  if (call.given.has("partition")) named.insert(call.given.number("partition", 0));
+  for (const Json& each : call.given.body().items("partitions")) named.insert(*each.get<std::int64_t>());
+  // A script whose list came out empty does not mean all.
+  if (named.empty() && call.given.has("partitions")) {
+    call.invalid("'partitions' is empty", "leave it out for all of them");
+    return std::nullopt;
+  }
+  const auto count = static_cast<std::int64_t>(topic->partitions.size());
+  if (!named.empty() && *named.rbegin() >= count) {
+    call.fail(Errc::unknown_partition, fmt::format("the topic has the partitions 0 to {}", count - 1));
+    return std::nullopt;
+  }
+  if (named.empty() && topic->partitions.size() > most) {
+    call.invalid(fmt::format("the topic has more than {} partitions", most), "name those that you mean");
+    return std::nullopt;
+  }
+  std::vector<TopicPlace> places;
+  for (const std::int64_t index : named) places.push_back({topic, static_cast<std::int32_t>(index)});
+  for (std::int32_t index = 0; named.empty() && index < count; ++index) places.push_back({topic, index});
+  return places;
+}
+
+void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition position, AdminAgent::Then then) {
+  using Is = LogPosition::Is;
+  std::vector<AdminAgent::LogFigures> wanted;
+  for (const TopicPlace& place : places)
+    wanted.push_back({place.topic->partition(PartitionIndex{place.partition})->shard, place.id()});
+  const auto find_time = [&call, &places, position](std::size_t i, const AdminAgent::Then& next) {
+    TopicPlace& place = places[i];
+    if (place.start == place.end) return next();
+    call.inquire_partition(place.id(), FindOffset{position.value}, [&call, &place, next](const OffsetFound& found) {
+      if (found.error != Errc::none) return call.fail(found.error, {});
+      if (found.offset.value >= 0) place.at = std::clamp(found.offset, place.start, place.end);
+      next();
+    });
+  };
+  call.measure_logs(std::move(wanted), [=, &call, &places](const std::vector<AdminAgent::LogFigures>& logs) {
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      TopicPlace& place = places[i];
+      place.start = logs[i].start;
+      place.end = logs[i].end;
+      const auto from = [&](Offset otherwise) {
+        return std::clamp(place.base.value_or(otherwise), place.start, place.end).value;
+      };
+      const std::int64_t at = position.is == Is::start     ? place.start.value
+                              : position.is == Is::offset  ? position.value
+                              : position.is == Is::back    ? from(place.end) - position.value
+                              : position.is == Is::forward ? from(place.start) + position.value
+                                                           : place.end.value;
+      place.at = std::clamp(Offset(at), place.start, place.end);
+    }
+    position.is == Is::time ? call.one_by_one(places.size(), find_time, then) : then();
+  });
+}
+
+}  // namespace braid

@@ -1,0 +1,222 @@
+// Braid, Apache-2.0.
+//
+// Who is connected to this node, and the sessions of MQTT that outlive their connections.
+#include "actors/admin/call/clients.hpp"
+#include "actors/sessions/session_state.hpp"
+#include "config/units.hpp"
+#include "model/tenant.hpp"
+
+namespace braid {
+namespace {
+
+/// By whole client identifier; `logged` is what waits.
+using SessionMap = std::map<std::string, mqtt::SessionFacts>;
+
+void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std::size_t most_filters,
+                       std::function<void(std::shared_ptr<SessionMap>)> then) {
+  const auto found = std::make_shared<SessionMap>();
+  if (ids.empty()) return then(found);
+  const auto correct = [found](const std::vector<mqtt::SessionFacts>& sessions, const QueuesDescribed& rows) {
+    std::map<QueueId, std::uint64_t> waiting;
+    for (const QueueDescription& row : rows.queues) waiting[row.queue] = row.ready + row.unacknowledged;
+    for (const mqtt::SessionFacts& each : sessions)
+      ((*found)[each.client_id] = each).logged = waiting.try_emplace(each.queue, each.logged).first->second;
+  };
+  const auto ask_loop = [=, &call](std::size_t loop, const AdminAgent::Then& next) {
+    const mqtt::DescribeSessions request{ids, most_filters};
+    call.inquire<mqtt::SessionsDescribed>(
+        call.services.clients[loop], request, [=, &call](const mqtt::SessionsDescribed& its) {
+          DescribeQueues queues;
+          for (const mqtt::SessionFacts& each : its.sessions) queues.queues.push_back(each.queue);
+          if (queues.queues.empty()) return next();
+          call.inquire<QueuesDescribed>(call.services.queues[loop], queues, [=](const QueuesDescribed& rows) {
+            correct(its.sessions, rows);
+            next();
+          });
+        });
+  };
+  call.one_by_one(call.services.clients.size(), ask_loop, [found, then] { then(found); });
+}
+
+// -- clients ----------------------------------------------------------------------------------------------------------
+
+Json::Object client_json(ClientFacts client, const SessionMap& sessions, bool with_details) {
+  if (const auto at = sessions.find(whole_client_id(client.tenant, client.client_id));
+      client.has_session == true && at != sessions.end()) {
+    client.subscriptions = at->second.subscriptions;
+    client.waiting = at->second.logged - std::min(at->second.logged, client.in_flight.value_or(0));
+    for (const auto& [filter, qos] : at->second.filters) client.filters.push_back(filter);
+  }
+  Json::Object object{{"id", std::to_string(client.id)},
+                      {"protocol", client.protocol},
+                      {"client_id", client.client_id},
+                      {"user", client.user},
+                      {"tenant", client.tenant},
+                      {"peer", peer_of(client)},
+                      {"encrypted", client.encrypted},
+                      {"connected_at", client.connected_ms},
+                      {"unsent_bytes", count_json(client.unsent_bytes)}};
+  for (const auto& [name, text] :
+       {std::pair{"version", std::string(client.version)}, {"software", client.software}, {"vhost", client.vhost}})
+    if (!text.empty()) object.emplace_back(name, text);
+  for (const auto& [name, count] : {std::pair{"keep_alive_seconds", client.keep_alive_s},
+                                    {"subscriptions", client.subscriptions},
+                                    {"waiting", client.waiting},
+                                    {"in_flight", client.in_flight},
+                                    {"dropped", client.dropped},
+                                    {"channels", client.channel_count},
+                                    {"consumers", client.consumer_count}})
+    if (count) object.emplace_back(name, count_json(*count));
+  if (client.has_session) object.emplace_back("session", *client.has_session);
+  for (const ClientFacts::Consumer& consumer : client.consumers) client.filters.push_back(consumer.queue);
+  if (with_details) object.emplace_back("reads", Json::Array(client.filters.begin(), client.filters.end()));
+  return object;
+}
+
+void add_session_id(const ClientFacts& client, std::vector<std::string>& ids) {
+  if (client.has_session == true) ids.push_back(whole_client_id(client.tenant, client.client_id));
+}
+
+void page_clients(AdminCall& call) {
+  const auto wish = call.page_wish();
+  if (!wish) return;
+  const auto pager = call.share<Pager<ClientFacts>>(*wish);
+  const bool slow_first = call.given.text("sort") == "unsent";
+  const auto offer = [pager, slow_first, protocol = call.given.text("protocol")](ClientFacts& client) {
+    const PageWish& wanted = pager->wish;
+    if ((!protocol.empty() && client.protocol != protocol) ||
+        !(wanted.matches(client.client_id) || wanted.matches(client.user) || wanted.matches(peer_of(client))))
+      return;
+    const std::string rank =
+        slow_first ? falling_key(client.unsent_bytes) + falling_key(client.waiting.value_or(0)) : "";
+    pager->offer(rank + rising_key(client.id), [&] { return std::move(client); });
+  };
+  walk_clients(call, false, offer, [&call, pager, slow_first] {
+    std::vector<std::string> ids;
+    for (const auto& [key, client] : pager->things) add_session_id(client, ids);
+    describe_sessions(call, ids, 0, [=, &call](const std::shared_ptr<SessionMap>& sessions) {
+      call.answer_page("clients", pager->total, slow_first ? std::nullopt : pager->next(), [pager, sessions] {
+        Json::Array list;
+        for (const auto& [key, client] : pager->things) list.push_back(client_json(client, *sessions, false));
+        return list;
+      });
+    });
+  });
+}
+
+template <bool kicks>
+void reach_client(AdminCall& call) {
+  const auto id = static_cast<std::uint64_t>(parse_integer(call.names[0]).value_or(0));
+  find_client(call, id, kicks, [&call](const std::shared_ptr<ClientFacts>& client) {
+    if (!client)
+      return call.fail(404, "unknown_client", "no connection of this node has the number " + call.names[0],
+                       "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
+    if (kicks) return call.answer(Json::Object{{"kicked", call.names[0]}});
+    std::vector<std::string> ids;
+    add_session_id(*client, ids);
+    describe_sessions(
+        call, ids, ClientFacts::kMostDetails, [&call, client](const std::shared_ptr<SessionMap>& sessions) {
+          call.answer(made_elsewhere([client, sessions] { return client_json(*client, *sessions, true); }));
+        });
+  });
+}
+
+// -- sessions ---------------------------------------------------------------------------------------------------------
+
+std::string_view said_client_id(std::string_view whole) {
+  const std::string_view tenant = tenant_of_client(whole);
+  return whole.substr(tenant.empty() ? 0 : tenant.size() + 1);
+}
+
+Json::Object session_json(const mqtt::SessionFacts& session) {
+  Json::Object object{
+      {"client_id", said_client_id(session.client_id)}, {"tenant", tenant_of_client(session.client_id)},
+      {"connected", session.connection != 0},           {"subscriptions", count_json(session.subscriptions)},
+      {"waiting", count_json(session.logged)},          {"will", session.has_will}};
+  object.emplace_back("client", session.connection == 0 ? Json() : Json(std::to_string(session.connection)));
+  object.emplace_back("expiry_seconds",
+                      session.expiry_s == mqtt::never_expires ? Json() : count_json(session.expiry_s));
+  object.emplace_back("away_since", session.away_since_ms == 0 ? Json() : Json(session.away_since_ms));
+  return object;
+}
+
+void page_sessions(AdminCall& call) {
+  const auto wish = call.page_wish();
+  if (!wish) return;
+  const auto pager = call.share<Pager<bool>>(*wish);
+  const mqtt::WalkSessions walk{[pager, all = !call.given.has("connected"), wanted = call.given.flag("connected")](
+                                    const std::string& id, bool connected) {
+    if ((all || connected == wanted) && pager->wish.matches(said_client_id(id))) pager->offer(id, [] { return true; });
+  }};
+  const auto walk_loop = [&call, walk](std::size_t loop, const AdminAgent::Then& next) {
+    call.inquire<mqtt::SessionsWalked>(call.services.clients[loop], walk,
+                                       [next](const mqtt::SessionsWalked&) { next(); });
+  };
+  call.one_by_one(call.services.clients.size(), walk_loop, [&call, pager] {
+    std::vector<std::string> ids;
+    for (const auto& [id, nothing] : pager->things) ids.push_back(id);
+    describe_sessions(call, ids, 0, [&call, pager](const std::shared_ptr<SessionMap>& sessions) {
+      call.answer_page("sessions", pager->total, pager->next(), [sessions] {
+        Json::Array list;
+        for (const auto& [id, session] : *sessions) list.push_back(session_json(session));
+        return list;
+      });
+    });
+  });
+}
+
+void with_session(AdminCall& call, std::function<void(const mqtt::SessionFacts&)> then) {
+  describe_sessions(call, {whole_client_id(call.given.text("tenant"), call.names[0])}, ClientFacts::kMostDetails,
+                    [&call, then](const std::shared_ptr<SessionMap>& found) {
+                      if (found->empty())
+                        return call.fail(404, "unknown_session", "there is no session '" + call.names[0] + "'");
+                      then(found->begin()->second);
+                    });
+}
+
+void show_session(AdminCall& call) {
+  with_session(call, [&call](const mqtt::SessionFacts& session) {
+    call.answer(made_elsewhere([session] {
+      Json::Array filters;
+      for (const auto& [filter, qos] : session.filters)
+        filters.push_back(Json::Object{{"filter", filter}, {"qos", std::int32_t{qos}}});
+      Json::Object object = session_json(session);
+      object.emplace_back("filters", std::move(filters));
+      return object;
+    }));
+  });
+}
+
+/// As a client would that connects with Clean Start and goes again: that is answered when the end is in the log.
+void remove_session(AdminCall& call) {
+  with_session(call, [&call](const mqtt::SessionFacts& session) {
+    const mqtt::ClientRegistry registry = call.services.clients[call.services.loop_of(shard_of(session.queue))];
+    call.at_end([&call, registry, id = session.client_id] {
+      tell_from_outside(registry, mqtt::ReleaseClient{id, call.id(), {}, {}});
+    });
+    call.inquire<mqtt::ClientClaimed>(
+        registry, mqtt::ClaimClient{session.client_id, call.id()}, [&call](const mqtt::ClientClaimed& claimed) {
+          if (claimed.failed) return call.fail(Errc::storage_failed, "the end of the session cannot be stored");
+          if (!claimed.granted)
+            return call.fail(409, "session_in_use", "its client has connected again meanwhile", "try again");
+          call.answer(Json::Object{{"deleted", call.names[0]}});
+        });
+  });
+}
+
+constexpr AdminRoute kClientRoutes[] = {
+    {"GET", "/api/v1/clients", kLookAtCluster, task_of_any_node<page_clients>},
+    {"GET", "/api/v1/clients/*", kLookAtCluster, task_of_any_node<reach_client<false>>},
+    {"DELETE", "/api/v1/clients/*", kAdminister, task_of_any_node<reach_client<true>>},
+    {"GET", "/api/v1/sessions", kLookAtCluster, task<page_sessions>},
+    {"GET", "/api/v1/sessions/*", kLookAtCluster, task<show_session>},
+    {"DELETE", "/api/v1/sessions/*", kAdminister, task<remove_session>},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> client_routes() {
+  return kClientRoutes;
+}
+
+}  // namespace braid

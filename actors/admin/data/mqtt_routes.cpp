@@ -1,0 +1,339 @@
+// Braid, Apache-2.0.
+//
+// MQTT's names, with the rights of a client that has no identifier: the tree of those that are retained, their
+// messages, all that a subscriber would get, and a publish.
+#include <fmt/format.h>
+
+#include "actors/access/mqtt_access.hpp"
+#include "actors/admin/call/messages.hpp"
+#include "actors/routing/broker_names.hpp"
+#include "actors/sessions/pinned_blocks.hpp"
+#include "actors/vhosts/bridge_interface.hpp"
+#include "config/units.hpp"
+
+namespace braid {
+namespace {
+
+mqtt::Access& connect_over_mqtt(AdminCall& call) {
+  auto& access = call.access<mqtt::Access>();
+  access.connect("");
+  return access;
+}
+
+/// Null: the filter is none or is denied, and that is answered.
+mqtt::Access* open_filter(AdminCall& call, const std::string& filter) {
+  const auto fault = mqtt::check_topic_filter(filter, call.services.settings.mqtt_protocol.max_topic_levels);
+  if (fault != mqtt::TopicFault::none || mqtt::is_shared(filter)) {
+    call.invalid(fault == mqtt::TopicFault::none ? "a shared subscription would take messages from its members"
+                                                 : fmt::format("that is no filter: {}", to_string(fault)));
+    return nullptr;
+  }
+  mqtt::Access& access = connect_over_mqtt(call);
+  if (access.subscribe(filter)) return &access;
+  call.deny(Verb::read, {Kind::mqtt, filter});
+  return nullptr;
+}
+
+/// One that who asks may have, under the names that it has for them.
+struct Received {
+  std::shared_ptr<const Publication> message;
+  std::string name, topic;
+};
+
+std::optional<Received> receive(AdminCall& call, mqtt::Access& access, std::shared_ptr<const Publication> message) {
+  std::string_view name = message->topic.view();
+  const TopicRef topic = call.services.routes.topic_for(name, call.services.directory);
+  if (!access.receive(name)) return std::nullopt;
+  return Received{message, std::string(name),
+                  std::string(topic ? name_within(access.tenant(), topic->name).value_or("") : "")};
+}
+
+SeenMessage see_publication(const Received& received) {
+  const Publication& message = *received.message;
+  const bool by_mqtt = message.retain || mqtt::is_broker_topic(received.name);
+  SeenMessage seen{message.publisher == amqp::bridge_client() ? "amqp"
+                   : message.publisher != 0 || by_mqtt        ? "mqtt"
+                                                              : "kafka",
+                   message.published,
+                   received.name,
+                   message.payload.view(),
+                   received.name,
+                   {},
+                   {{"name", received.name}, {"qos", std::int32_t{message.qos}}, {"retain", message.retain}}};
+  if (!received.topic.empty()) seen.whereabouts.emplace_back("topic", received.topic);
+  for (const auto& property : mqtt::PropertyRange(message.properties.view())) {
+    using enum mqtt::PropertyId;
+    if (property.id == user_property) seen.headers.emplace_back(property.name, property.text);
+    if (property.id == content_type) seen.headers.emplace_back(header::content_type, property.text);
+    if (property.id == response_topic) seen.headers.emplace_back(header::reply_to, property.text);
+    if (property.id == correlation_data) seen.headers.emplace_back(header::correlation_id, property.text);
+    if (property.id == payload_format_indicator)
+      seen.headers.emplace_back(header::payload_format, std::to_string(property.number));
+  }
+  if (message.expiry_interval_s)
+    seen.headers.emplace_back(header::expiration, std::to_string(std::uint64_t{*message.expiry_interval_s} * 1000));
+  return seen;
+}
+
+std::string filter_of(const AdminCall& call) {
+  return call.given.has("name") ? call.given.text("name") : "#";
+}
+
+// -- retained ---------------------------------------------------------------------------------------------------------
+
+/// The next level below a name. The index knows no order and no counts, so all that lies below is looked at.
+struct NameLevel {
+  static constexpr std::size_t kMostNames = 200'000;
+  struct Child {
+    bool is_retained = false;
+    std::uint64_t below = 0;
+  };
+  std::string front;  ///< of the children's names
+  FindRetained request;
+  std::map<std::string, Child, std::less<>> children;
+  std::size_t names = 0, bytes = 0;
+};
+
+void gather_names(AdminCall& call, mqtt::Access& access, const PageWish& wish,
+                  const std::shared_ptr<NameLevel>& level) {
+  call.inquire<RetainedFound>(access.retained(), level->request, [=, &call, &access](const RetainedFound& found) {
+    for (const auto& message : found.messages) {
+      std::string_view name = message->topic.view();
+      if (!access.receive(name) || !name.starts_with(level->front)) continue;
+      name.remove_prefix(level->front.size());
+      const std::string_view first = mqtt::first_level(name);
+      if (!wish.matches(first)) continue;
+      const auto [child, is_new] = level->children.try_emplace(std::string(first));
+      if (is_new) level->bytes += first.size() + 96;
+      first.size() == name.size() ? void(child->second.is_retained = true) : void(++child->second.below);
+    }
+    level->names += found.messages.size();
+    level->request.position = found.position;
+    if (!call.count_memory(level->bytes)) return;
+    if (found.more && level->names < NameLevel::kMostNames) return gather_names(call, access, wish, level);
+    // A level may be empty, and a key may not.
+    const auto first = wish.after.empty() ? level->children.begin() : level->children.upper_bound(wish.after.substr(1));
+    auto behind = first;
+    for (std::size_t i = 0; i < wish.limit && behind != level->children.end(); ++i) ++behind;
+    const auto things = [level, first, behind] {
+      Json::Array list;
+      for (auto at = first; at != behind; ++at)
+        list.push_back(Json::Object{{"name", level->front + at->first},
+                                    {"level", at->first},
+                                    {"retained", at->second.is_retained},
+                                    {"below", count_json(at->second.below)}});
+      return list;
+    };
+    call.answer_page("names", level->children.size(),
+                     behind == level->children.end() ? std::nullopt : std::optional('/' + std::prev(behind)->first),
+                     things, {{"complete", !found.more}});
+  });
+}
+
+void list_names(AdminCall& call) {
+  const auto level = call.share<NameLevel>();
+  if (call.given.has("under")) level->front = call.given.text("under") + '/';
+  if (mqtt::has_wildcard(level->front)) return call.invalid("'under' is a name: it has no wildcards");
+  const auto wish = call.page_wish();
+  mqtt::Access* access = wish ? open_filter(call, level->front + '#') : nullptr;
+  if (!access) return;
+  level->request = {access->whole_filter(level->front + '#'), {}, AdminAgent::kPerStep};
+  gather_names(call, *access, *wish, level);
+}
+
+void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request,
+                     const std::shared_ptr<ShownMessages>& shown) {
+  constexpr std::int64_t search_ms = 2000;
+  // No more than the page has room for, since the index can go on only behind all that it has given.
+  request.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(shown->left(), 100));
+  call.inquire<RetainedFound>(access.retained(), request, [=, &call, &access](const RetainedFound& found) mutable {
+    std::vector<Received> received;
+    for (const auto& message : found.messages)
+      if (auto one = receive(call, access, message)) received.push_back(std::move(*one));
+    request.position = found.position;
+    const auto go_on = [=, &call, &access, more = found.more] {
+      if (more && !shown->is_full() && call.age_ms() < search_ms) return gather_retained(call, access, request, shown);
+      Json::Object rest;
+      if (more) rest.emplace_back("next", to_cursor(request.position.view()));
+      ShownMessages::answer(call, shown, std::move(rest));
+    };
+    call.elsewhere(
+        [shown, received = std::move(received)] {
+          for (const Received& one : received) shown->offer(see_publication(one));
+        },
+        [&call, shown, go_on] { shown->flush(call, go_on); });
+  });
+}
+
+void list_retained(AdminCall& call) {
+  const auto filter = MessageFilter::of(call);
+  const auto wish = filter ? call.page_wish() : std::nullopt;
+  mqtt::Access* access = wish ? open_filter(call, filter_of(call)) : nullptr;
+  if (!access) return;
+  gather_retained(call, *access, {access->whole_filter(filter_of(call)), Bytes::copy(wish->after)},
+                  call.share<ShownMessages>(*filter, call.given, false));
+}
+
+// -- live -------------------------------------------------------------------------------------------------------------
+
+/// Nobody waits for a subscriber that only looks on: what finds no room here is counted, and told.
+class NameTail {
+ public:
+  NameTail(AdminCall& call, mqtt::Access& access, std::shared_ptr<ShownMessages> shown)
+      : call_(call), access_(access), shown_(std::move(shown)) {}
+
+  void take(const Deliver& message) {
+    for (const Delivery& delivery : message.deliveries) {
+      auto one = receive(call_, access_, delivery.publication);
+      if (!one) continue;
+      if (waiting_.size() >= kMostWaiting || blocks_.bytes() >= kMostPinnedBytes ||
+          (!waiting_.empty() && call_.services.budget.exceeded())) {
+        ++dropped_;
+        continue;
+      }
+      waiting_.emplace_back(blocks_.add(*one->message), std::move(*one));
+    }
+    memory_.set(blocks_.bytes());
+    if (!is_busy_) send_some();
+  }
+  void begin() {
+    call_.at_end([this] { memory_.set(0); });
+    call_.open_events([] { return true; });  // each message is asked for
+    send_some();
+  }
+
+ private:
+  static constexpr std::size_t kMostWaiting = 10'000, kMostPinnedBytes = 8u << 20;
+
+  void send_some() {
+    is_busy_ = !waiting_.empty();
+    if (dropped_ != 0)
+      call_.send_piece(event_of("dropped", Json::Object{{"messages", count_json(std::exchange(dropped_, 0))}}));
+    if (waiting_.empty()) return;
+    std::vector<Received> some;
+    std::size_t bytes = 0;
+    for (; !waiting_.empty() && some.size() < AdminAgent::kPerStep && bytes < (256u << 10); waiting_.pop_front()) {
+      blocks_.release(waiting_.front().first);
+      bytes += some.emplace_back(std::move(waiting_.front().second)).message->payload.size();
+    }
+    memory_.set(blocks_.bytes());
+    call_.elsewhere(
+        [shown = shown_, some = std::move(some)] {
+          for (const Received& one : some)
+            if (shown->left() != 0) shown->offer(see_publication(one));
+          shown->seal();
+        },
+        [this, bytes] { call_.pay(access_, false, bytes, [this] { shown_->flush(call_, [this] { send_some(); }); }); });
+  }
+
+  AdminCall& call_;
+  mqtt::Access& access_;
+  const std::shared_ptr<ShownMessages> shown_;
+  std::deque<std::pair<mqtt::PinnedBlocks::Run, Received>> waiting_;
+  mqtt::PinnedBlocks blocks_;
+  BudgetShare memory_{call_.services.budget};
+  std::uint64_t dropped_ = 0;
+  bool is_busy_ = true;  ///< also until the stream has begun
+};
+
+void tail_names(AdminCall& call) {
+  const auto filter = MessageFilter::of(call);
+  mqtt::Access* access = filter ? open_filter(call, filter_of(call)) : nullptr;
+  if (!access) return;
+  NameTail& tail = call.keep<NameTail>(call, *access, std::make_shared<ShownMessages>(*filter, call.given, true));
+  call.on_deliver = [&tail](const Deliver& message) { tail.take(message); };
+  const RouterActor router = call.services.routers[call.loop().index().value];
+  const Bytes whole = access->whole_filter(filter_of(call));
+  call.at_end([&call, router, whole] { tell_from_outside(router, ForgetSession{call.id(), {whole}}); });
+  const Subscribe request{
+      call.id(), client_number(access->whole_id()),          false, SubscriberActor(AdminActor(&call)), {{whole, {}}},
+      true,      tenant_number_of_client(access->whole_id())};
+  call.inquire<Subscribed>(router, request, [&tail](const Subscribed&) { tail.begin(); });
+}
+
+// -- publishing -------------------------------------------------------------------------------------------------------
+
+/// Headers with the names that records have for MQTT's properties become those.
+bool write_property(mqtt::PropertyWriter& to, const std::string& name, const std::string& value) {
+  using enum mqtt::PropertyId;
+  if (name == header::content_type) return to.text(content_type, value);
+  if (name == header::reply_to) return to.text(response_topic, value);
+  if (name == header::correlation_id) return to.text(correlation_data, value);
+  if (name != header::expiration && name != header::payload_format) return to.user(name, value);
+  const auto number = parse_integer(value);
+  if (!number || *number < 0 || *number > (name == header::expiration ? 1000ll * UINT32_MAX : 1)) return false;
+  to.number(name == header::expiration ? message_expiry_interval : payload_format_indicator,
+            static_cast<std::uint32_t>(name == header::expiration ? (*number + 999) / 1000 : *number));
+  return true;
+}
+
+void answer_publish(AdminCall& call, mqtt::Access& access, mqtt::ReasonCode reason, std::size_t bytes) {
+  using enum mqtt::ReasonCode;
+  if (reason == packet_too_large) return call.fail(413, "too_large", "the message is larger than its topic takes");
+  if (is_failure(reason))
+    return call.fail(503, "not_stored", fmt::format("the message was not taken: {}", to_string(reason)));
+  const std::string name = call.given.text("name");
+  const TopicRef topic =
+      call.services.routes.topic_for(whole_mqtt_name(access.tenant(), name), call.services.directory);
+  Json::Object said{{"name", name}, {"reached", reason != no_matching_subscribers}, {"topic", Json()}};
+  if (topic) said.back().second = name_within(access.tenant(), topic->name).value_or("");
+  call.pay(access, true, bytes, [&call, said] { call.answer(said, 201); });
+}
+
+void publish_to_name(AdminCall& call) {
+  const MqttSettings& settings = call.services.settings.mqtt_protocol;
+  const std::string name = call.given.text("name");
+  if (const auto fault = mqtt::check_topic_name(name, settings.max_topic_levels); fault != mqtt::TopicFault::none)
+    return call.invalid(fmt::format("'name' is no name of MQTT: {}", to_string(fault)));
+  if (!mqtt::is_open_to_clients(name)) return call.invalid("names under $SYS are the broker's");
+  const auto value = read_bytes(call.given.body(), "value", "value_encoding");
+  if (!value) return call.invalid(value.error());
+  mqtt::PropertyWriter properties;
+  for (const Json& each : call.given.body().items("headers")) {
+    const auto bytes = read_bytes(each, "value", "encoding");
+    if (!bytes || !write_property(properties, each.text("name"), bytes->value_or("")))
+      return call.invalid("MQTT cannot carry the header '" + each.text("name").substr(0, 100) + "'");
+  }
+  mqtt::Publish message;
+  if (*value) message.payload = **value;
+  message.qos = static_cast<mqtt::QoS>(call.given.number("qos", 1));
+  message.retain = call.given.flag("retain");
+  if (parse_properties(properties.view(), place(mqtt::PacketType::publish), mqtt::Sender::client,
+                       settings.max_user_properties, message.properties))
+    return call.invalid("MQTT cannot carry these headers: they are too many, or a property comes twice");
+  const std::size_t bytes = name.size() + properties.size() + message.payload.size();
+  if (bytes > settings.max_packet_bytes)
+    return call.fail(413, "too_large", "the message is larger than mqtt.max_packet_bytes");
+  if (!call.has_room_to_publish()) return;
+  mqtt::Access& access = connect_over_mqtt(call);
+  auto& acknowledger = call.keep<mqtt::Acknowledger>();
+  const auto receipt = acknowledger.open(PacketId{1}, message.qos);
+  if (!access.publish(name, message, acknowledger, receipt, call.loop().wall_clock(), {}))
+    return call.deny(Verb::write, {Kind::mqtt, name});
+  ++call.services.metrics.mqtt_published;
+  const auto finished = [&call, &access, &acknowledger, bytes](const std::vector<mqtt::Acknowledger::Receipt>& parts,
+                                                               mqtt::ReasonCode reason) {
+    for (const auto part : parts) acknowledger.finish(part, reason);
+    acknowledger.drain(
+        [&](const mqtt::Acknowledger::Ready& ready) { answer_publish(call, access, ready.reason, bytes); });
+  };
+  call.on_stored = [&access, finished](const MessagesStored& stored) { access.publisher()->stored(stored, finished); };
+  access.publisher()->flush(&call, finished);
+  finished({receipt}, mqtt::ReasonCode::success);
+}
+
+constexpr AdminRoute kMqttRoutes[] = {
+    {"GET", "/api/v1/mqtt/names", kLogIn, task<list_names>},
+    {"GET", "/api/v1/mqtt/retained", kLogIn, task<list_retained>},
+    {"GET", "/api/v1/mqtt/tail", kLogIn, task<tail_names>},
+    {"POST", "/api/v1/mqtt/messages", kLogIn, task<publish_to_name>, AdminRoute::Body::needed,
+     AdminRoute::kMessageBodyBytes},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> mqtt_routes() {
+  return kMqttRoutes;
+}
+
+}  // namespace braid

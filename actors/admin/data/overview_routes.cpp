@@ -1,0 +1,88 @@
+// Braid, Apache-2.0.
+//
+// The node at a glance, and the description of all calls.
+#include "actors/admin/call/call.hpp"
+#include "actors/admin/node_admin.hpp"
+#include "actors/admin/openapi/document.hpp"
+#include "actors/metrics/gather.hpp"
+#include "config/version.hpp"
+
+namespace braid {
+namespace {
+
+Json counts_json(std::initializer_list<std::pair<const char*, std::uint64_t>> counts) {
+  Json::Object object;
+  for (const auto& [name, count] : counts) object.emplace_back(name, count_json(count));
+  return object;
+}
+
+Json protocol_json(const ListenerSettings& listener, std::uint64_t connections, std::uint64_t messages_in,
+                   std::uint64_t messages_out, std::uint64_t bytes_in, std::uint64_t bytes_out) {
+  Json::Object object = *counts_json({{"connections", connections},
+                                      {"messages_in", messages_in},
+                                      {"messages_out", messages_out},
+                                      {"bytes_in", bytes_in},
+                                      {"bytes_out", bytes_out}})
+                             .get<Json::Object>();
+  object.emplace_back("port", Json());
+  if (listener.enabled && listener.port > 0) object.back().second = listener.port;
+  return object;
+}
+
+void show_overview(AdminCall& call) {
+  call.node.gather_figures(call.guard([&call](const NodeFigures& node) {
+    const Settings& settings = call.services.settings;
+    const LoopMetrics all = node.counted();
+    const std::int64_t now_ms = call.loop().wall_clock().value;
+    Json::Array problems;
+    call.node.probe(Probe::healthy, [&](const HealthReport& report) {
+      for (const HealthCheck& check : report.checks)
+        problems.insert(problems.end(), check.problems.begin(), check.problems.end());
+    });
+    std::uint64_t stored_bytes = 0;
+    for (const LoopFigures& loop : node.loops) stored_bytes += loop.journal.disk_bytes;
+    Json::Object disk{{"stored_bytes", count_json(stored_bytes)}, {"free_bytes", Json()}};
+    if (settings.limits.disk_free_bytes != 0) disk.back().second = count_json(node.disk_free_bytes);
+    call.answer(Json::Object{
+        {"version", version},
+        {"cluster_id", call.services.cluster_id},
+        {"node", settings.node_id},
+        {"time", now_ms},
+        {"uptime_seconds", now_ms / 1000 - static_cast<std::int64_t>(node.started_s)},
+        {"healthy", problems.empty()},
+        {"problems", problems},
+        {"memory", counts_json({{"used_bytes", node.memory_used_bytes}, {"budget_bytes", node.memory_budget_bytes}})},
+        {"disk", disk},
+        {"counts", counts_json({{"topics", node.topics},
+                                {"queues", node.queues},
+                                {"exchanges", node.exchanges},
+                                {"vhosts", node.vhosts},
+                                {"sessions", all.mqtt_sessions},
+                                {"subscriptions", all.mqtt_subscriptions},
+                                {"retained", all.mqtt_retained}})},
+        {"protocols",
+         Json::Object{{"mqtt", protocol_json(settings.mqtt, all.mqtt_connections, all.mqtt_published,
+                                             all.mqtt_delivered, all.mqtt_bytes_received, all.mqtt_bytes_sent)},
+                      {"kafka", protocol_json(settings.kafka, all.kafka_connections, all.kafka_produced,
+                                              all.kafka_fetched, all.kafka_bytes_received, all.kafka_bytes_sent)},
+                      {"amqp", protocol_json(settings.amqp, all.amqp_connections, all.amqp_published,
+                                             all.amqp_delivered, all.amqp_bytes_received, all.amqp_bytes_sent)}}}});
+  }));
+}
+
+void show_openapi(AdminApi&, const AdminRequest&, AdminAnswer reply) {
+  reply(made_elsewhere(openapi_document));
+}
+
+constexpr AdminRoute kOverviewRoutes[] = {
+    {"GET", "/api/v1/overview", kLookAtCluster, task_of_any_node<show_overview>},
+    {"GET", "/api/openapi.json", kLogIn, show_openapi},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> overview_routes() {
+  return kOverviewRoutes;
+}
+
+}  // namespace braid

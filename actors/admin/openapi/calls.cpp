@@ -1,0 +1,407 @@
+// Braid, Apache-2.0.
+#include "actors/admin/openapi/calls.hpp"
+
+#include <utility>
+
+#include "actors/admin/openapi/shapes.hpp"
+
+namespace braid {
+namespace {
+
+constexpr NamedShape kNamedShapes[] = {
+    {"Problem", "{type:text title:text status:int code:text detail:text hint?:text}",
+     "RFC 9457; programs go by the code"},
+    {"RabbitmqError", "{error:text reason:text}", "An error under RabbitMQ's paths"},
+    {"RegistryError", "{error_code:int message:text}", "An error of the Schema Registry"},
+    {"Events", "text",
+     "Server-sent events: ready first; a Message each without a name; dropped {messages}, caught_up {scanned}, and "
+     "problem, which is the last"},
+    {"Paging", "{limit?:int(1..1000) after?:text search?:text prefix?:text}", "The parameters of a list"},
+    {"Page", "{total:int next?:text}", "How many match, and the cursor of the next page unless this is the last"},
+    {"Picking", "{contains?:text name?:text header?:text max_value_bytes?:int(0..16777216)}",
+     "The parameters that pick messages"},
+    {"Listing",
+     "{columns?:text sort?:text sort_reverse?:bool page?:int(1..1000000000) page_size?:int(1..500) name?:text "
+     "use_regex?:bool}",
+     "The parameters of RabbitMQ's lists"},
+    {"ListingPage",
+     "{items:[object] filtered_count:int item_count:int page:int page_count:int page_size:int total_count:int}",
+     "One of RabbitMQ's lists when a page was asked for"},
+    {"Level", "'trace'|'debug'|'info'|'warn'|'error'|'off'", "The least important lines that are logged"},
+    {"Levels", "{level:Level components:map(Level)}",
+     "Of the log: the usual one, and those of components that have their own"},
+    {"Encoding", "'text'|'base64'", "How bytes are written"},
+    {"Header", "{name:text value:text|null encoding?:Encoding}", "Of a message"},
+    {"Message",
+     "{protocol:'mqtt'|'kafka'|'amqp'|null timestamp:int|null key:text|null key_encoding:Encoding value:text|null "
+     "value_encoding:Encoding value_bytes:int truncated:bool headers:[Header] topic?:text partition?:int offset?:int "
+     "name?:text qos?:int retain?:bool exchange?:text routing_key?:text properties?:object id?:text redelivered?:bool "
+     "deliveries?:int death?:{queue:text reason:text count:int exchange:text routing_key:text time:int}}",
+     "The same wherever it lay, with what that place knows of it"},
+    {"Topic", "{name:text id:text partitions:int internal:bool config:map(text) records?:int bytes?:int appended?:int}",
+     "config: what was set on it. appended: all records that it ever got"},
+    {"Group",
+     "{name:text kind:'classic'|'consumer'|'share'|'streams' protocol_type:text state:text members:int topics:[text] "
+     "lag:int|null lag_seconds:number|null}",
+     "lag_seconds: the age of the oldest batch that it has to read next"},
+    {"Client",
+     "{id:text protocol:'mqtt'|'kafka'|'amqp' client_id:text user:text tenant:text peer:text encrypted:bool "
+     "connected_at:int unsent_bytes:int version?:text software?:text vhost?:text keep_alive_seconds?:int "
+     "subscriptions?:int waiting?:int in_flight?:int dropped?:int channels?:int consumers?:int session?:bool}",
+     "A connection of this node"},
+    {"Session",
+     "{client_id:text tenant:text connected:bool client:text|null expiry_seconds:int|null away_since:int|null "
+     "subscriptions:int waiting:int will:bool}",
+     "Of MQTT, with an expiry; null: it never expires. waiting: not acknowledged yet"},
+    {"Queue",
+     "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "
+     "arguments:object effective_policy_definition:object node:text state:text messages:int messages_ready:int "
+     "messages_unacknowledged:int message_bytes_ready:int consumers:int arrived:int message_stats:{publish:int} "
+     "dead_letter_exchange?:text topic?:text}",
+     "arrived: all messages that it ever got. The messages of a stream are in its topic"},
+    {"Exchange",
+     "{name:text vhost:text type:text durable:bool auto_delete:bool internal:bool arguments:object bindings:int}",
+     "Paths call the one without a name amq.default"},
+    {"Binding",
+     "{source:text vhost:text destination:text destination_type:'queue'|'exchange' routing_key:text arguments:object "
+     "properties_key:text}",
+     "The properties key names it among those between its ends"},
+    {"Traffic", "{port:int|null connections:int messages_in:int messages_out:int bytes_in:int bytes_out:int}",
+     "Of a protocol, since the start"},
+    {"Health", "{status:'ok'|'unhealthy' problems?:[text] checks?:[{name:text status:text problems?:[text]}]}",
+     "Problems are told to who may describe the cluster"},
+    {"Node",
+     "{roles:[text] rack:text version:int drain:text id:int address:text role:text state:text has_messages:bool "
+     "shards:text catalog_index:int|null note:text}",
+     "Of the cluster"},
+    {"Settings", "{settings:[{setting:text value:any from:'cluster'|'node'}]}", "Those that all nodes share"},
+    {"User", "{name:text roles:[text] tenant:text password:'none'|'set'|'imported' token:bool}", "Without secrets"},
+    {"Rule", "{effect:'allow'|'deny' subject:text verb:text resource:text from?:text vhost?:text exchange?:text}",
+     "Of access"},
+};
+
+constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
+    {"after", "The cursor: the next of the page before"},
+    {"limit", "At most so many"},
+    {"search", "A part of the name"},
+    {"prefix", "The beginning of the name"},
+    {"figures", "With records and bytes"},
+    {"sort",
+     "The order. A list that is sorted by a figure begins with the greatest and has one page, but for those of "
+     "RabbitMQ"},
+    {"from", "A position (start, end, an offset, -N, +N, @ and a time); of a rule, a range of addresses"},
+    {"before", "A position: start, end, an offset, -N from the end, +N from the start, @ and a time"},
+    {"to", "Of a seek a position, where -N and +N count from the committed offset; of a redrive a queue"},
+    {"contains", "Only messages with this text in their key, name, value or headers"},
+    {"header", "Only messages with the header NAME, or NAME=VALUE"},
+    {"max_value_bytes", "Longer values are cut; 65536 unless it is given"},
+    {"under", "The name whose children are wanted; without it the first level"},
+    {"dry_run", "Says what would happen, and changes nothing"},
+    {"ids", "Of messages, as a look at the queue has them; without them all that are ready"},
+    {"columns", "The fields that are wanted, with commas between them"},
+    {"unless", "A SHA-256 in hexadecimal: if the block has it, the answer is 204"},
+    {"verbose", "Lists all checks"},
+};
+
+constexpr CallText kNodeCalls[] = {
+    {"GET /api/v1/overview", "The node at a glance",
+     "{version:text cluster_id:text node:int time:int uptime_seconds:int healthy:bool problems:[text] "
+     "memory:{used_bytes:int budget_bytes:int} disk:{stored_bytes:int free_bytes:int|null} counts:{topics:int "
+     "queues:int exchanges:int vhosts:int sessions:int subscriptions:int retained:int} protocols:{mqtt:Traffic "
+     "kafka:Traffic amqp:Traffic}}"},
+    {"GET /livez", "Whether its loops turn", "Health", "{verbose?:text}", "", "200 503"},
+    {"GET /readyz", "Whether it takes clients", "Health", "{verbose?:text}", "", "200 503"},
+    {"GET /healthz", "Whether anything needs a person", "Health", "{verbose?:text}", "", "200 503"},
+    {"POST /api/v1/health/accept", "Takes note of all damage that is known", "{accepted:int}"},
+    {"GET /metrics", "Its figures, for Prometheus", "figures"},
+    {"GET /metrics/detail", "Figures of each partition, group or queue", "figures",
+     "{topic?:text group?:text queue?:text vhost?:text}"},
+    {"GET /metrics/compat", "Figures under the names that dashboards of other brokers read", "figures",
+     "{as:'kafka_exporter'|'rabbitmq'}"},
+    {"GET /api/openapi.json", "This description of all calls", "object"},
+};
+
+constexpr CallText kTopicsCalls[] = {
+    {"GET /api/v1/topics", "A page of topics, by name", "{topics:[Topic] ..Page}",
+     "{limit?:int(1..10000) after?:text search?:text prefix?:text figures?:bool}"},
+    {"POST /api/v1/topics", "Makes a topic", "Topic", "",
+     "{name:text partitions?:int(1..2147483647) config?:map(text|int)}", "201"},
+    {"GET /api/v1/topics/{topic}", "A topic, its partitions and its settings",
+     "{topic:Topic partitions:[{partition:int log_start:int end:int bytes:int}] settings:map({value:text "
+     "default:bool})}"},
+    {"PATCH /api/v1/topics/{topic}", "Changes its settings, or gives it more partitions", "Topic", "",
+     "{config?:map(text|int|null) partitions?:int(1..2147483647) dry_run?:bool}"},
+    {"DELETE /api/v1/topics/{topic}", "Deletes it with its messages", "{deleted:text}"},
+    {"POST /api/v1/topics/{topic}/trim", "Deletes its records before a position",
+     "{partitions:[{partition:int from:int to:int}] records:int applied:bool}", "",
+     "{before:text partitions?:[int(0..)] dry_run?:bool}"},
+    {"GET /api/v1/topics/{topic}/messages", "A page of its messages, the oldest first",
+     "{messages:[Message] next:text at_end:bool scanned:int}",
+     "{from?:text after?:text partition?:int(0..) limit?:int(1..1000) ..Picking}"},
+    {"GET /api/v1/topics/{topic}/tail", "Its messages as they come", "events",
+     "{from?:text after?:text partition?:int(0..) limit?:int(1..) ..Picking}"},
+    {"POST /api/v1/topics/{topic}/messages", "Produces a message", "{topic:text partition:int offset:int}", "",
+     "{value:text|null value_encoding?:Encoding key?:text|null key_encoding?:Encoding headers?:[Header] "
+     "partition?:int(0..)}",
+     "201"},
+};
+
+constexpr CallText kGroupsCalls[] = {
+    {"GET /api/v1/groups", "A page of groups, with their lag", "{groups:[Group] ..Page}",
+     "{..Paging topic?:text sort?:'name'|'lag'}"},
+    {"GET /api/v1/groups/{group}", "A group, its members and its offsets",
+     "{group:Group members:[{id:text instance:text|null client_id:text host:text assigned:map([int])}] "
+     "offsets:[{topic:text partition:int committed:int end:int lag:int lag_seconds:number member:text|null}]}"},
+    {"POST /api/v1/groups/{group}/seek", "Moves the offsets of a group without members to a position",
+     "{offsets:[{topic:text partition:int from:int|null to:int lag:int}] applied:bool}", "",
+     "{to:text topic?:text partitions?:[int(0..)] dry_run?:bool}"},
+    {"DELETE /api/v1/groups/{group}", "Deletes a group without members", "{deleted:text}"},
+};
+
+constexpr CallText kMqttCalls[] = {
+    {"GET /api/v1/mqtt/names", "The next level of the tree of retained names",
+     "{names:[{name:text level:text retained:bool below:int}] complete:bool ..Page}", "{under?:text ..Paging}"},
+    {"GET /api/v1/mqtt/retained", "A page of retained messages, in no order", "{messages:[Message] next?:text}",
+     "{limit?:int(1..1000) after?:text ..Picking}"},
+    {"GET /api/v1/mqtt/tail", "What a subscriber would get, as it comes", "events", "{limit?:int(1..) ..Picking}"},
+    {"POST /api/v1/mqtt/messages", "Publishes a message", "{name:text topic:text|null reached:bool}", "",
+     "{name:text value:text value_encoding?:Encoding headers?:[Header] qos?:int(0..2) retain?:bool}", "201"},
+    {"GET /api/v1/sessions", "A page of the sessions that outlive their connection", "{sessions:[Session] ..Page}",
+     "{..Paging connected?:bool}"},
+    {"GET /api/v1/sessions/{client_id}", "A session and its subscriptions",
+     "{..Session filters:[{filter:text qos:int}]}", "{tenant?:text}"},
+    {"DELETE /api/v1/sessions/{client_id}", "Ends a session, and its connection", "{deleted:text}", "{tenant?:text}"},
+};
+
+constexpr CallText kClientsCalls[] = {
+    {"GET /api/v1/clients", "A page of the connections of this node", "{clients:[Client] ..Page}",
+     "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent'}"},
+    {"GET /api/v1/clients/{id}", "A connection, and the filters or queues that it reads", "{..Client reads:[text]}"},
+    {"DELETE /api/v1/clients/{id}", "Ends a connection", "{kicked:text}"},
+};
+
+constexpr CallText kQueuesCalls[] = {
+    {"GET /api/v1/queues", "A page of queues", "{queues:[Queue] ..Page}",
+     "{..Paging vhost?:text sort?:'name'|'messages'}"},
+    {"GET /api/v1/queues/{vhost}/{queue}/messages", "A page of its ready messages, which stay as they are",
+     "{messages:[Message] next?:text}", "{limit?:int(1..1000) after?:text ..Picking}"},
+    {"GET /api/v1/queues/{vhost}/{queue}/tail", "Its messages as they arrive, whoever takes them", "events",
+     "{limit?:int(1..) ..Picking}"},
+    {"POST /api/v1/queues/{vhost}/{queue}/redrive",
+     "Sends dead letters back to the queues where they died, or all messages to one queue",
+     "{moved:int skipped:int to:map(int) more:bool applied:bool}", "",
+     "{ids?:[text] to?:text limit?:int(1..) dry_run?:bool}"},
+    {"GET /api/v1/exchanges", "A page of exchanges", "{exchanges:[Exchange] ..Page}", "{..Paging vhost?:text}"},
+    {"GET /api/v1/bindings", "A page of bindings", "{bindings:[Binding] ..Page}",
+     "{..Paging vhost?:text source?:text destination?:text}"},
+};
+
+constexpr CallText kClusterCalls[] = {
+    {"GET /api/v1/cluster", "How the cluster is",
+     "{cluster_id:text state:text version:int to_upgrade:[int] asked:int leader:int|null term:int|null nodes:[Node] "
+     "problems:[text]}"},
+    {"GET /api/v1/nodes", "Its nodes", "{nodes:[Node]}"},
+    {"GET /api/v1/nodes/{node}", "One of them, by its number or as self", "Node"},
+    {"DELETE /api/v1/nodes/{node}", "Takes a node out of it", "{removed:int}", "{force?:bool}"},
+    {"PUT /api/v1/nodes/{node}/drain", "Begins to move its work to the others", "{draining:int}"},
+    {"DELETE /api/v1/nodes/{node}/drain", "Lets it work again", "{undrained:int}"},
+    {"POST /api/v1/cluster/join-tokens", "A token with which another node joins", "{token:text address:text}", "",
+     "{valid_for:text host?:text}"},
+    {"GET /api/v1/settings", "The settings that all nodes share", "Settings"},
+    {"PATCH /api/v1/settings", "Changes some, all or none; null takes one back", "Settings", "",
+     "{settings:map(text|null)}"},
+};
+
+constexpr CallText kAccessCalls[] = {
+    {"GET /api/v1/session", "Who asks, and what that may",
+     "{user:text tenant:text roles:[text] login_needed:bool may:{administer:bool describe_cluster:bool}}"},
+    {"POST /api/v1/session", "A cookie for a browser", "{user:text}", "", "", "201"},
+    {"DELETE /api/v1/session", "Ends it"},
+    {"GET /api/v1/users", "All users", "{users:[User]}"},
+    {"POST /api/v1/users", "Makes a user", "User", "", "{name:text password?:text|null roles?:[text] tenant?:text}",
+     "201"},
+    {"PATCH /api/v1/users/{user}", "Changes what is named", "User", "",
+     "{password?:text|null roles?:[text] tenant?:text}"},
+    {"DELETE /api/v1/users/{user}", "Deletes a user with its rules", "{deleted:text}"},
+    {"POST /api/v1/users/{user}/token", "Gives it a new token", "{token:text}"},
+    {"DELETE /api/v1/users/{user}/token", "Takes its token back", "{token:null}"},
+    {"GET /api/v1/rules", "All rules", "{rules:[Rule]}"},
+    {"POST /api/v1/rules", "Adds and removes rules, all or none", "{rules:int}", "", "{add?:[Rule] remove?:[Rule]}"},
+    {"POST /api/v1/rules/test", "Whether a user may do something, and why", "{allowed:bool why:text}", "",
+     "{user:text verb:text resource:text from?:text vhost?:text exchange?:text client_id?:text}"},
+    {"GET /api/v1/mosquitto", "The rules as one of Mosquitto's ACL files", "{acl:text}"},
+    {"POST /api/v1/mosquitto", "Takes Mosquitto's files", "{lines:int}", "", "{passwords?:text acl?:text}"},
+};
+
+constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
+    {"GET /api/queues /api/queues/{vhost}", "Queues", "[Queue]|ListingPage", "{..Listing}"},
+    {"GET /api/queues/{vhost}/{queue}", "A queue and its consumers",
+     "{..Queue consumer_details:[object] head_message_age_seconds?:int}", "{columns?:text}"},
+    {"PUT /api/queues/{vhost}/{queue}", "Declares a queue", "", "",
+     "{durable?:bool auto_delete?:bool exclusive?:bool type?:text arguments?:any}", "201 204"},
+    {"DELETE /api/queues/{vhost}/{queue}", "Deletes a queue", "", "{if-empty?:bool if-unused?:bool}"},
+    {"DELETE /api/queues/{vhost}/{queue}/contents", "Purges it"},
+    {"POST /api/queues/{vhost}/{queue}/get", "Takes messages from it, as a consumer does",
+     "[{payload:text payload_encoding:'string'|'base64' payload_bytes:int redelivered:bool exchange:text "
+     "routing_key:text message_count:int properties:object}]",
+     "",
+     "{count:int(1..1000) ackmode:'ack_requeue_true'|'ack_requeue_false'|'reject_requeue_true'|'reject_requeue_false' "
+     "encoding?:'auto'|'base64' truncate?:int(0..)}"},
+    {"GET /api/exchanges /api/exchanges/{vhost}", "Exchanges", "[Exchange]|ListingPage", "{..Listing}"},
+    {"GET /api/exchanges/{vhost}/{exchange}", "An exchange", "Exchange", "{columns?:text}"},
+    {"PUT /api/exchanges/{vhost}/{exchange}", "Declares an exchange", "", "",
+     "{type:text durable?:bool auto_delete?:bool internal?:bool arguments?:any}", "201 204"},
+    {"DELETE /api/exchanges/{vhost}/{exchange}", "Deletes an exchange", "", "{if-unused?:bool}"},
+    {"POST /api/exchanges/{vhost}/{exchange}/publish", "Publishes a message, and waits for its confirm",
+     "{routed:bool}", "",
+     "{routing_key:text payload:text payload_encoding?:'string'|'base64' properties?:object|[any]}"},
+    {"GET /api/bindings /api/bindings/{vhost} /api/queues/{vhost}/{queue}/bindings "
+     "/api/exchanges/{vhost}/{exchange}/bindings/source /api/exchanges/{vhost}/{exchange}/bindings/destination "
+     "/api/bindings/{vhost}/e/{source}/q/{destination} /api/bindings/{vhost}/e/{source}/e/{destination}",
+     "Bindings, with those of the default exchange", "[Binding]|ListingPage", "{..Listing}"},
+    {"POST /api/bindings/{vhost}/e/{source}/q/{destination} /api/bindings/{vhost}/e/{source}/e/{destination}", "Binds",
+     "", "", "{routing_key?:text arguments?:any}", "201"},
+    {"GET /api/bindings/{vhost}/e/{source}/q/{destination}/{properties_key} "
+     "/api/bindings/{vhost}/e/{source}/e/{destination}/{properties_key}",
+     "A binding", "Binding", "{columns?:text}"},
+    {"DELETE /api/bindings/{vhost}/e/{source}/q/{destination}/{properties_key} "
+     "/api/bindings/{vhost}/e/{source}/e/{destination}/{properties_key}",
+     "Unbinds"},
+};
+
+constexpr CallText kRabbitmqBrokerCalls[] = {
+    {"GET /api/overview", "Totals of AMQP", "object", "{columns?:text}"},
+    {"GET /api/cluster-name", "The cluster's id", "{name:text}"},
+    {"GET /api/nodes", "Nodes; the figures are those of the one that is asked", "[object]|ListingPage", "{..Listing}"},
+    {"GET /api/nodes/{node}", "A node", "object", "{columns?:text}"},
+    {"GET /api/parameters /api/vhost-limits", "Always empty: there are none", "[object]"},
+    {"GET /api/health/checks/alarms /api/health/checks/local-alarms",
+     "Whether this node has memory and room on its disk", "{status:text reason?:text}", "", "", "200 503"},
+    {"GET /api/health/checks/virtual-hosts /api/healthchecks/node /api/aliveness-test/{vhost}",
+     "Whether it serves its virtual hosts", "{status:text reason?:text}", "", "", "200 503"},
+    {"GET /api/connections /api/vhosts/{vhost}/connections", "Connections of AMQP", "[object]|ListingPage",
+     "{..Listing}"},
+    {"GET /api/connections/{connection}", "A connection", "object", "{columns?:text}"},
+    {"DELETE /api/connections/{connection}", "Ends it"},
+    {"GET /api/channels /api/vhosts/{vhost}/channels /api/connections/{connection}/channels", "Channels",
+     "[object]|ListingPage", "{..Listing}"},
+    {"GET /api/channels/{channel}", "A channel", "object", "{columns?:text}"},
+    {"GET /api/consumers /api/consumers/{vhost}", "Consumers", "[object]|ListingPage", "{..Listing}"},
+    {"GET /api/vhosts", "Virtual hosts", "[object]"},
+    {"GET /api/vhosts/{vhost}", "A virtual host", "object"},
+    {"PUT /api/vhosts/{vhost}", "Makes or changes it", "", "",
+     "{description?:text tags?:text|[text] default_queue_type?:text}", "201 204"},
+    {"DELETE /api/vhosts/{vhost}", "Deletes it with all that is in it"},
+    {"GET /api/policies /api/policies/{vhost} /api/operator-policies /api/operator-policies/{vhost}", "Policies",
+     "[object]"},
+    {"GET /api/policies/{vhost}/{policy} /api/operator-policies/{vhost}/{policy}", "A policy", "object"},
+    {"PUT /api/policies/{vhost}/{policy} /api/operator-policies/{vhost}/{policy}", "Sets it", "", "",
+     "{pattern:text definition:object priority?:int apply-to?:text}", "201 204"},
+    {"DELETE /api/policies/{vhost}/{policy} /api/operator-policies/{vhost}/{policy}", "Deletes the policy"},
+    {"GET /api/definitions /api/definitions/{vhost}", "Exports all that is defined", "object"},
+    {"POST /api/definitions /api/definitions/{vhost}", "Imports such an export", "{left_out:[text]}", "", "object",
+     "200 204"},
+};
+
+constexpr CallText kRabbitmqUsersCalls[] = {
+    {"GET /api/whoami", "Who asks", "{name:text tags:[text]}"},
+    {"GET /api/users", "Users", "[object]"},
+    {"GET /api/users/{user}", "A user", "object"},
+    {"PUT /api/users/{user}", "Makes or changes a user", "", "",
+     "{password?:text password_hash?:text hashing_algorithm?:text tags?:text|[text]}", "201 204"},
+    {"DELETE /api/users/{user}", "Deletes a user"},
+    {"GET /api/permissions /api/users/{user}/permissions /api/vhosts/{vhost}/permissions", "Permissions", "[object]"},
+    {"GET /api/permissions/{vhost}/{user}", "Those of a user in a virtual host", "object"},
+    {"PUT /api/permissions/{vhost}/{user}", "Sets them", "", "", "{configure:text write:text read:text}", "201 204"},
+    {"DELETE /api/permissions/{vhost}/{user}", "Takes them back"},
+    {"GET /api/topic-permissions /api/users/{user}/topic-permissions /api/vhosts/{vhost}/topic-permissions "
+     "/api/topic-permissions/{vhost}/{user}",
+     "Permissions for routing keys", "[object]"},
+    {"PUT /api/topic-permissions/{vhost}/{user}", "Sets those of an exchange", "", "",
+     "{exchange:text write:text read:text}", "201 204"},
+    {"DELETE /api/topic-permissions/{vhost}/{user} /api/topic-permissions/{vhost}/{user}/{exchange}",
+     "Takes those for routing keys back"},
+};
+
+constexpr CallText kSchemaRegistryCalls[] = {
+    {"GET /subjects", "Subjects", "[text]"},
+    {"POST /subjects/{subject}", "The version of a subject that has this schema", "object", "",
+     "{schema:text schemaType?:text references?:[object]}"},
+    {"DELETE /subjects/{subject}", "Deletes a subject", "[int]"},
+    {"GET /subjects/{subject}/versions", "Its versions", "[int]"},
+    {"POST /subjects/{subject}/versions", "Registers a schema", "object", "",
+     "{schema:text schemaType?:text references?:[object]}"},
+    {"GET /subjects/{subject}/versions/{version}", "A version", "object"},
+    {"GET /subjects/{subject}/versions/{version}/schema /schemas/ids/{id}/schema", "A schema as it was written", "any"},
+    {"DELETE /subjects/{subject}/versions/{version}", "Deletes a version", "int"},
+    {"GET /subjects/{subject}/versions/{version}/referencedby", "The schemas that refer to it", "[int]"},
+    {"POST /compatibility/subjects/{subject}/versions /compatibility/subjects/{subject}/versions/{version}",
+     "Whether a schema is compatible", "object", "", "{schema:text schemaType?:text references?:[object]}"},
+    {"GET /schemas", "Schemas", "[object]"},
+    {"GET /schemas/types", "Their languages", "[text]"},
+    {"GET /schemas/ids/{id} /schemas/guids/{guid}", "A schema", "object"},
+    {"GET /schemas/ids/{id}/subjects", "The subjects that have it", "[text]"},
+    {"GET /schemas/ids/{id}/versions", "The versions that have it", "[object]"},
+    {"GET /contexts", "The one context", "[text]"},
+    {"GET /config /config/{subject}", "The rule of compatibility", "object"},
+    {"PUT /config /config/{subject}", "Sets it", "object", "", "{compatibility?:text}"},
+    {"DELETE /config /config/{subject}", "Takes it back", "object"},
+    {"GET /mode /mode/{subject}", "Whether it takes schemas", "object"},
+    {"PUT /mode /mode/{subject}", "Sets that", "object", "", "{mode:text}"},
+    {"DELETE /mode /mode/{subject}", "Takes that back", "object"},
+};
+
+constexpr CallText kUpkeepCalls[] = {
+    {"GET /api/v1/ports", "The ports that this node has open, by protocol; with _tls the encrypted ones", "map(int)"},
+    {"POST /api/v1/doctor", "Looks for what is wrong with its machine",
+     "{time:int findings:[{check:text verdict:'ok'|'warning'|'problem' finding:text}]}"},
+    {"GET /api/v1/node/settings", "All its settings as they are in force, without secrets",
+     "{settings:[{setting:text value:text default:bool}]}"},
+    {"GET /api/v1/log", "The levels of its log", "Levels"},
+    {"PATCH /api/v1/log", "Changes them until its next start; null takes a component's back", "Levels", "",
+     "{level?:Level components?:map(Level|null)}"},
+    {"GET /api/v1/log/lines", "The last lines of its log", "figures"},
+    {"GET /api/v1/trace", "Where a message would go, and why not: one of an MQTT name, or one to an exchange",
+     "{steps:[{kind:text name:text gets:bool why:text}] complete:bool}",
+     "{name?:text exchange?:text routing_key?:text vhost?:text}"},
+    {"POST /api/v1/backups", "Holds its files as they are now, in place of those that were held",
+     "{id:text cluster_id:text version:text time:int block_bytes:int files:[{name:text bytes:int changed_ns?:int}]}",
+     "", "", "201"},
+    {"GET /api/v1/backups/{backup}/{file}/{block}", "A block of one of them, counted from 0", "bytes", "{unless?:text}",
+     "", "200 204"},
+    {"DELETE /api/v1/backups/{backup}", "Lets them go"},
+};
+
+constexpr CallSection kCallSections[] = {
+    {"The node", kNodeCalls},
+    {"Upkeep", kUpkeepCalls},
+    {"Topics", kTopicsCalls},
+    {"Groups", kGroupsCalls},
+    {"MQTT", kMqttCalls},
+    {"Clients", kClientsCalls},
+    {"Queues", kQueuesCalls},
+    {"Cluster", kClusterCalls},
+    {"Access", kAccessCalls},
+    {"RabbitMQ: queues and exchanges", kRabbitmqQueuesExchangesCalls},
+    {"RabbitMQ: the broker", kRabbitmqBrokerCalls},
+    {"RabbitMQ: users", kRabbitmqUsersCalls},
+    {"Schema Registry", kSchemaRegistryCalls},
+};
+
+}  // namespace
+
+std::span<const NamedShape> named_shapes() {
+  return kNamedShapes;
+}
+
+std::span<const CallSection> call_sections() {
+  return kCallSections;
+}
+
+std::string_view meaning_of(std::string_view name) {
+  for (const auto& [known, meaning] : kMeanings)
+    if (known == name) return meaning;
+  return {};
+}
+
+}  // namespace braid

@@ -1,0 +1,36 @@
+// Braid, Apache-2.0.
+//
+// The files of the page.
+#include "actors/admin/page.hpp"
+#include "actors/admin/routes.hpp"
+
+namespace braid {
+namespace {
+
+std::string_view media_type_of(std::string_view path) {
+  if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
+  if (path.ends_with(".css")) return "text/css; charset=utf-8";
+  return path.ends_with(".svg") ? "image/svg+xml" : "text/html; charset=utf-8";
+}
+
+void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  std::string path = request.names.empty() ? "index.html" : request.names.front();
+  if (request.names.size() > 1) path += '/' + request.names.back();
+  const std::string_view file = page_file(path);
+  if (file.empty()) return reply(error_response(404, "not_found", "the page has no such file"));
+  reply({200, Json(), {}, std::string(file), media_type_of(path)});
+}
+
+constexpr AdminRoute kPageRoutes[] = {
+    {"GET", "/", kNothing, serve_page},
+    {"GET", "/page/*", kNothing, serve_page},
+    {"GET", "/page/*/*", kNothing, serve_page},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> page_routes() {
+  return kPageRoutes;
+}
+
+}  // namespace braid

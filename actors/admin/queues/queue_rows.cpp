@@ -1,0 +1,166 @@
+// Braid, Apache-2.0.
+#include "actors/admin/queues/queue_rows.hpp"
+
+#include "actors/admin/amqp_table.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
+
+namespace braid {
+namespace {
+
+Json policy_rules_json(const amqp::PolicyRules& rules) {
+  Json::Object said;
+  const auto put = [&](const char* name, const auto& value) {
+    if (!value) return;
+    if constexpr (std::is_same_v<decltype(*value), const std::uint64_t&>)
+      said.emplace_back(name, count_json(*value));
+    else
+      said.emplace_back(name, *value);
+  };
+  put("message-ttl", rules.message_ttl_ms);
+  put("expires", rules.expires_ms);
+  put("max-length", rules.max_length);
+  put("max-length-bytes", rules.max_length_bytes);
+  put("delivery-limit", rules.delivery_limit);
+  put("consumer-timeout", rules.consumer_timeout_ms);
+  put("dead-letter-exchange", rules.dead_letter_exchange);
+  put("dead-letter-routing-key", rules.dead_letter_routing_key);
+  put("dead-letter-strategy", rules.dead_letter_strategy);
+  for (const char* name : {"drop-head", "reject-publish", "reject-publish-dlx"})
+    if (rules.overflow == amqp::overflow_of(name)) said.emplace_back("overflow", name);
+  return said;
+}
+
+/// The rows from `first` to `behind`.
+void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
+                   const AdminAgent::Then& done) {
+  const auto missing = std::make_shared<std::size_t>(call.services.loops + 1);
+  const auto one_less = [missing, done] {
+    if (--*missing == 0) done();
+  };
+  std::vector<std::vector<QueueRow*>> by_loop(call.services.loops);
+  for (std::size_t i = first; i < behind; ++i) by_loop[(*rows)[i].place.loop].push_back(&(*rows)[i]);
+  for (std::size_t loop = 0; loop < by_loop.size(); ++loop) {
+    DescribeQueues request;
+    for (const QueueRow* row : by_loop[loop]) request.queues.push_back(row->place.queue);
+    if (request.queues.empty()) {
+      one_less();
+      continue;
+    }
+    call.inquire<QueuesDescribed>(call.services.queues[loop], std::move(request),
+                                  [rows, asked = std::move(by_loop[loop]), one_less](const QueuesDescribed& found) {
+                                    // In the order that was asked for, without those that have gone.
+                                    auto it = found.queues.begin();
+                                    for (QueueRow* row : asked) {
+                                      if (it == found.queues.end() || it->queue != row->place.queue) continue;
+                                      row->definition = it->definition;
+                                      row->ready = it->ready;
+                                      row->unacknowledged = it->unacknowledged;
+                                      row->consumers = it->consumers;
+                                      row->ready_bytes = it++->bytes;
+                                    }
+                                    one_less();
+                                  });
+  }
+  one_less();
+}
+
+void count_arrivals(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
+                    const AdminAgent::Then& done) {
+  std::vector<AdminAgent::LogFigures> logs;
+  for (std::size_t i = first; i < behind; ++i) add_logs_of((*rows)[i].place, logs);
+  call.measure_logs(std::move(logs), [=](const std::vector<AdminAgent::LogFigures>& measured) {
+    std::size_t row = first;
+    for (const AdminAgent::LogFigures& log : measured) {
+      if (queue_of(log.partition) != (*rows)[row].place.queue) ++row;
+      (*rows)[row].arrived += static_cast<std::uint64_t>(log.end.value);
+    }
+    done();
+  });
+}
+
+}  // namespace
+
+void walk_queues(AdminCall& call, std::vector<VhostRef> vhosts,
+                 std::function<void(const std::string&, std::string_view, const amqp::QueuePlace&)> visit,
+                 AdminAgent::Then done) {
+  call.in_parts(
+      [&call, vhosts = std::move(vhosts), visit = std::move(visit), next = std::uint32_t{0}]() mutable {
+        for (std::size_t left = AdminAgent::kPerStep; left > 0 && !vhosts.empty(); --left) {
+          amqp::VhostView& vhost = *vhosts.back();
+          if (vhost.deleted() || next >= vhost.queue_numbers()) {
+            vhosts.pop_back();
+            next = 0;
+            continue;
+          }
+          const auto number = static_cast<amqp::QueueNumber>(next++);
+          if (!is_for_clients(vhost.place(number))) continue;
+          const std::string_view name = vhost.topology().queue_name(number);
+          if (may_see(call.caller, Kind::queue, vhost.name(), name)) visit(vhost.name(), name, vhost.place(number));
+        }
+        return !vhosts.empty();
+      },
+      std::move(done));
+}
+
+void describe_queues(AdminCall& call, const std::shared_ptr<QueueRows>& rows, bool with_arrived,
+                     AdminAgent::Then done) {
+  constexpr std::size_t at_once = AdminAgent::kPerStep;
+  call.one_by_one((rows->size() + at_once - 1) / at_once,
+                  [&call, rows, with_arrived](std::size_t part, const AdminAgent::Then& next) {
+                    const std::size_t first = part * at_once, behind = std::min(first + at_once, rows->size());
+                    describe_some(call, rows, first, behind, [=, &call] {
+                      with_arrived ? count_arrivals(call, rows, first, behind, next) : next();
+                    });
+                  },
+                  std::move(done));
+}
+
+void gather_queues(AdminCall& call, const std::optional<std::string>& vhost, bool with_arrived,
+                   std::function<void(std::shared_ptr<QueueRows>)> then) {
+  find_vhosts(call, vhost, [=, &call](std::vector<VhostRef> vhosts) {
+    const auto rows = call.share<QueueRows>();
+    walk_queues(
+        call, std::move(vhosts),
+        [rows](const std::string& in, std::string_view name, const amqp::QueuePlace& place) {
+          rows->push_back({in, std::string(name), place});
+        },
+        [=, &call] {
+          if (call.count_memory(rows->size() * (sizeof(QueueRow) + 64)))
+            describe_queues(call, rows, with_arrived, [rows, then] { then(rows); });
+        });
+  });
+}
+
+void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigures>& logs) {
+  for (unsigned priority = 0; priority <= place.max_priority; ++priority)
+    logs.push_back({shard_of(place.queue), queue_partition(place.queue, static_cast<std::uint8_t>(priority))});
+}
+
+Json::Object queue_json(const QueueRow& row, const std::string& node) {
+  const amqp::QueueDefinition definition =
+      amqp::QueueDefinition::decode(row.definition).value_or(amqp::QueueDefinition{});
+  const amqp::PolicyRules rules = row.place.rules ? *row.place.rules : amqp::PolicyRules{};
+  Json::Object object{{"name", row.name},
+                      {"vhost", row.vhost},
+                      {"type", name_of(row.place.type)},
+                      {"durable", row.place.durable},
+                      {"auto_delete", row.place.auto_delete},
+                      {"exclusive", row.place.exclusive_to != amqp::ConnectionNumber::none},
+                      {"arguments", to_json_object(definition.table())},
+                      {"effective_policy_definition", policy_rules_json(rules)},
+                      {"node", node},
+                      {"state", "running"},
+                      {"messages", count_json(row.ready + row.unacknowledged)},
+                      {"messages_ready", count_json(row.ready)},
+                      {"messages_unacknowledged", count_json(row.unacknowledged)},
+                      {"message_bytes_ready", count_json(row.ready_bytes)},
+                      {"consumers", count_json(row.consumers)},
+                      {"arrived", count_json(row.arrived)},
+                      {"message_stats", Json::Object{{"publish", count_json(row.arrived)}}}};
+  if (const auto target = amqp::dead_letter_target(definition, rules))
+    object.emplace_back("dead_letter_exchange", target->exchange);
+  if (row.place.type == amqp::QueueType::stream) object.emplace_back("topic", amqp::stream_topic(row.vhost, row.name));
+  return object;
+}
+
+}  // namespace braid

@@ -1,0 +1,36 @@
+// Braid, Apache-2.0.
+//
+// Queues for lists and figures: their names from the loop's copy of the virtual hosts, their depths from their hosts.
+#pragma once
+
+#include <deque>
+
+#include "actors/admin/queues/vhosts.hpp"
+
+namespace braid {
+
+struct QueueRow {
+  std::string vhost, name;
+  amqp::QueuePlace place;
+  Bytes definition = {};
+  std::uint64_t ready = 0, unacknowledged = 0, consumers = 0, ready_bytes = 0;
+  std::uint64_t arrived = 0;  ///< ever
+};
+using QueueRows = std::deque<QueueRow>;
+
+/// `visit(vhost, name, place)` for those that who asks may see, some of them a turn.
+void walk_queues(AdminCall& call, std::vector<VhostRef> vhosts,
+                 std::function<void(const std::string&, std::string_view, const amqp::QueuePlace&)> visit,
+                 AdminAgent::Then done);
+/// Fills in all but `arrived`, or that too.
+void describe_queues(AdminCall& call, const std::shared_ptr<QueueRows>& rows, bool with_arrived, AdminAgent::Then done);
+/// Both, of one virtual host or of all.
+void gather_queues(AdminCall& call, const std::optional<std::string>& vhost, bool with_arrived,
+                   std::function<void(std::shared_ptr<QueueRows>)> then);
+/// One for each priority, the lowest first.
+void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigures>& logs);
+
+/// With RabbitMQ's names.
+Json::Object queue_json(const QueueRow& row, const std::string& node);
+
+}  // namespace braid

@@ -1,0 +1,102 @@
+// Braid, Apache-2.0.
+//
+// A backup from the broker's side (backups.hpp): it is begun, its blocks are fetched, and it is ended.
+#include "actors/admin/call/call.hpp"
+#include "actors/admin/upkeep/backups.hpp"
+#include "config/units.hpp"
+#include "config/version.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kForgottenBackupMs = 120'000;
+
+/// To close a file that was removed may take long.
+void end_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std::string& id) {
+  loop.offload([backups, id] { backups->release(id); }, [] {});
+}
+
+/// Files that it holds take room on the disk.
+void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std::string& id) {
+  if (!backups->find(id)) return;
+  loop.after(kForgottenBackupMs, [&loop, backups, id, uses = backups->uses()] {
+    backups->uses() == uses ? end_backup(loop, backups, id) : watch_backup(loop, backups, id);
+  });
+}
+
+void begin_backup(AdminCall& call) {
+  using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
+  const auto held = std::make_shared<Held>(nullptr);
+  auto answer = call.guard([&call, held] {
+    if (!*held) return call.fail(503, "unavailable", held->error());
+    Json::Array files;
+    for (const auto& [name, file] : (**held)->files) {
+      Json::Object entry{{"name", name}, {"bytes", count_json(file.bytes)}};
+      if (file.changed_ns != 0) entry.emplace_back("changed_ns", file.changed_ns);
+      files.push_back(std::move(entry));
+    }
+    log::info("admin", "a backup of {} files begins", files.size());
+    call.answer(Json::Object{{"id", (**held)->id},
+                             {"cluster_id", call.services.cluster_id},
+                             {"version", version},
+                             {"time", call.loop().wall_clock().value},
+                             {"block_bytes", count_json(HeldFiles::kBlockBytes)},
+                             {"files", std::move(files)}},
+                201);
+  });
+  const auto backups = call.services.backups;
+  call.loop().offload([held, backups] { *held = backups->hold(); },
+                      [&loop = call.loop(), held, backups, answer]() mutable {
+                        if (*held) watch_backup(loop, backups, (**held)->id);
+                        answer();
+                      });
+}
+
+std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {
+  auto held = call.services.backups->find(call.names[0]);
+  if (!held) call.fail(404, "backup_ended", "that backup has ended: another has begun, or the node has started anew");
+  return held;
+}
+
+void show_block(AdminCall& call) {
+  auto held = find_backup(call);
+  if (!held) return;
+  const auto file = held->files.find(call.names[1]);
+  const auto index = static_cast<std::uint64_t>(parse_integer(call.names[2]).value_or(-1));
+  if (file == held->files.end() || index >= (file->second.bytes + HeldFiles::kBlockBytes - 1) / HeldFiles::kBlockBytes)
+    return call.fail(404, "not_found", "that backup has no such block");
+  if (!call.count_memory(HeldFiles::kBlockBytes)) return;
+  const auto block = std::make_shared<Result<std::string, std::string>>("");
+  call.elsewhere(
+      [held = std::move(held), file, index, block, unless = call.given.text("unless")]() mutable {
+        *block = HeldFiles::read_block(file->second, index);
+        if (*block && !unless.empty() && block_hash(**block) == unless) (*block)->clear();
+        held.reset();
+      },
+      [&call, block] {
+        if (!*block) return call.fail(500, "unreadable", call.names[1] + " cannot be read: " + block->error());
+        if ((*block)->empty()) return call.answer(Json(), 204);
+        call.answer(AdminResponse{200, Json(), {}, std::move(**block), "application/octet-stream"});
+      });
+}
+
+void finish_backup(AdminCall& call) {
+  if (!find_backup(call)) return;
+  end_backup(call.loop(), call.services.backups, call.names[0]);
+  call.answer(Json(), 204);
+}
+
+constexpr AdminRoute kBackupRoutes[] = {
+    {"POST", "/api/v1/backups", kAdminister, task<begin_backup>, AdminRoute::Body::optional},
+    {"GET", "/api/v1/backups/*/*/*", kAdminister, task<show_block>},
+    {"DELETE", "/api/v1/backups/*", kAdminister, task<finish_backup>},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> backup_routes() {
+  return kBackupRoutes;
+}
+
+}  // namespace braid

@@ -1,0 +1,89 @@
+// Braid, Apache-2.0.
+//
+// About this node and its process: its ports, its log, its settings, and what is wrong with its machine.
+#include "actors/admin/call/call.hpp"
+#include "actors/admin/node_admin.hpp"
+#include "actors/admin/upkeep/doctor.hpp"
+#include "config/log_components.hpp"
+#include "config/shared_settings.hpp"
+#include "runtime/log_control.hpp"
+
+namespace braid {
+namespace {
+
+void show_ports(AdminCall& call) {
+  call.answer(call.node.ports());
+}
+
+Json levels_json(const log::Levels& levels) {
+  Json::Object components;
+  for (const auto& [name, level] : levels.components) components.emplace_back(name, log::name_of(level));
+  return Json::Object{{"level", log::name_of(levels.usual)}, {"components", components}};
+}
+
+void show_log_levels(AdminCall& call) {
+  call.answer(levels_json(log::change_levels([](log::Levels&) {})));
+}
+
+void change_log_levels(AdminCall& call) {
+  const Json* given = call.given.body().find("components");
+  const Json::Object components = given ? *given->get<Json::Object>() : Json::Object();
+  for (const auto& [name, level] : components)
+    if (const auto wrong = check_log_component(name)) return call.invalid(*wrong);
+  const Json now = levels_json(log::change_levels([&](log::Levels& levels) {
+    log::parse_level(call.given.text("level"), levels.usual);
+    for (const auto& [name, level] : components)
+      if (const auto* text = level.get<std::string>())
+        log::parse_level(*text, levels.components[name]);
+      else
+        levels.components.erase(name);
+  }));
+  // Whatever they are now: who reads the log has to know why it says less.
+  log::write(log::Level::info, "admin", {}, "the levels of the log are " + to_json(now));
+  call.answer(now);
+}
+
+void show_log_lines(AdminCall& call) {
+  call.answer(AdminResponse{200, Json(), {}, log::recent_lines(), "text/plain; charset=utf-8"});
+}
+
+void show_node_settings(AdminCall& call) {
+  const Settings usual;
+  Json::Array all;
+  for (const Setting& setting : settings_table()) {
+    const SettingValue value = setting.get(call.services.settings);
+    std::string shown = shown_value(setting, value);
+    // An address may have a password in front of its host, or a key in its query.
+    if (shown.find("://") != std::string::npos && shown.find_first_of("@?") != std::string::npos) shown = "(secret)";
+    all.push_back(Json::Object{{"setting", setting.name}, {"value", shown}, {"default", value == setting.get(usual)}});
+  }
+  call.answer(Json::Object{{"settings", std::move(all)}});
+}
+
+void examine_node(AdminCall& call) {
+  const auto findings = std::make_shared<Json::Array>();
+  call.elsewhere(
+      [findings, settings = call.services.settings, now = call.loop().wall_clock()] {
+        for (const Finding& finding : examine_machine(settings, now.value)) findings->push_back(finding.as_json());
+      },
+      [&call, findings] {
+        call.answer(Json::Object{{"time", call.loop().wall_clock().value}, {"findings", *findings}});
+      });
+}
+
+constexpr AdminRoute kUpkeepRoutes[] = {
+    {"GET", "/api/v1/ports", kLogIn, task_of_any_node<show_ports>},
+    {"GET", "/api/v1/log", kLookAtCluster, task_of_any_node<show_log_levels>},
+    {"PATCH", "/api/v1/log", kAdminister, task_of_any_node<change_log_levels>, AdminRoute::Body::needed},
+    {"GET", "/api/v1/log/lines", kAdminister, task_of_any_node<show_log_lines>},
+    {"GET", "/api/v1/node/settings", kAdminister, task_of_any_node<show_node_settings>},
+    {"POST", "/api/v1/doctor", kAdminister, task_of_any_node<examine_node>, AdminRoute::Body::optional},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> upkeep_routes() {
+  return kUpkeepRoutes;
+}
+
+}  // namespace braid
