@@ -1,9 +1,11 @@
-find_package(CLI11 REQUIRED)
+find_package(OpenSSL REQUIRED)
 pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 
 # Everything but main() is a library, so that tests can run the commands.
-braid_room(apps DEPENDS actors LIBRARIES CLI11::CLI11)
-target_link_libraries(braid_apps PRIVATE PkgConfig::HTTPLIB)
+braid_room(apps DEPENDS actors)
+target_link_libraries(braid_apps PRIVATE PkgConfig::HTTPLIB OpenSSL::SSL)
+# Commands wait for a broker: optimizing them further only costs the build its time.
+target_compile_options(braid_apps PRIVATE $<$<CONFIG:Release>:-O1>)
 
 add_executable(braid braid/main.cpp)
 target_link_libraries(braid PRIVATE braid_apps)

@@ -7,112 +7,142 @@
 
 #include <csignal>
 
-#include "apps/braid/exit_codes.hpp"
-#include "config/address.hpp"
+#include "apps/braid/call.hpp"
 
-namespace braid {
+namespace braid::cli {
 namespace {
 
 constexpr int connect_timeout_s = 5;
 constexpr int answer_timeout_s = 60;  // deleting or listing very many takes the broker a while
 
 /// What the broker says about a request that it refused.
-ClientError refused(int status, const std::string& body) {
-  std::string code, message;
-  if (const auto json = parse_json(body)) {
-    const auto* reason = json->find("reason");
-    if (reason && reason->get<std::string>()) {  // as RabbitMQ's management API says it
-      message = *reason->get<std::string>();
-      if (status == 404) return {exit_code::not_found, "there is no such virtual host or policy"};
-    } else if (const auto* error = json->find("error")) {
-      const auto* code_text = error->find("code");
-      const auto* message_text = error->find("message");
-      if (code_text && code_text->get<std::string>()) code = *code_text->get<std::string>();
-      if (message_text && message_text->get<std::string>()) message = *message_text->get<std::string>();
-    } else if (const auto* problems = json->find("problems"); problems && problems->get<Json::Array>()) {
-      for (const auto& problem : *problems->get<Json::Array>())
-        if (const auto* text = problem.get<std::string>()) message += (message.empty() ? "" : "; ") + *text;
-    }
-  }
-  if (message.empty()) message = "the broker answered with status " + std::to_string(status);
-  if (status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
+[[noreturn]] void fail_refused(const AdminClient::Answer& answer) {
+  const Json said = parse_json(answer.body).value_or({});
+  // As RabbitMQ's management API says it.
+  if (said.find("reason") && answer.status == 404)
+    fail("there is no such thing, or no such virtual host", exit_code::not_found);
+  const Json& error = member_of(said, "error");
+  std::string message = said.find("detail") ? said.text("detail") : said.text("reason") + error.text("message");
+  for (const Json& problem : said.items("problems")) message += (message.empty() ? "" : "; ") + text_of(problem);
+  if (message.empty()) message = "the broker answered with status " + std::to_string(answer.status);
+  if (answer.status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
   // A path that does not exist is not a topic that does not exist: then this is no broker, or another version.
-  const bool not_found = code == "unknown_topic" || code == "unknown_partition" || code == "unknown_user" ||
-                         code == "unknown_rule" || code == "unknown_node";
-  return {not_found       ? exit_code::not_found
-          : status == 503 ? exit_code::unhealthy
-                          : exit_code::error,
-          std::move(message)};
+  const std::string code = said.find("code") ? said.text("code") : error.text("code");
+  if (answer.status == 404 && code.starts_with("unknown_")) fail(message, exit_code::not_found);
+  fail(message, answer.status == 503 ? exit_code::unhealthy : exit_code::error);
 }
 
-std::unique_ptr<httplib::ClientImpl> https_client(const std::string& host, int port, const ClientTlsFiles& files) {
-  // A broker that refuses our certificate has closed while OpenSSL still writes.
-  std::signal(SIGPIPE, SIG_IGN);
-  auto client = std::make_unique<httplib::SSLClient>(host, port, files.certificate, files.key);
+AdminClient::Answer accepted(AdminClient::Answer answer) {
+  if (answer.status < 200 || answer.status > 299) fail_refused(answer);
+  return answer;
+}
+
+std::unique_ptr<httplib::ClientImpl> https_client(const HostPort& address, const Place& place) {
+  auto client = std::make_unique<httplib::SSLClient>(address.host, address.port, place.certificate, place.key);
+  if (!client->is_valid()) fail_usage("--certificate and --key: expected a certificate and its key in PEM form");
   client->enable_server_certificate_verification(true);
-  if (!files.ca.empty()) client->set_ca_cert_path(files.ca);
+  if (!place.ca.empty()) client->set_ca_cert_path(place.ca);
   return client;
-}
-
-/// Somebody listens there, and no answer came.
-ClientError tls_failed(const std::string& place, httplib::Error error) {
-  if (error == httplib::Error::SSLLoadingCerts) return {exit_code::usage, "--ca: expected certificates in PEM form"};
-  if (error == httplib::Error::SSLServerVerification)
-    return {exit_code::error,
-            "the certificate of " + place +
-                " is not for that host, has run out, or is signed by an unknown authority; --ca names one"};
-  return {exit_code::unhealthy, "no answer over TLS from " + place +
-                                    ": is it a TLS port, and does it ask for a --certificate? The broker's log says"};
 }
 
 }  // namespace
 
-Result<AdminClient, ClientError> AdminClient::to(const std::string& broker, const ClientTlsFiles& tls) {
-  const bool encrypted = broker.starts_with("https://");
-  if (!encrypted && !(tls.ca.empty() && tls.certificate.empty()))
-    return Unexpected{ClientError{exit_code::usage, "--ca and --certificate need --broker https://HOST:PORT"}};
-  const std::string_view scheme = encrypted ? "https://" : "http://";
-  const auto place = broker.starts_with(scheme) ? broker.substr(scheme.size()) : broker;
-  const auto address = parse_host_port(place);
-  if (!address)
-    return Unexpected{
-        ClientError{exit_code::usage, "--broker: expected host:port, such as 127.0.0.1:8080, not '" + broker + "'"}};
-  return AdminClient(address->host, address->port, encrypted ? std::optional(tls) : std::nullopt);
+HostPort Place::address() const {
+  const std::string_view scheme = is_encrypted() ? "https://" : "http://";
+  const auto parsed = parse_host_port(broker.starts_with(scheme) ? broker.substr(scheme.size()) : broker);
+  if (!parsed) fail_usage("--broker: expected host:port, such as 127.0.0.1:8080, not '" + broker + "'");
+  return *parsed;
 }
 
-Result<Json, ClientError> AdminClient::request(const std::string& method, const std::string& path,
-                                               const std::string& body) const {
-  const auto client = tls_ ? https_client(host_, port_, *tls_) : std::make_unique<httplib::ClientImpl>(host_, port_);
-  if (!client->is_valid())
-    return Unexpected{
-        ClientError{exit_code::usage, "--certificate and --key: expected a certificate and its key in PEM form"}};
-  client->set_connection_timeout(connect_timeout_s);
-  client->set_read_timeout(answer_timeout_s);
-  const char *user = std::getenv("BRAID_USER"), *password = std::getenv("BRAID_PASSWORD");
-  if (const char* token = std::getenv("BRAID_TOKEN"); token && *token)
-    client->set_bearer_token_auth(token);
-  else if (user && *user)
-    client->set_basic_auth(user, password ? password : "");
+AdminClient::AdminClient(const Place& place) : is_encrypted_(place.is_encrypted()) {
+  if (!is_encrypted_ && !(place.ca.empty() && place.certificate.empty()))
+    fail_usage("--ca and --certificate need --broker https://HOST:PORT");
+  const HostPort address = place.address();
+  address_ = address.host + ":" + std::to_string(address.port);
+  // A broker that refuses our certificate has closed while OpenSSL still writes.
+  std::signal(SIGPIPE, SIG_IGN);
+  http_ =
+      is_encrypted_ ? https_client(address, place) : std::make_unique<httplib::ClientImpl>(address.host, address.port);
+  http_->set_connection_timeout(connect_timeout_s);
+  http_->set_read_timeout(answer_timeout_s);
+  http_->set_keep_alive(true);
+  http_->set_tcp_nodelay(true);
+  if (const std::string token = from_environment("BRAID_TOKEN"); !token.empty())
+    http_->set_bearer_token_auth(token);
+  else if (!place.user.empty())
+    http_->set_basic_auth(place.user, from_environment("BRAID_PASSWORD"));
+}
+
+AdminClient::~AdminClient() = default;
+
+void AdminClient::fail_without_answer(int library_error) const {
+  const auto error = static_cast<httplib::Error>(library_error);
+  if (error == httplib::Error::SSLLoadingCerts) fail_usage("--ca: expected certificates in PEM form");
+  if (error == httplib::Error::SSLServerVerification)
+    fail("the certificate of " + address_ +
+         " is not for that host, has run out, or is signed by an unknown authority; --ca names one");
+  if (is_encrypted_ && error != httplib::Error::Connection)
+    fail("no answer over TLS from " + address_ +
+             ": is it a TLS port, and does it ask for a --certificate? The broker's log says",
+         exit_code::unhealthy);
+  fail("no broker answers at " + address_ + " (" + httplib::to_string(error) +
+           "); `braid serve` starts one, --broker names another",
+       exit_code::unhealthy);
+}
+
+AdminClient::Answer AdminClient::exchange(const std::string& method, const std::string& path, const Json& body) {
   httplib::Request request;
   request.method = method;
   request.path = path;
   if (method == "POST" || method == "PUT" || method == "PATCH") {
-    request.body = body;
+    request.body = body.get<std::nullptr_t>() ? "{}" : to_json(body);
     request.set_header("Content-Type", "application/json");
   }
-  const auto place = host_ + ":" + std::to_string(port_);
-  const auto result = client->send(request);
-  if (!result && tls_ && result.error() != httplib::Error::Connection)
-    return Unexpected{tls_failed(place, result.error())};
-  if (!result)
-    return Unexpected{ClientError{exit_code::unhealthy, "no broker answers at " + place + " (" +
-                                                            httplib::to_string(result.error()) +
-                                                            "); `braid serve` starts one, --broker names another"}};
-  if (result->status < 200 || result->status > 299) return Unexpected{refused(result->status, result->body)};
-  if (result->body.empty() && (result->status == 201 || result->status == 204)) return Json(Json::Object{});
-  auto json = parse_json(result->body);
-  if (!json) return Unexpected{ClientError{exit_code::error, "what answers at " + place + " is no Braid broker"}};
+  auto result = http_->send(request);
+  if (!result) fail_without_answer(static_cast<int>(result.error()));
+  return {result->status, std::move(result->body)};
+}
+
+std::string AdminClient::fetch(const std::string& path) {
+  return accepted(exchange("GET", path)).body;
+}
+
+Json AdminClient::ask(const std::string& method, const std::string& path, const Json& body) {
+  const Answer answer = accepted(exchange(method, path, body));
+  if (answer.body.empty() && answer.status != 200) return Json::Object{};
+  auto json = parse_json(answer.body);
+  if (!json) fail("what answers at " + address_ + " is no Braid broker");
   return std::move(*json);
+}
+
+void AdminClient::follow(const std::string& path,
+                         const std::function<bool(std::string_view event, const Json& data)>& take) {
+  Answer answer;
+  std::string event;
+  bool wants_more = true;
+  httplib::Request request;
+  request.method = "GET";
+  request.path = path;
+  request.set_header("Accept", "text/event-stream");
+  request.response_handler = [&](const httplib::Response& head) { return answer.status = head.status, true; };
+  request.content_receiver = [&](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
+    std::string& text = answer.body.append(data, size);
+    std::size_t from = 0;
+    for (std::size_t end; answer.status == 200 && wants_more && (end = text.find('\n', from)) != std::string::npos;) {
+      const std::string_view line = std::string_view(text).substr(from, end - from);
+      from = end + 1;
+      if (line.empty()) event.clear();
+      if (line.starts_with("event: ")) event = line.substr(7);
+      if (line.starts_with("data: ")) wants_more = take(event, parse_json(line.substr(6)).value_or({}));
+    }
+    text.erase(0, from);
+    return wants_more;
+  };
+  const auto result = http_->send(request);
+  if (!wants_more) return;
+  if (answer.status == 0) fail_without_answer(static_cast<int>(result.error()));
+  accepted(std::move(answer));
+  fail("the broker has ended the stream", exit_code::unhealthy);
 }
 
 std::string escape_path(const std::string& name) {
@@ -132,4 +162,9 @@ std::string escape_path(const std::string& name) {
   return escaped;
 }
 
-}  // namespace braid
+std::string with_query(const std::string& path, std::string_view name, const std::string& value) {
+  if (value.empty()) return path;
+  return path + (path.find('?') == std::string::npos ? '?' : '&') + std::string(name) + '=' + escape_path(value);
+}
+
+}  // namespace braid::cli

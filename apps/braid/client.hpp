@@ -1,40 +1,62 @@
 // Braid, Apache-2.0.
 //
-// Asks a running broker over its admin port. The library that speaks HTTP stays in one source file.
+// Asks a running broker over its admin port. The library that speaks HTTP stays in one source file. No answer, or a
+// refusal, is a Failure.
 #pragma once
 
-#include <optional>
+#include <functional>
+#include <memory>
 #include <string>
 
-#include "apps/braid/arguments.hpp"
+#include "apps/braid/exit_codes.hpp"
+#include "config/address.hpp"
 #include "config/json.hpp"
-#include "model/result.hpp"
 
-namespace braid {
+namespace httplib {
+class ClientImpl;
+}
 
-struct ClientError {
-  int exit_code;
-  std::string text;
+namespace braid::cli {
+
+/// A broker, and as whom it is asked. Secrets are in the environment.
+struct Place {
+  std::string broker = "127.0.0.1:8080";  ///< its admin port: "host:port" or "https://host:port"
+  std::string ca = {};                    ///< empty: the system's authorities
+  std::string certificate = {}, key = {};
+  std::string user = {};
+
+  bool is_encrypted() const { return broker.starts_with("https://"); }
+  HostPort address() const;
 };
 
 class AdminClient {
  public:
-  /// `broker` is "host:port" or "https://host:port"; the error is for the user.
-  static Result<AdminClient, ClientError> to(const std::string& broker, const ClientTlsFiles& tls);
+  explicit AdminClient(const Place& place);
+  ~AdminClient();
 
-  /// The body of a 2xx answer. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH.
-  Result<Json, ClientError> request(const std::string& method, const std::string& path,
-                                    const std::string& body = {}) const;
+  struct Answer {
+    int status = 0;
+    std::string body;
+  };
+  /// Whatever its status. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH.
+  Answer exchange(const std::string& method, const std::string& path, const Json& body = {});
+  /// The body of a 2xx answer.
+  std::string fetch(const std::string& path);
+  Json ask(const std::string& method, const std::string& path, const Json& body = {});
+  /// Server-sent events, for as long as `take` says true.
+  void follow(const std::string& path, const std::function<bool(std::string_view event, const Json& data)>& take);
 
  private:
-  AdminClient(std::string host, int port, std::optional<ClientTlsFiles> tls)
-      : host_(std::move(host)), port_(port), tls_(std::move(tls)) {}
-  std::string host_;
-  int port_;
-  std::optional<ClientTlsFiles> tls_;  ///< with https
+  [[noreturn]] void fail_without_answer(int library_error) const;
+
+  std::string address_;
+  bool is_encrypted_;
+  std::unique_ptr<httplib::ClientImpl> http_;
 };
 
 /// A name as part of a path: everything but letters, digits, '.', '_' and '-' in percent form.
 std::string escape_path(const std::string& name);
+/// An empty value is left out.
+std::string with_query(const std::string& path, std::string_view name, const std::string& value);
 
-}  // namespace braid
+}  // namespace braid::cli

@@ -1,54 +1,52 @@
 // Braid, Apache-2.0.
 //
-// The commands: each prints to `out`, complains to `err`, and returns an exit code.
+// What the rows of the table run, by their files in commands/.
 #pragma once
 
-#include <ostream>
-
-#include "apps/braid/arguments.hpp"
+#include "apps/braid/call.hpp"
 #include "config/load.hpp"
 
-namespace braid {
+namespace braid::cli {
 
-int serve(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int settings_show(const Arguments& arguments, std::ostream& out, std::ostream& err);
+using Run = void(Call& call);
 
-int cluster_status(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int cluster_join_token(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int cluster_recover(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int node_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int node_status(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int node_remove(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int settings_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int settings_set(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int health(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int health_accept(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int topic_create(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int topic_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int topic_describe(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int topic_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int vhost_create(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int vhost_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int vhost_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int policy_set(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int policy_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int policy_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
+// acl.cpp
+Run acl_change, acl_list, acl_test, mosquitto_import, acl_export;
+// backup.cpp
+Run backup, restore;
+// bench.cpp
+Run bench;
+// client.cpp
+Run client_list, client_describe, client_kick, session_list, session_describe, session_delete, trace_message;
+// cluster.cpp
+Run health, health_accept, cluster_status, cluster_join_token, cluster_recover, node_list, node_status, node_drain,
+    node_undrain, node_remove;
+// diagnosis.cpp
+Run doctor, debug_bundle;
+// messages.cpp
+Run produce, consume, tail, mqtt_pub, mqtt_sub, mqtt_retained, amqp_publish, amqp_get, amqp_peek;
+// policy.cpp
+Run policy_set, policy_list, policy_delete, vhost_create, vhost_list, vhost_delete;
+// queue.cpp
+Run queue_list, queue_create, queue_describe, queue_purge, queue_redrive, queue_delete, exchange_list, exchange_create,
+    exchange_delete, binding_list, binding_create, binding_delete;
+// quota.cpp
+Run quota_list, quota_change;
+// settings.cpp
+Run serve, dev, settings_list, settings_set, settings_show, settings_explain, settings_page, log_levels;
+// shell.cpp
+Run completion, complete, man, commands_page, metrics_page, print_version, context_add, context_choose, context_list;
+// topic.cpp
+Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, topic_trim, topic_delete, group_list,
+    group_describe, group_seek, group_delete;
+// user.cpp
+Run user_put, user_list, user_delete, user_token, user_reset;
 
-int user_put(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int user_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int user_delete(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int user_token(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int user_reset(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int mosquitto_import(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int acl_change(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int acl_list(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int acl_test(const Arguments& arguments, std::ostream& out, std::ostream& err);
-int acl_export(const Arguments& arguments, std::ostream& out, std::ostream& err);
+/// By `--config`, the environment and `--set`. Mistakes in them are printed.
+LoadedSettings load_named_settings(Call& call);
+/// A position in a partition as the admin port takes it: "@-1h" becomes a time.
+std::string broker_position(const std::string& text);
+/// Of an option that takes NAME=VALUE, with numbers where AMQP wants them.
+Json::Object amqp_arguments(const Call& call, std::string_view option);
 
-/// The settings, or nothing after the mistakes have been printed.
-std::optional<LoadedSettings> load_or_complain(const Arguments& arguments, std::ostream& err);
-
-/// Reads the command line and runs what it names.
-int run(int count, const char* const* words, std::ostream& out, std::ostream& err);
-
-}  // namespace braid
+}  // namespace braid::cli

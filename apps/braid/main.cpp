@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
+#include <unistd.h>
+
 #include <iostream>
 
-#include "apps/braid/commands.hpp"
+#include "apps/braid/run.hpp"
 
 int main(int count, char** words) {
-  return braid::run(count, words, std::cout, std::cerr);
+  return braid::cli::run(count, words, std::cout, std::cerr, ::isatty(STDIN_FILENO) && ::isatty(STDERR_FILENO));
 }

@@ -9,10 +9,11 @@
 #include <sstream>
 
 #include "apps/braid/client.hpp"
-#include "apps/braid/commands.hpp"
+#include "apps/braid/run.hpp"
 #include "support/admin_server.hpp"
 
 using namespace braid;
+using cli::escape_path;
 
 namespace {
 
@@ -26,7 +27,7 @@ CommandResult braid_command(std::vector<std::string> words) {
   std::vector<const char*> pointers;
   for (const auto& word : words) pointers.push_back(word.c_str());
   std::ostringstream out, err;
-  const int code = run(static_cast<int>(pointers.size()), pointers.data(), out, err);
+  const int code = cli::run(static_cast<int>(pointers.size()), pointers.data(), out, err);
   return {code, out.str(), err.str()};
 }
 

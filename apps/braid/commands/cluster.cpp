@@ -1,0 +1,113 @@
+// Braid, Apache-2.0.
+//
+// `braid cluster ...`, `braid node ...` and `braid health`.
+#include <thread>
+
+#include "actors/node/broker.hpp"
+#include "apps/braid/commands.hpp"
+#include "config/units.hpp"
+
+namespace braid::cli {
+namespace {
+
+const Columns node_columns{"NODE=id", "address", "role",  "state",   "CATALOG=catalog_index",
+                           "shards",  "rack",    "roles", "version", "drain"};
+
+std::string path_of_node(const Call& call) {
+  if (call.operands.empty()) return "/api/v1/nodes/self";
+  if (!parse_integer(call.operands[0])) fail_usage("ID: expected a node.id, not '" + call.operands[0] + "'");
+  return "/api/v1/nodes/" + call.operands[0];
+}
+
+}  // namespace
+
+void health(Call& call) {
+  const Json answer = call.ask("GET", "/healthz");
+  call.say(answer, answer.text("status"));
+}
+
+void health_accept(Call& call) {
+  const Json answer = call.ask("POST", "/api/v1/health/accept");
+  call.say(answer, "accepted " + text_of(answer, "accepted") + " damages");
+}
+
+void cluster_status(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/cluster");
+  call.show(answer, [&] {
+    std::vector<Row> rows{{"cluster", text_of(answer, "cluster_id")}};
+    for (const char* name : {"state", "leader", "term"}) rows.push_back({name, text_of(member_of(answer, name))});
+    rows.push_back(
+        {"version",
+         text_of(member_of(answer, "version")) +
+             (answer.items("to_upgrade").empty() ? "" : "; still to upgrade: " + text_of(answer, "to_upgrade"))});
+    for (const Json& problem : answer.items("problems")) rows.push_back({"problem", text_of(problem)});
+    print_table(call.out, rows);
+    print_section(call.out, answer.items("nodes"), node_columns);
+  });
+}
+
+void cluster_join_token(Call& call) {
+  const std::string valid_for = call.text("valid-for", "1h");
+  const Json answer = call.ask("POST", "/api/v1/cluster/join-tokens",
+                               Json::Object{{"valid_for", valid_for}, {"host", call.text("host")}});
+  call.show(answer, [&] {
+    print_table(call.out, {{answer.text("token")}});
+    print_table(call.err, {{"For " + valid_for + " new nodes that reach " + answer.text("address") +
+                            " join with: braid serve --set node.id=ID --set cluster.join_token=TOKEN"}});
+  });
+}
+
+void cluster_recover(Call& call) {
+  const Settings settings = load_named_settings(call).settings;
+  const std::string& path = settings.storage.path;
+  if (!call.has("force"))
+    fail(
+        "this makes " + path +
+        " the data of a node alone. Changes of topics, users, rules and settings that had not reached it are lost, and "
+        "some that nobody was told of may take effect; and so it is with messages, queues and sessions. The other "
+        "nodes have to be emptied before they start again. If that is meant, say --force");
+  if (const auto left = leave_lost_cluster(settings); !left) fail(left.error());
+  call.out
+      << path
+      << " is the data of a node alone: start it without seeds, and let others join it (`braid cluster join-token`)\n";
+}
+
+void node_list(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/nodes");
+  call.show_list(answer, answer.items("nodes"), node_columns);
+}
+
+void node_status(Call& call) {
+  const Json node = call.ask("GET", path_of_node(call));
+  call.show_list(node, {&node, 1}, node_columns);
+  if (call.form() == OutputForm::table && !node.text("note").empty()) print_table(call.out, {{node.text("note")}});
+}
+
+void node_drain(Call& call) {
+  const std::string path = path_of_node(call), node = "node " + call.operands[0];
+  call.confirm("Send the clients of " + node + " to the others?");
+  const Json begun = call.ask("PUT", path + "/drain");
+  if (call.has("no-wait")) return call.say(begun, node + " is being drained");
+  const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
+  for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
+      const Json state = call.ask("GET", path);
+      if (state.text("drain") == "done") return call.say(state, node + " is drained");
+    } catch (const Failure& failure) {
+      // The node that is asked starts anew when it gives up the shards.
+      if (failure.exit_code != exit_code::unhealthy) throw;
+    }
+  fail(node + " is still being drained; `braid node status " + call.operands[0] + "` says what it waits for",
+       exit_code::unhealthy);
+}
+
+void node_undrain(Call& call) {
+  call.say(call.ask("DELETE", path_of_node(call) + "/drain"), "node " + call.operands[0] + " takes clients again");
+}
+
+void node_remove(Call& call) {
+  call.confirm("Take node " + call.operands[0] + " out of the cluster for good?");
+  const Json answer = call.ask("DELETE", path_of_node(call) + (call.has("force") ? "?force=true" : ""));
+  call.say(answer, "removed node " + text_of(answer, "removed"));
+}
+
+}  // namespace braid::cli

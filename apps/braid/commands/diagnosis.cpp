@@ -1,0 +1,143 @@
+// Braid, Apache-2.0.
+//
+// `braid doctor` and `braid debug bundle`.
+#include <cstdio>
+#include <numeric>
+
+#include "actors/admin/upkeep/doctor.hpp"
+#include "apps/braid/commands.hpp"
+#include "apps/braid/files.hpp"
+#include "apps/braid/protocols/kafka_client.hpp"
+#include "model/compression.hpp"
+
+namespace braid::cli {
+namespace {
+
+using Verdict = Finding::Verdict;
+
+Finding compare_clocks(std::int64_t before_ms, std::int64_t theirs_ms, std::int64_t after_ms) {
+  const std::int64_t apart_ms = std::max({before_ms - theirs_ms, theirs_ms - after_ms, std::int64_t{0}});
+  if (apart_ms < 2000) return {"clock here", Verdict::fine, "agrees with the broker's"};
+  return {"clock here", Verdict::warning,
+          "is " + std::to_string(apart_ms / 1000) +
+              " s from the broker's: times of records, and with them retention, will be off"};
+}
+
+Finding follow_advertised(const Endpoint& dialled, const std::string& cluster_id, std::int32_t node,
+                          const HostPort& address) {
+  const Endpoint told{address, dialled.is_encrypted, dialled.place};
+  const std::string says = "Kafka's clients are sent to " + told.text() + " for node " + std::to_string(node);
+  try {
+    if (KafkaClient(told).describe_cluster().id != cluster_id) fail("another cluster answers there");
+  } catch (const Failure& failure) {
+    return {"advertised address", Verdict::problem, says + ", but " + failure.text + ": change kafka.advertised"};
+  }
+  if (is_loopback(address.host) && is_ip_address(dialled.address.host) && !is_loopback(dialled.address.host))
+    return {"advertised address", Verdict::warning, says + ", which other machines take for themselves"};
+  return {"advertised address", Verdict::fine, says + ", which leads back"};
+}
+
+void examine_from_outside(Call& call, const std::function<void(const Finding&)>& note) {
+  const Json health = parse_json(call.admin().exchange("GET", "/healthz").body).value_or({});
+  if (health.items("problems").empty()) note({"health", Verdict::fine, "the broker says that it is well"});
+  for (const Json& problem : health.items("problems")) note({"health", Verdict::problem, text_of(problem)});
+  if (!call.ask("GET", "/api/v1/ports").find(call.place().is_encrypted() ? "kafka_tls" : "kafka")) return;
+  try {
+    const Endpoint dialled = find_endpoint(call, "kafka");
+    const auto cluster = KafkaClient(dialled).describe_cluster();
+    for (const auto& [node, address] : cluster.advertised) note(follow_advertised(dialled, cluster.id, node, address));
+  } catch (const Failure& failure) {
+    note({"advertised address", Verdict::warning, "could not be asked for: " + failure.text});
+  }
+}
+
+Json::Array examine(Call& call) {
+  Json::Array findings;
+  const auto note = [&](const Finding& finding) { findings.push_back(finding.as_json()); };
+  std::string absence = call.has("config") || call.has("set") ? "it was not asked, since settings are named" : "";
+  try {
+    if (absence.empty()) call.admin().exchange("GET", "/livez");
+  } catch (const Failure& failure) {
+    if (failure.exit_code != exit_code::unhealthy || call.has("broker")) throw;
+    absence = failure.text;
+  }
+  if (!absence.empty()) {
+    note({"broker", Verdict::fine, "this machine is looked at in its place: " + absence});
+    for (const Finding& finding : examine_machine(load_named_settings(call).settings, wall_clock_ms())) note(finding);
+    return findings;
+  }
+  const std::int64_t before_ms = wall_clock_ms();
+  const Json answer = call.ask("POST", "/api/v1/doctor");
+  findings.assign(answer.items("findings").begin(), answer.items("findings").end());
+  note(compare_clocks(before_ms, number_of(answer, "time"), wall_clock_ms()));
+  examine_from_outside(call, note);
+  return findings;
+}
+
+/// In the ustar format, whose header has its numbers in octal.
+void add_to_tar(std::string& tar, const std::string& name, const std::string& content) {
+  constexpr std::size_t block = 512;
+  char header[block] = {};
+  name.copy(header, 99);
+  std::snprintf(header + 100, 57, "0000600%c0000000%c0000000%c%011zo%c%011lo%c        ", 0, 0, 0,
+                content.size() & 077777777777, 0, static_cast<unsigned long>(wall_clock_ms() / 1000) & 077777777777, 0);
+  header[156] = '0';
+  std::string_view("ustar\00000", 8).copy(header + 257, 8);
+  std::snprintf(header + 148, 7, "%06o", std::accumulate(header, header + block, 0u) & 0777777);
+  tar.append(header, block).append(content).append((block - content.size() % block) % block, '\0');
+}
+
+}  // namespace
+
+void doctor(Call& call) {
+  const Json::Array findings = examine(call);
+  call.show_list(findings, {"check", "verdict", "finding"});
+  for (const Json& finding : findings)
+    if (finding.text("verdict") == "problem") call.exit_code = exit_code::unhealthy;
+}
+
+void debug_bundle(Call& call) {
+  // None of these has a message, a user's secret or a setting that is one.
+  constexpr std::pair<const char*, const char*> parts[] = {{"overview.json", "/api/v1/overview"},
+                                                           {"health.json", "/healthz?verbose"},
+                                                           {"cluster.json", "/api/v1/cluster"},
+                                                           {"settings.json", "/api/v1/node/settings"},
+                                                           {"log.txt", "/api/v1/log/lines"},
+                                                           {"metrics.txt", "/metrics"},
+                                                           {"topics.json", "/api/v1/topics?figures=true&limit=1000"},
+                                                           {"groups.json", "/api/v1/groups?sort=lag&limit=1000"},
+                                                           {"queues.json", "/api/v1/queues?sort=messages&limit=1000"},
+                                                           {"exchanges.json", "/api/v1/exchanges?limit=1000"},
+                                                           {"bindings.json", "/api/v1/bindings?limit=1000"},
+                                                           {"policies.json", "/api/policies"},
+                                                           {"clients.json", "/api/v1/clients?sort=unsent&limit=1000"},
+                                                           {"sessions.json", "/api/v1/sessions?limit=1000"}};
+  call.ask("GET", "/api/v1/log");  // who is not let in is told so, and gets no bundle of refusals
+  std::string tar;
+  Json::Array missing;
+  const auto add = [&](const std::string& name, const std::string& content) {
+    add_to_tar(tar, "braid-bundle/" + name, content);
+  };
+  for (const auto& [name, path] : parts) {
+    const AdminClient::Answer answer = call.admin().exchange("GET", path);
+    if (answer.status != 200 && std::string_view(name) != "health.json") missing.push_back(name);
+    const auto json = parse_json(answer.body);
+    add(name, json ? to_json(*json, true) + '\n' : answer.body);
+  }
+  try {
+    add("doctor.json", to_json(examine(call), true) + '\n');
+  } catch (const Failure& failure) {
+    missing.push_back("doctor.json");
+    add("doctor.json", to_json(failure.text) + '\n');
+  }
+  tar.append(1024, '\0');
+  ByteWriter packed;
+  if (!compress(Compression::gzip, tar, packed)) fail("there is no memory to compress it");
+  const std::string file = call.operands.empty() ? "braid-bundle.tar.gz" : call.operands[0];
+  NewFile(file).append(packed.view());
+  call.say(Json::Object{{"file", file}, {"refused", missing}},
+           "wrote " + file + "; it has names of topics, queues and users, and clients' addresses" +
+               (missing.empty() ? "" : "; the broker refused " + text_of(missing)));
+}
+
+}  // namespace braid::cli

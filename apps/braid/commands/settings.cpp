@@ -1,0 +1,154 @@
+// Braid, Apache-2.0.
+//
+// `braid serve`, `braid settings ...` and `braid log ...`.
+#include <unistd.h>
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+
+#include "actors/node/broker.hpp"
+#include "apps/braid/commands.hpp"
+#include "apps/braid/files.hpp"
+#include "config/known_names.hpp"
+#include "config/reference.hpp"
+#include "config/table.hpp"
+
+namespace braid::cli {
+namespace {
+
+constexpr std::streamsize max_file_bytes = 1 << 20;
+
+Result<std::string, std::string> read_file(const std::string& path) {
+  errno = 0;
+  std::ifstream file(path, std::ios::binary);
+  if (!file) return Unexpected{std::string(errno ? std::strerror(errno) : "it cannot be opened")};
+  // One byte more than is taken, so that a larger file (or a device that never ends) is seen to be one.
+  std::string text(static_cast<std::size_t>(max_file_bytes) + 1, '\0');
+  file.read(text.data(), max_file_bytes + 1);
+  if (file.bad() || (file.fail() && !file.eof())) return Unexpected{std::string("it cannot be read")};
+  if (file.gcount() > max_file_bytes) return Unexpected{std::string("it is larger than 1MiB")};
+  text.resize(static_cast<std::size_t>(file.gcount()));
+  return text;
+}
+
+std::map<std::string, std::string> read_environment() {
+  std::map<std::string, std::string> environment;
+  for (char** variable = environ; variable && *variable; ++variable) {
+    const std::string text(*variable);
+    const auto equals = text.find('=');
+    if (equals != std::string::npos) environment.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return environment;
+}
+
+}  // namespace
+
+LoadedSettings load_named_settings(Call& call) {
+  SettingsSources sources;
+  sources.environment = read_environment();
+  sources.flags = call.all("set");
+  sources.read_file = read_file;
+  if (const std::string file = call.text("config"); !file.empty()) {
+    auto text = read_file(file);
+    if (!text) fail("cannot read the settings file '" + file + "': " + text.error());
+    sources.file = SettingsFile{file, std::move(*text)};
+  }
+  auto loaded = load_settings(sources);
+  if (loaded) return std::move(*loaded);
+  for (const auto& mistake : loaded.error()) call.err << format_mistake(mistake) << '\n';
+  fail(counted(std::ssize(loaded.error()), "mistake") +
+       " in the settings; docs/settings.md or `braid settings reference` has them all");
+}
+
+void serve(Call& call) {
+  const Settings settings = load_named_settings(call).settings;
+  if (!call.has("check")) {
+    call.exit_code = run_broker(settings);
+    return;
+  }
+  if (const auto fit = check_named_files(settings); !fit) fail(fit.error());
+  call.out << "the settings are valid\n";
+}
+
+void dev(Call& call) {
+  Settings settings = load_named_settings(call).settings;
+  const std::string temporary = from_environment("TMPDIR");
+  settings.storage.path = (temporary.empty() ? "/tmp" : temporary) + "/braid-dev-XXXXXX";
+  if (!::mkdtemp(settings.storage.path.data()))
+    fail("cannot make '" + settings.storage.path + "': " + std::strerror(errno));
+  call.exit_code = run_broker(settings);
+  remove_path(settings.storage.path);
+}
+
+void settings_list(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/settings");
+  call.show_list(answer, answer.items("settings"), {"setting", "value", "from"});
+}
+
+void settings_set(Call& call) {
+  std::vector<std::string> words = call.operands;
+  const bool sets = call.command.verb() == "set";
+  if (sets && words.size() > 1 && words[0].find('=') == std::string::npos) {
+    words[1] = words[0] + '=' + words[1];
+    words.erase(words.begin());
+  }
+  std::map<std::string, Json> edits;
+  for (const std::string& word : words) {
+    const std::size_t equals = word.find('=');
+    if (sets == (equals == std::string::npos))
+      fail_usage(sets ? "expected NAME VALUE, or NAME=VALUE" : "expected only names");
+    edits[word.substr(0, equals)] = sets ? Json(word.substr(equals + 1)) : Json();
+  }
+  const Json answer =
+      call.ask("PATCH", "/api/v1/settings", Json::Object{{"settings", Json::Object(edits.begin(), edits.end())}});
+  call.show(answer, [&] {
+    for (const Json& each : answer.items("settings"))
+      if (edits.contains(each.text("setting")))
+        print_table(call.out, {{each.text("setting") + " = " + each.text("value")}});
+  });
+}
+
+void settings_show(Call& call) {
+  Json::Array list;
+  for (const auto& setting : show_settings(load_named_settings(call)))
+    if (call.command.verb() == "show" || setting.origin != "default")
+      list.push_back(Json::Object{{"setting", setting.name}, {"value", setting.value}, {"from", setting.origin}});
+  call.show_list(list, {"setting", "value", "from"});
+}
+
+void settings_explain(Call& call) {
+  const Setting* setting = find_setting(call.operands[0]);
+  if (!setting) fail(unknown_setting(call.operands[0]), exit_code::not_found);
+  const Json explained = Json::Object{
+      {"setting", setting->name},
+      {"says", setting->text},
+      {"takes", expectation(*setting)},
+      {"default",
+       setting->default_text.empty() ? format_setting(*setting, setting->get({})) : std::string(setting->default_text)},
+      {"changes", setting->is_shared ? "on all nodes, by `braid settings set`" : "with the node's next start"}};
+  call.show(explained, [&] { print_members(call.out, explained, {"setting", "says", "takes", "default", "changes"}); });
+}
+
+void settings_page(Call& call) {
+  call.out << settings_reference();
+}
+
+void log_levels(Call& call) {
+  Json::Object change, components;
+  for (const std::string& word : call.operands) {
+    const std::size_t equals = word.find('=');
+    const std::string level = word.substr(equals + 1);
+    if (equals == std::string::npos)
+      change.emplace_back("level", level);
+    else
+      components.emplace_back(word.substr(0, equals), level.empty() ? Json() : Json(level));
+  }
+  change.emplace_back("components", std::move(components));
+  const Json answer = call.ask(call.operands.empty() ? "GET" : "PATCH", "/api/v1/log", change);
+  Json::Array levels{Json::Object{{"component", "*"}, {"level", answer.text("level")}}};
+  if (const auto* others = member_of(answer, "components").get<Json::Object>())
+    for (const auto& [name, level] : *others) levels.push_back(Json::Object{{"component", name}, {"level", level}});
+  call.show_list(answer, levels, {"component", "level"});
+}
+
+}  // namespace braid::cli

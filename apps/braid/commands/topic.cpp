@@ -1,0 +1,127 @@
+// Braid, Apache-2.0.
+//
+// `braid topic ...` and `braid group ...`.
+#include "apps/braid/commands.hpp"
+
+namespace braid::cli {
+namespace {
+
+const std::string api_topics = "/api/v1/topics", api_groups = "/api/v1/groups";
+
+std::string path_below(const std::string& list, const Call& call) {
+  return list + "/" + escape_path(call.operands[0]);
+}
+
+Json::Object topic_changes(const Call& call) {
+  Json::Object body, config;
+  if (call.has("partitions")) body.emplace_back("partitions", call.number("partitions", 0, 1));
+  for (const auto& [name, value] : call.pairs("config")) config.emplace_back(name, value);
+  for (const std::string& name : call.all("reset")) config.emplace_back(name, Json());
+  if (!config.empty()) body.emplace_back("config", std::move(config));
+  return body;
+}
+
+/// Of a request that moves something to a place in some partitions.
+Json::Object move_request(const Call& call, const char* position) {
+  Json::Object body{{position, broker_position(call.text(position))}, {"dry_run", call.has("dry-run")}};
+  Json::Array partitions;
+  for (const std::string& text : call.all("partition")) partitions.push_back(whole_number("partition", text, 0));
+  if (!partitions.empty()) body.emplace_back("partitions", std::move(partitions));
+  return body;
+}
+
+void print_moves(Call& call, std::span<const Json> moves, const Columns& columns) {
+  print_items(call.out, moves, columns);
+  if (call.has("dry-run")) call.out << "nothing was changed\n";
+}
+
+const Columns partition_columns{"partition", "log_start", "end", "bytes"};
+
+}  // namespace
+
+void topic_create(Call& call) {
+  Json::Object body = topic_changes(call);
+  body.emplace_back("name", call.operands[0]);
+  const Json topic = call.ask("POST", api_topics, body);
+  call.say(topic,
+           "created topic " + topic.text("name") + " with " + counted(number_of(topic, "partitions"), "partition"));
+}
+
+void topic_alter(Call& call) {
+  Json::Object body = topic_changes(call);
+  if (body.empty()) fail_usage("expected --partitions, --config or --reset");
+  body.emplace_back("dry_run", call.has("dry-run"));
+  call.say(call.ask("PATCH", path_below(api_topics, call), body),
+           (call.has("dry-run") ? "could change topic " : "changed topic ") + call.operands[0]);
+}
+
+void topic_list(Call& call) {
+  const bool figures = call.has("figures");
+  const std::string path = with_query(api_topics, "search", call.text("search"));
+  call.show_list(call.ask_all(with_query(path, "figures", figures ? "true" : ""), "topics"),
+                 figures ? Columns{"TOPIC=name", "partitions", "records", "bytes", "config"}
+                         : Columns{"TOPIC=name", "partitions", "config"});
+}
+
+void topic_describe(Call& call) {
+  const Json answer = call.ask("GET", path_below(api_topics, call));
+  call.show(answer, [&] {
+    print_members(call.out, member_of(answer, "topic"), {"TOPIC=name", "id", "partitions", "internal"});
+    std::vector<Row> settings{{"SETTING", "VALUE", ""}};
+    if (const auto* all = member_of(answer, "settings").get<Json::Object>())
+      for (const auto& [name, entry] : *all)
+        settings.push_back({name, text_of(entry, "value"), text_of(entry, "default") == "true" ? "default" : "set"});
+    print_table(call.out << '\n', settings);
+    print_section(call.out, answer.items("partitions"), partition_columns);
+  });
+}
+
+void topic_partitions(Call& call) {
+  const Json answer = call.ask("GET", path_below(api_topics, call));
+  call.show_list(member_of(answer, "partitions"), answer.items("partitions"), partition_columns);
+}
+
+void topic_trim(Call& call) {
+  const Json::Object body = move_request(call, "before");
+  if (!call.has("dry-run"))
+    call.confirm("Delete the records of " + call.operands[0] + " before " + call.text("before") + "?");
+  const Json answer = call.ask("POST", path_below(api_topics, call) + "/trim", body);
+  call.show(answer, [&] { print_moves(call, answer.items("partitions"), {"partition", "from", "to"}); });
+}
+
+void topic_delete(Call& call) {
+  call.confirm("Delete the topic " + call.operands[0] + " and everything in it?");
+  call.say(call.ask("DELETE", path_below(api_topics, call)), "deleted topic " + call.operands[0]);
+}
+
+void group_list(Call& call) {
+  const std::string path =
+      with_query(with_query(api_groups, "search", call.text("search")), "topic", call.text("topic"));
+  call.show_list(call.ask_all(path, "groups"),
+                 {"GROUP=name", "kind", "state", "members", "lag", "lag_seconds", "topics"});
+}
+
+void group_describe(Call& call) {
+  const Json answer = call.ask("GET", path_below(api_groups, call));
+  call.show(answer, [&] {
+    print_members(call.out, member_of(answer, "group"), {"GROUP=name", "kind", "state", "lag", "lag_seconds"});
+    print_section(call.out, answer.items("members"), {"MEMBER=id", "client_id", "host", "assigned"});
+    print_section(call.out, answer.items("offsets"),
+                  {"topic", "partition", "committed", "end", "lag", "lag_seconds", "member"});
+  });
+}
+
+void group_seek(Call& call) {
+  Json::Object body = move_request(call, "to");
+  if (call.has("topic")) body.emplace_back("topic", call.text("topic"));
+  if (!call.has("dry-run")) call.confirm("Move the offsets of " + call.operands[0] + " to " + call.text("to") + "?");
+  const Json answer = call.ask("POST", path_below(api_groups, call) + "/seek", body);
+  call.show(answer, [&] { print_moves(call, answer.items("offsets"), {"topic", "partition", "from", "to", "lag"}); });
+}
+
+void group_delete(Call& call) {
+  call.confirm("Delete the group " + call.operands[0] + " and its offsets?");
+  call.say(call.ask("DELETE", path_below(api_groups, call)), "deleted group " + call.operands[0]);
+}
+
+}  // namespace braid::cli

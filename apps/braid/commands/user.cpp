@@ -1,0 +1,81 @@
+// Braid, Apache-2.0.
+//
+// `braid user ...`. No password is ever an argument, which every process of the machine could read.
+#include "actors/node/broker.hpp"
+#include "apps/braid/commands.hpp"
+#include "model/utf8.hpp"
+#include "security/crypto.hpp"
+
+namespace braid::cli {
+namespace {
+
+const std::string api_users = "/api/v1/users";
+
+std::string path_of_user(const Call& call) {
+  return api_users + "/" + escape_path(call.operands[0]);
+}
+
+/// The first line of the file.
+std::string read_password(const std::string& file) {
+  std::string text = read_input(file);
+  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  text.resize(std::min(text.size(), text.find_first_of("\r\n")));
+  if (text.empty() || !is_mqtt_utf8(text)) fail("the first line of '" + file + "' is empty, or no text in UTF-8");
+  return text;
+}
+
+}  // namespace
+
+void user_put(Call& call) {
+  call.exclude("no-password", "password-file");
+  call.exclude("no-roles", "role");
+  call.exclude("no-tenant", "tenant");
+  const bool is_new = call.command.verb() == "create";
+  Json::Object body{{"name", call.operands[0]}};
+  if (call.has("password-file"))
+    body.emplace_back("password", read_password(call.text("password-file")));
+  else if (call.has("no-password"))
+    body.emplace_back("password", Json());
+  else if (is_new)
+    fail_usage("expected --password-file FILE, or --no-password for who has a certificate or a token");
+  if (const auto roles = call.all("role"); !roles.empty() || call.has("no-roles"))
+    body.emplace_back("roles", Json::Array(roles.begin(), roles.end()));
+  if (call.has("tenant") || call.has("no-tenant")) body.emplace_back("tenant", call.text("tenant"));
+  call.say(call.ask(is_new ? "POST" : "PATCH", is_new ? api_users : path_of_user(call), body),
+           (is_new ? "created user " : "changed user ") + call.operands[0]);
+}
+
+void user_list(Call& call) {
+  const Json answer = call.ask("GET", api_users);
+  Json::Array users;
+  for (const Json& user : answer.items("users"))
+    users.push_back(Json::Object{{"user", user.text("name")},
+                                 {"password", user.text("password")},
+                                 {"token", member_of(user, "token") == Json(true) ? "set" : "none"},
+                                 {"tenant", user.text("tenant")},
+                                 {"roles", text_of(user, "roles")}});
+  call.show_list(answer, users, {"user", "password", "token", "tenant", "roles"});
+}
+
+void user_delete(Call& call) {
+  call.confirm("Delete the user " + call.operands[0] + " and its rules?");
+  call.say(call.ask("DELETE", path_of_user(call)), "deleted user " + call.operands[0] + " and its rules");
+}
+
+void user_token(Call& call) {
+  const Json answer = call.ask(call.has("revoke") ? "DELETE" : "POST", path_of_user(call) + "/token");
+  call.say(answer, call.has("revoke") ? "revoked the token of " + call.operands[0] : answer.text("token"));
+}
+
+void user_reset(Call& call) {
+  const Settings settings = load_named_settings(call).settings;
+  const std::string name = call.operands.empty() ? "admin" : call.operands[0];
+  const bool is_given = call.has("password-file");
+  const std::string password = is_given ? read_password(call.text("password-file")) : security::random_word();
+  const auto waits = reset_administrator(settings, name, password);
+  if (!waits) fail(waits.error());
+  call.out << (*waits ? "when this node is back in its cluster " : "") << "the user " << name
+           << " is an administrator, with " << (is_given ? "that password" : "the password " + password) << '\n';
+}
+
+}  // namespace braid::cli

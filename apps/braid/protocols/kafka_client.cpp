@@ -1,0 +1,234 @@
+// Braid, Apache-2.0.
+#include "apps/braid/protocols/kafka_client.hpp"
+
+#include <thread>
+
+#include "codecs/kafka/header.hpp"
+#include "codecs/kafka/messages/alter_client_quotas.hpp"
+#include "codecs/kafka/messages/describe_client_quotas.hpp"
+#include "codecs/kafka/messages/fetch.hpp"
+#include "codecs/kafka/messages/list_offsets.hpp"
+#include "codecs/kafka/messages/metadata.hpp"
+#include "codecs/kafka/messages/produce.hpp"
+#include "codecs/kafka/messages/sasl_authenticate.hpp"
+#include "codecs/kafka/messages/sasl_handshake.hpp"
+#include "model/batch_builder.hpp"
+#include "model/batch_walker.hpp"
+#include "model/murmur2.hpp"
+
+namespace braid::cli {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr std::size_t largest_kafka_answer_bytes = 1 << 30, usual_batch_bytes = 512 << 10;
+constexpr std::int8_t read_committed = 1;
+
+template <class Response, class Request>
+Response ask_kafka(Socket& socket, const Request& request, std::int16_t version) {
+  const auto frame = kafka::encode_request(request, version, 0, "braid");
+  if (!frame) fail(kafka::to_string(frame.error()));
+  for (const Bytes& part : *frame) socket.send(part.view());
+  while (socket.received().size() < 4) socket.receive_more();
+  const std::size_t size = ByteReader(Bytes::literal(socket.received())).u32();
+  if (size > largest_kafka_answer_bytes) fail("what answers there does not speak Kafka's protocol");
+  while (socket.received().size() < 4 + size) socket.receive_more();
+  auto response = kafka::decode_response<Response>(Bytes::copy(socket.received().substr(4, size)), version);
+  socket.take(4 + size);
+  if (!response) fail("the broker's answer makes no sense: " + kafka::to_string(response.error()));
+  return std::move(response->body);
+}
+
+void check_kafka(ErrorCode code, const std::string& of, const std::optional<kafka::Text>& message = {}) {
+  if (code == ErrorCode::unknown_topic_or_partition) fail("there is no " + of, exit_code::not_found);
+  if (code != ErrorCode::none)
+    fail(of + ": " + std::string(kafka::to_string(code)) + (message ? " (" + message->str() + ")" : ""));
+}
+
+KafkaClient::Cluster cluster_of(const kafka::MetadataResponse& metadata) {
+  KafkaClient::Cluster cluster{metadata.cluster_id.value_or("").str(), {}};
+  for (const auto& broker : metadata.brokers)
+    cluster.advertised[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
+  return cluster;
+}
+
+/// False when `take` has had enough.
+bool walk_fetched(const kafka::FetchResponse::Partition& fetched, const std::string& topic, std::int64_t& next,
+                  const TakeRecord& take) {
+  auto aborted = fetched.aborted_transactions.value_or(std::vector<kafka::FetchResponse::AbortedTransaction>());
+  for (BatchSequence batches(fetched.records.value_or(kafka::Records()).joined()); batches.next();) {
+    const BatchHeader& header = batches.header();
+    const auto covers = [&](const auto& transaction) {
+      return header.is_transactional() && transaction.producer_id == header.producer_id.value &&
+             transaction.first_offset <= header.base_offset.value;
+    };
+    if (header.is_control()) {
+      std::erase_if(aborted, covers);
+    } else if (std::none_of(aborted.begin(), aborted.end(), covers)) {
+      auto walker = BatchWalker::open(batches.batch(), largest_kafka_answer_bytes);
+      for (RecordView view; walker && walker->next(view);) {
+        if (view.offset.value < next) continue;
+        Record record{topic,
+                      std::optional<std::string>(view.key),
+                      std::optional<std::string>(view.value),
+                      {},
+                      fetched.partition_index,
+                      view.offset.value,
+                      view.timestamp.value};
+        for (HeaderView each; view.headers.next(each);) record.headers.emplace_back(each.key, each.value);
+        next = view.offset.value + 1;
+        if (!take(record)) return false;
+      }
+      if (!walker || walker->failed()) fail("the batch at offset " + std::to_string(next) + " cannot be read");
+    }
+    next = std::max(next, header.next_offset().value);
+  }
+  return true;
+}
+
+}  // namespace
+
+KafkaClient::KafkaClient(Endpoint endpoint) : endpoint_(std::move(endpoint)), first_(log_in(endpoint_)) {}
+
+std::unique_ptr<Socket> KafkaClient::log_in(const Endpoint& endpoint) {
+  auto socket = std::make_unique<Socket>(endpoint);
+  if (endpoint.place.user.empty()) return socket;
+  check_kafka(ask_kafka<kafka::SaslHandshakeResponse>(*socket, kafka::SaslHandshakeRequest{"PLAIN"}, 1).error_code,
+              "log-in");
+  const kafka::SaslAuthenticateRequest request{
+      Bytes::copy('\0' + endpoint.place.user + '\0' + from_environment("BRAID_PASSWORD"))};
+  const auto answer = ask_kafka<kafka::SaslAuthenticateResponse>(*socket, request, 1);
+  check_kafka(answer.error_code, "log-in", answer.error_message);
+  return socket;
+}
+
+Socket& KafkaClient::connection_to(std::int32_t node) {
+  // The only one is the one that was dialled, whatever it advertises.
+  if (cluster_.advertised.size() == 1) return *first_;
+  if (!others_[node]) others_[node] = log_in({cluster_.advertised[node], endpoint_.is_encrypted, endpoint_.place});
+  return *others_[node];
+}
+
+std::map<std::int32_t, std::vector<std::int32_t>> KafkaClient::partitions_by_leader() const {
+  std::map<std::int32_t, std::vector<std::int32_t>> found;
+  for (const auto& [partition, leader] : leaders_) found[leader].push_back(partition);
+  return found;
+}
+
+KafkaClient::Cluster KafkaClient::describe_cluster() {
+  return cluster_of(ask_kafka<kafka::MetadataResponse>(*first_, kafka::MetadataRequest{}, 9));
+}
+
+std::map<KafkaClient::QuotaOwner, std::map<std::string, double>> KafkaClient::describe_quotas() {
+  const auto answer = ask_kafka<kafka::DescribeClientQuotasResponse>(*first_, kafka::DescribeClientQuotasRequest{}, 1);
+  check_kafka(answer.error_code, "quotas", answer.error_message);
+  std::map<QuotaOwner, std::map<std::string, double>> quotas;
+  if (!answer.entries) return quotas;
+  for (const auto& entry : *answer.entries) {
+    QuotaOwner owner;
+    for (const auto& part : entry.entity) owner[part.entity_type.str()] = part.entity_name.value_or("*").str();
+    for (const auto& rate : entry.values) quotas[owner][rate.key.str()] = rate.value;
+  }
+  return quotas;
+}
+
+void KafkaClient::alter_quota(const QuotaOwner& owner, const std::map<std::string, std::optional<double>>& rates) {
+  kafka::AlterClientQuotasRequest request;
+  auto& entry = request.entries.emplace_back();
+  for (const auto& [kind, name] : owner)
+    entry.entity.push_back({kind, name == "*" ? std::nullopt : std::optional<kafka::Text>(name)});
+  for (const auto& [name, rate] : rates) entry.ops.push_back({name, rate.value_or(0), !rate});
+  for (const auto& each : ask_kafka<kafka::AlterClientQuotasResponse>(*first_, request, 1).entries)
+    check_kafka(each.error_code, "the quota", each.error_message);
+}
+
+std::int32_t KafkaClient::open_topic(const std::string& topic, bool may_create) {
+  topic_ = topic;
+  kafka::MetadataRequest request;
+  request.topics->push_back({{}, topic});
+  request.allow_auto_topic_creation = may_create;
+  for (int tries = 50; tries > 0; --tries, std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+    const auto metadata = ask_kafka<kafka::MetadataResponse>(*first_, request, 9);
+    cluster_ = cluster_of(metadata);
+    if (metadata.topics.empty() || metadata.topics.front().error_code == ErrorCode::leader_not_available) continue;
+    check_kafka(metadata.topics.front().error_code, "topic '" + topic + "'");
+    for (const auto& each : metadata.topics.front().partitions) leaders_[each.partition_index] = each.leader_id;
+    if (!leaders_.empty() && partitions_by_leader().begin()->first >= 0)
+      return static_cast<std::int32_t>(leaders_.size());
+  }
+  fail("topic '" + topic + "' has no leader", exit_code::unhealthy);
+}
+
+void KafkaClient::produce(const Records& records, Compression compression) {
+  std::map<std::int32_t, BatchBuilder> batches;
+  std::size_t bytes = 0;
+  const auto send = [&] {
+    std::map<std::int32_t, std::vector<kafka::ProduceRequest::Partition>> by_leader;
+    for (auto& [partition, batch] : batches)
+      by_leader[leaders_.at(partition)].push_back({partition, kafka::Records(batch.finish(compression))});
+    for (auto& [leader, partitions] : by_leader) {
+      const kafka::ProduceRequest request{{}, -1, Socket::patience_ms, {{topic_, {}, std::move(partitions)}}};
+      for (const auto& topic : ask_kafka<kafka::ProduceResponse>(connection_to(leader), request, 9).responses)
+        for (const auto& each : topic.partition_responses)
+          check_kafka(each.error_code, "topic '" + topic_ + "'", each.error_message);
+    }
+    batches.clear();
+    bytes = 0;
+    ++turn_;
+  };
+  const auto count = static_cast<std::int32_t>(leaders_.size());
+  const Timestamp now{wall_clock_ms()};
+  if (turn_ == 0) turn_ = static_cast<std::size_t>(now.value);
+  for (const Record& record : records) {
+    const std::int32_t partition = record.partition >= 0 ? record.partition
+                                   : record.key          ? partition_for_key(*record.key, count).value
+                                                         : static_cast<std::int32_t>(turn_ % leaders_.size());
+    if (!leaders_.contains(partition)) fail("there is no partition " + std::to_string(partition), exit_code::not_found);
+    std::vector<HeaderView> headers;
+    for (const auto& [name, value] : record.headers) headers.push_back({name, value});
+    BatchBuilder& batch = batches[partition];
+    const std::size_t before = batch.bytes();
+    if (!batch.add(now, record.key, record.value, headers)) fail("a record is too large");
+    if ((bytes += batch.bytes() - before) >= usual_batch_bytes) send();
+  }
+  send();
+}
+
+KafkaClient::Offsets KafkaClient::offsets_at(std::int64_t timestamp_ms) {
+  Offsets offsets = timestamp_ms >= 0 ? offsets_at(latest) : Offsets();
+  for (const auto& [leader, partitions] : partitions_by_leader()) {
+    kafka::ListOffsetsRequest request{-1, read_committed, {{topic_, {}}}};
+    for (const std::int32_t partition : partitions)
+      request.topics[0].partitions.push_back({partition, -1, timestamp_ms});
+    for (const auto& topic : ask_kafka<kafka::ListOffsetsResponse>(connection_to(leader), request, 6).topics)
+      for (const auto& each : topic.partitions) {
+        check_kafka(each.error_code, "topic '" + topic_ + "'");
+        if (each.offset >= 0) offsets[each.partition_index] = each.offset;
+      }
+  }
+  return offsets;
+}
+
+void KafkaClient::fetch(Offsets& next, std::int64_t wait_ms, const TakeRecord& take) {
+  const auto by_leader = partitions_by_leader();
+  for (const auto& [leader, partitions] : by_leader) {
+    kafka::FetchRequest request;
+    request.max_wait_ms = static_cast<std::int32_t>(wait_ms / std::ssize(by_leader));
+    request.min_bytes = 1;
+    request.isolation_level = read_committed;
+    auto& wanted = request.topics.emplace_back(kafka::FetchRequest::Topic{topic_, {}, {}}).partitions;
+    for (const std::int32_t partition : partitions)
+      if (next.contains(partition))
+        wanted.push_back({.partition = partition, .fetch_offset = next[partition], .partition_max_bytes = 1 << 20});
+    if (wanted.empty()) continue;
+    const auto answer = ask_kafka<kafka::FetchResponse>(connection_to(leader), request, 12);
+    check_kafka(answer.error_code, "topic '" + topic_ + "'");
+    for (const auto& topic : answer.responses)
+      for (const auto& each : topic.partitions) {
+        check_kafka(each.error_code, "topic '" + topic_ + "'");
+        if (!walk_fetched(each, topic_, next[each.partition_index], take)) return;
+      }
+  }
+}
+
+}  // namespace braid::cli

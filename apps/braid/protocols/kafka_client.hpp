@@ -1,0 +1,54 @@
+// Braid, Apache-2.0.
+//
+// As much of a Kafka client as the commands need: quotas, one topic, no group, no transaction of its own.
+#pragma once
+
+#include "apps/braid/protocols/record.hpp"
+#include "apps/braid/protocols/socket.hpp"
+#include "model/types.hpp"
+
+namespace braid::cli {
+
+class KafkaClient {
+ public:
+  static constexpr std::int64_t earliest = -2, latest = -1;
+  using Offsets = std::map<std::int32_t, std::int64_t>;  ///< by partition
+
+  explicit KafkaClient(Endpoint endpoint);
+
+  struct Cluster {
+    std::string id;
+    std::map<std::int32_t, HostPort> advertised;  ///< by node
+  };
+  Cluster describe_cluster();
+
+  /// Kafka's "user" and "client-id", each with a name; "*" is the default of its kind.
+  using QuotaOwner = std::map<std::string, std::string>;
+  std::map<QuotaOwner, std::map<std::string, double>> describe_quotas();
+  /// Nothing takes a rate away.
+  void alter_quota(const QuotaOwner& owner, const std::map<std::string, std::optional<double>>& rates);
+
+  /// For all that follows. Returns how many partitions it has.
+  std::int32_t open_topic(const std::string& topic, bool may_create);
+  /// Returns when all are acknowledged. Those without a partition go where their key says.
+  void produce(const Records& records, Compression compression = Compression::none);
+  /// Of the first record from that time on, or the end; or at `earliest` or `latest`.
+  Offsets offsets_at(std::int64_t timestamp_ms);
+  /// What is committed from `next` on, which moves; waits so long for the first.
+  void fetch(Offsets& next, std::int64_t wait_ms, const TakeRecord& take);
+
+ private:
+  std::unique_ptr<Socket> log_in(const Endpoint& endpoint);
+  Socket& connection_to(std::int32_t node);
+  std::map<std::int32_t, std::vector<std::int32_t>> partitions_by_leader() const;
+
+  Endpoint endpoint_;
+  std::unique_ptr<Socket> first_;
+  Cluster cluster_;
+  std::map<std::int32_t, std::unique_ptr<Socket>> others_;
+  std::string topic_;
+  std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
+  std::size_t turn_ = 0;                          ///< of records without a key
+};
+
+}  // namespace braid::cli

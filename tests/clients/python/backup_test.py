@@ -1,0 +1,172 @@
+# Braid, Apache-2.0.
+#
+# `braid backup` of a broker that works, and `braid restore`: both sides are compared, and whatever can be killed is.
+import itertools
+import json
+import os
+import threading
+
+import confluent_kafka
+
+from broker import eventually
+from cluster_case import SECRET, ClusterCase
+from command_case import CommandCase
+
+
+class Backup(CommandCase):
+    def fill(self):
+        self.sh("braid topic create orders -p 3 --config retention.ms=86400000 && braid queue create jobs &&"
+                "braid binding create amq.direct jobs -k new && braid user create ada --no-password &&"
+                "braid acl allow ada read topic:orders && braid settings set kafka.default_partitions 2")
+        self.kcat("-P -t orders -K :", input="".join(f"k{i}:{i}\n" for i in range(1000)))
+        self.commit("billing", "orders", 17)
+        client = self.mqtt(client_id="pump", lasting=True, version=4)
+        client.subscribe("orders/#")
+        client.publish("state", "on", retain=True)
+        client.close()
+        self.sh("braid mqtt pub orders/late a b c && seq 50 | braid amqp publish new -e amq.direct && braid amqp get jobs -n 20")
+        self.sh("braid amqp publish jobs last")  # behind the acknowledgements
+
+    def all_that_it_has(self):
+        """Takes what waits in the queue and in the session."""
+        has = {words: self.sh("braid " + words) for words in ("topic describe orders", "binding list", "user list", "acl list",
+                                                              "mqtt retained -f %t=%v")}
+        has["partitions"] = self.sh("braid settings list | grep -o 'default_partitions *[0-9]*'").split()
+        has["offsets"] = [(each["partition"], each["committed"]) for each in self.json("braid group describe billing")["offsets"]]
+        has["records"] = sorted(self.kcat(r"-C -e -t orders -f '%p %o %T %k %s\n'").splitlines())
+        channel = self.channel()
+        has["jobs"] = list(iter(lambda: channel.basic_get("jobs", auto_ack=True)[2], None))
+        client = self.mqtt(client_id="pump", lasting=True, version=4)
+        has["session"] = [client.next() for _ in range(3)]
+        self.assertEqual((len(has["records"]), len(has["jobs"]), has["offsets"]), (1003, 31, [(0, 17)]))
+        return has
+
+    def restored(self):
+        broker = self.new_broker("node.loops=3")
+        self.sh(f"braid restore copy --set storage.path={broker.directory}/data")
+        broker.start()
+        self.ask(broker)
+
+    def add_megabytes(self, count):
+        self.kcat("-P -t bulk -p 0", input="".join(os.urandom(50_000).hex() + "\n" for _ in range(10 * count)))
+
+    def test_both_sides_are_the_same_and_only_what_is_new_is_fetched(self):
+        self.start("storage.file_bytes=8MiB")
+        self.fill()
+        self.add_megabytes(30)
+        first = self.json("braid backup copy")
+        self.assertGreater(first["new_bytes"], 30e6)
+        self.broker.kill()
+        self.broker.start()
+        self.add_megabytes(2)
+        second = self.json("braid backup copy")
+        self.assertGreater(second["bytes"], first["bytes"] + 2e6)
+        self.assertLess(second["new_bytes"], 8e6)
+        used = {each for file in json.loads((self.here / "copy/manifest.json").read_text())["files"] for each in file["blocks"]}
+        self.assertEqual({path.name for path in self.here.glob("copy/blocks/*/*")}, used)
+        sum_of_bulk = "braid consume bulk -o start:end | sha256sum"
+        original, bulk = self.all_that_it_has(), self.sh(sum_of_bulk)
+        self.broker.kill()
+        self.restored()
+        self.assertEqual((self.all_that_it_has(), self.sh(sum_of_bulk)), (original, bulk))
+        self.sh("braid health && braid produce orders more && braid backup copy")
+
+    def test_it_is_one_moment_of_a_broker_that_works(self):
+        """Each number goes to eight partitions, one after the other, while files roll and the catalog changes."""
+        self.start("storage.file_bytes=1MiB", "topic_defaults.max_message_bytes=100KiB", "storage.checkpoint_interval=1s")
+        self.sh("braid topic create ring -p 8")
+        acknowledged, stop = [0], threading.Event()
+
+        def write():
+            producer = self.kafka(confluent_kafka.Producer, **{"linger.ms": 0})
+            for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+                producer.produce("ring", "x" * 5000, str(number), number % 8)
+                producer.flush()
+                acknowledged[0] = number + 1
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(stop.set)
+        self.begin("bash -c 'for i in $(seq 9999); do braid topic create t$i; done'")
+        source = self.broker
+        for _ in range(3):
+            self.ask(source)
+            begun = acknowledged[0]
+            eventually(lambda: acknowledged[0] > begun + 200)
+            before = acknowledged[0]
+            self.sh("braid backup copy")
+            self.restored()
+            numbers = sorted(map(int, self.sh(r"braid consume ring -o start:end -f '%k\n'").split()))
+            self.assertGreaterEqual(len(numbers), before)
+            self.assertEqual(numbers, list(range(len(numbers))))
+            self.sh("braid health")
+
+    def test_what_is_cut_off_leaves_the_backup_before_and_no_half_of_a_broker(self):
+        self.start()
+        self.fill()
+        self.sh("braid backup copy")
+        original = self.all_that_it_has()
+        self.add_megabytes(40)
+        blocks = lambda: set(self.here.glob("copy/blocks/*/" + "?" * 64))
+        of_first, manifest = blocks(), (self.here / "copy/manifest.json").read_text()
+        # Whenever it is killed, it has not come beyond this.
+        os.mkfifo(self.here / "copy/manifest.json.new")
+        for victim in ("backup", "broker"):
+            known = blocks()
+            self.add_megabytes(1)
+            process = self.begin("braid backup copy")
+            eventually(lambda: blocks() - known)
+            if victim == "broker":
+                self.broker.kill()
+            process.kill()
+            process.wait()
+        self.assertEqual((self.here / "copy/manifest.json").read_text(), manifest)
+
+        broker = self.new_broker()
+        restore = f"braid restore copy --set storage.path={broker.directory}/data"
+        last = [each for file in json.loads(manifest)["files"] for each in file["blocks"]][-1]
+        block = next(path for path in of_first if path.name == last)
+        content = block.read_bytes()
+        block.unlink()
+        os.mkfifo(block)
+        process = self.begin(restore)
+        with open(block, "wb"):  # returns when the restore has come to it
+            process.kill()
+            process.wait()
+        self.assertRaises(RuntimeError, broker.start)
+        self.assertIn("run `braid restore` again", broker.text())
+        block.unlink()
+        block.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
+        self.assertIn("is damaged", self.sh(restore, 1))
+        block.write_bytes(content)
+        self.sh(restore)
+        self.assertIn("is not empty", self.sh(restore, 1))
+        broker.start()
+        self.ask(broker)
+        self.assertEqual(self.all_that_it_has(), original)
+
+    def test_directories_of_others_are_left_alone(self):
+        self.start()
+        self.sh("braid backup copy; mkdir papers; touch papers/mine")
+        self.assertIn("neither empty nor a backup", self.sh("braid backup papers", 1))
+        self.assertIn("in use", self.sh(f"braid restore copy --set storage.path={self.broker.directory}/data", 1))
+        self.sh("braid restore papers", 4)
+        self.start()
+        self.assertIn("another broker", self.sh("braid backup copy", 1))
+
+    def test_a_cluster_comes_back_as_a_node_alone(self):
+        cluster = ClusterCase()
+        cluster.setUp()
+        self.addCleanup(cluster.doCleanups)
+        nodes = cluster.formed(SECRET)
+        self.ask(nodes[0])
+        self.fill()
+        self.sh("braid backup copy")
+        original = self.all_that_it_has()
+        for node in nodes:
+            node.kill()
+        self.restored()
+        self.assertEqual(self.all_that_it_has(), original)
+        self.assertEqual(self.json("braid cluster status")["state"], "alone")
+        self.sh("braid health && braid produce orders more")

@@ -1,0 +1,332 @@
+# Braid, Apache-2.0.
+#
+# The table of commands, walked: every example of `--help` is run as it stands. And what the commands write and read is
+# what other clients read and write.
+import json
+import os
+import pathlib
+import pty
+import re
+import resource
+import signal
+import subprocess
+import tarfile
+import unittest
+
+import confluent_kafka
+import pika
+
+import launch
+from authority import Authority
+from broker import HOST, eventually
+from command_case import BINARY, CommandCase
+from secured import PASSWORD
+from tls_case import OPTIMIZED
+
+DOCS = pathlib.Path(__file__).parents[3] / "docs"
+
+# What the first example of each command prints, or a later one where the number says so.
+PRINTS = {
+    ("serve", 2): "the settings are valid", "produce": "sent 1 message", ("produce", 1): "sent 2 messages",
+    "consume": "21.5\n20\n19\n", ("consume", 1): r"0/\d+ room1 21.5\n0/\d+ room1 20\n$", ("consume", 2): '"value":"19"',
+    "mqtt pub": "sent 1", "mqtt sub": "^sensors/room1/temp 21.5\n$", "mqtt retained": "sensors/room1/temp  21.5",
+    "amqp publish": "sent 1", "amqp peek": "resize 7.*\n.*resize 8.*user=ada", "amqp get": "^jobs first\n$",
+    "bench": "2000 messages", ("bench", 1): "2000 messages", ("bench", 2): "20 messages",
+    "topic list": "^TOPIC.*\n(__.*\n)*sensors +1\n$", "topic create": "with 6 partitions", "topic describe": "LOG START",
+    "topic partitions": r"\n0 +0 +\d", "topic alter": "changed", "topic trim": "nothing was changed", "topic delete": "deleted",
+    "group list": "billing", "group describe": "\nsensors +0 +1 ", "group seek": "sensors +0 +1 +0 ", "group delete": "deleted",
+    "queue list": "jobs +/ +classic +2 ", "queue create": "created", "queue describe": "\nready +2\n",
+    "queue redrive": "would move 1 message: jobs=1", ("queue redrive", 1): "^moved 1 message", "queue purge": "purged",
+    "queue delete": "deleted", "exchange list": "events +/ +topic", "exchange create": "created", "exchange delete": "deleted",
+    "binding list": "events +jobs +queue +jobs.#", "binding create": "bound", "binding delete": "deleted 1 binding",
+    "policy set": "set", "policy list": "max-length: 100000", "policy delete": "deleted", "vhost create": "created",
+    "vhost list": "^/\ntests\n$", "vhost delete": "deleted", "client list": "mqtt +pump-7", "client describe": "reads +sensors/#",
+    "client kick": "kicked", "session list": "pump-7", "session describe": "sensors/# +1", "session delete": "deleted",
+    "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
+    "user delete": "deleted", "user reset": "administrator", "acl allow": "added", "acl deny": "added", "acl test": "^allowed",
+    "acl remove": "removed", "acl list": "role:devices", "acl import": "took",
+    "quota list": r"\nuser=ada +producer_byte_rate=1048576.0\n$", "settings show": "log.level +warn +braid.yaml",
+    "settings diff": r"^SETTING.*\n(.*(BRAID_|braid.yaml).*\n)+$", "settings explain": "default +64MiB",
+    "settings list": "topic_defaults.retention", "settings set": "= 3d", "settings reset": "= 7d", "health": "^ok",
+    "health accept": "accepted 0", "doctor": "advertised address +ok", ("doctor", 1): "disk space",
+    "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
+    "log set": r"\* +warn\nkafka +debug", "debug bundle": "clients' addresses\n$", "backup": "backed up", "restore": "restored",
+    "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
+    "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
+    "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
+}
+# These need other nodes, which the tests of the cluster have. Here they get as far as being refused.
+REFUSED = {"cluster recover": (1, "is in no cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
+           "node remove": (4, "no node 3")}
+
+
+class Table(CommandCase):
+    def commands(self):
+        return self.json("braid reference")
+
+    def prepare_the_world_of_the_examples(self):
+        self.held = launch.Ports()
+        self.held_for_nodes = launch.Ports()
+        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}")
+        for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), self.held.numbers):
+            self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
+        (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
+        (self.here / "ada.txt").write_text("a long password\n")
+        (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
+        self.sh("touch mosquitto.passwd; mosquitto_passwd -b mosquitto.passwd bob secret; braid topic create sensors")
+        self.commit("billing", "sensors", 1)
+        self.mqtt(client_id="pump-7", lasting=True, version=4).subscribe("sensors/#")
+        channel = self.channel()
+        channel.queue_declare("dead", durable=True)
+        channel.queue_declare("jobs", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+        channel.exchange_declare("events", "topic", durable=True)
+        channel.queue_bind("jobs", "events", "jobs.#")
+        channel.basic_publish("", "jobs", b"fails")
+        channel.basic_reject(channel.basic_get("jobs")[0].delivery_tag, requeue=False)
+        channel.connection.close()
+
+    def run_until_stopped(self, example):
+        process = self.begin(example)
+        if example.startswith("braid tail"):
+            process.says("waiting for messages")
+            self.sh("braid amqp publish jobs first" if "--queue" in example else "braid mqtt pub sensors/new first")
+            process.says(" first  ")
+        else:
+            process.says("; ready")
+            process.send_signal(signal.SIGTERM)
+            self.ends_well(process)
+
+    def test_every_example_works(self):
+        self.prepare_the_world_of_the_examples()
+        expected = {key if isinstance(key, tuple) else (key, 0): pattern for key, pattern in PRINTS.items()}
+        for command in self.commands():
+            name = command["name"]
+            self.assertTrue(command["examples"], name)
+            for number, example in enumerate(command["examples"]):
+                with self.subTest(example):
+                    self.assertIn(f"braid {name}", example)
+                    if name in ("serve", "dev", "tail") and "--check" not in example:
+                        self.run_until_stopped(example)
+                        continue
+                    code, pattern = REFUSED.get(name, (0, expected.pop((name, number), "")))
+                    self.assertRegex(self.sh(example, code), pattern or ".*")
+        self.assertEqual(expected, {})
+        for page in ("commands.md", "settings.md", "metrics.md"):
+            self.assertEqual((self.here / page).read_text(), (DOCS / page).read_text(), f"docs/{page} is not current")
+
+    def test_help_and_man_pages_have_every_command_and_option(self):
+        self.sh("braid man man1")
+        warned = self.tries("cat man1/*.1 | groff -man -ww -Tascii -P-cbou -rLL=200n")
+        self.assertEqual((warned.returncode, warned.stderr), (0, ""))
+        overview = self.sh("braid --help")
+        for command in self.commands():
+            said = subprocess.run([BINARY, *command["name"].split(), "--help"], capture_output=True, text=True, check=True).stdout
+            self.assertIn(f"\n  {command['name'].split()[0]} ", overview)
+            self.assertEqual(len(set(command["options"])), len(command["options"]), command["name"])
+            for part in command["examples"] + ["--" + option for option in command["options"]]:
+                self.assertIn(part, said)
+                self.assertIn(part, warned.stdout)
+
+    @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
+    def test_help_takes_less_than_20_ms(self):
+        def cpu_s():
+            usage = os.wait4(subprocess.Popen([BINARY, "--help"], stdout=subprocess.DEVNULL).pid, 0)[2]
+            return usage.ru_utime + usage.ru_stime
+
+        self.assertLess(min(cpu_s() for _ in range(10)), 0.020)
+
+    def test_shells_complete_commands_options_and_names(self):
+        self.start()
+        self.sh("braid topic create sensors; braid topic create orders")
+        in_bash = ("source <(braid completion bash); COMP_WORDS=({}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); _braid;"
+                   'printf "%s\\n" "${{COMPREPLY[@]}}"')
+        in_fish = "fish -c 'braid completion fish | source; complete -C \"{}\"'"
+        # Without a terminal: what the script hands to zsh's own functions.
+        in_zsh = ("zsh -fc 'compdef() {{ }}; compadd() {{ print -l -- ${{(P)2}} }}; source <(braid completion zsh);"
+                  "words=({}); CURRENT=$#words; _braid'")
+        for typed, offered in {"braid to": ["topic"], "braid topic de": ["delete", "describe"], "braid consume se": ["sensors"],
+                               "braid topic list --no": ["--no-headers"], "braid topic list -o y": ["yaml"],
+                               "braid group seek g --topic o": ["orders"], "braid settings explain log.f": ["log.format"]}.items():
+            for shell in (in_bash, in_fish, in_zsh):
+                with self.subTest(typed, shell=shell):
+                    eventually(lambda: self.sh(shell.format(typed)).split() == offered, lambda: self.sh(shell.format(typed)), 5)
+        self.broker.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.broker.process.send_signal, signal.SIGCONT)
+        self.assertEqual(self.sh("timeout 4 braid complete -- consume se"), "")
+
+    def test_forms_aliases_contexts_and_mistakes(self):
+        self.start()
+        self.sh("braid topic create a -p2; braid topic create b --partitions=3")
+        self.assertRegex(self.sh("braid topic ls --no-headers --search b"), "^b +3\n$")
+        self.assertIn("did you mean 'topic'", self.sh("braid topci list", 2))
+        self.assertIn("did you mean '--partitions'", self.sh("braid topic create c --partitons 1", 2))
+        self.sh(f"braid context add here --broker {self.env.pop('BRAID_BROKER')}; braid context add gone --broker {HOST}:1")
+        self.sh("braid context use gone; braid topic list", 3)
+        self.assertEqual(self.sh("braid topic rm b --context here -o name"), "b\n")
+        self.sh("braid context use here; braid context use nowhere", 4)
+        for answer, code in (("n", 1), ("y", 0)):
+            ours, theirs = pty.openpty()
+            os.write(ours, answer.encode() + b"\n")
+            asked = subprocess.run([BINARY, "topic", "delete", "a"], env=self.env, stdin=theirs, stdout=theirs, stderr=theirs)
+            self.assertIn(b"Delete the topic a", os.read(ours, 1000))
+            self.assertEqual((asked.returncode, "a" in self.sh("braid topic list -o name").split()), (code, code == 1))
+
+
+class Messages(CommandCase):
+    def test_kafka_beside_kcat(self):
+        self.start()
+        self.sh("braid topic create ours -p 5; braid topic create theirs -p 5")
+        lines = "".join(f"key{i}:{'value' * i}\n" for i in range(1, 2000))
+        self.sh("braid produce ours --separator : -z zstd -H a=1 -H a=2", input=lines)
+        self.kcat("-P -t theirs -K : -z lz4 -H a=1 -H a=2 -X partitioner=murmur2", input=lines)
+        form = r"-f '%p %o %k %K %s %S %h\n'"
+        theirs = sorted(self.sh(f"braid consume theirs -o start:end {form}").splitlines())
+        self.assertEqual(len(theirs), 1999)
+        self.assertEqual(sorted(self.kcat(f"-C -e -t ours {form}").splitlines()), theirs)
+
+    def test_positions_and_filters(self):
+        self.start()
+        producer = self.kafka(confluent_kafka.Producer)
+        for i in range(6):
+            producer.produce("t", json.dumps({"n": {"i": i}}), f"k{i % 2}", timestamp=1_700_000_000_000 + 1000 * i, headers={"h": str(i)})
+        producer.flush()
+        for words, offsets in {"-o 2:4": "23", "-o -2:end": "45", "-o +1:-3": "12", "-o @1700000003000:end": "345", "-o @-1h:end": "",
+                               "-o 99:end": "", "-n 2": "01", "-o end --for 100ms": "", "-o :end --filter key=k1": "135",
+                               "-o :end --filter key!=k1 --filter header.h~4": "4", "-o :end --filter .n.i=5": "5"}.items():
+            self.assertEqual(self.sh(f"braid consume t -f %o {words}"), offsets, words)
+        for wrong in ("-o soon", "--filter colour=red", "-f %z", "-o @-1"):
+            self.sh(f"braid consume t {wrong}", 2)
+        self.sh("braid consume nothing", 4)
+        self.sh(r"printf '\xff\n\0' | braid produce t --file -")
+        self.assertEqual(self.json("braid consume t -o -1:end")["value_base64"], "/woA")
+
+    def test_what_is_aborted_is_left_out(self):
+        self.start()
+        producer = self.kafka(confluent_kafka.Producer, **{"transactional.id": "x"})
+        producer.init_transactions()
+        for value in ("a", "aborted", "b", "aborted"):
+            producer.begin_transaction()
+            producer.produce("t", value)
+            producer.flush()
+            producer.abort_transaction() if value == "aborted" else producer.commit_transaction()
+        self.sh("braid produce t c")
+        eventually(lambda: "c" in self.sh("braid consume t -o start:end"))
+        self.assertEqual(self.sh("braid consume t -o start:end"), "a\nb\nc\n")
+
+    def test_mqtt_beside_paho(self):
+        self.start()
+        paho = self.mqtt()
+        paho.subscribe("out")
+        for qos in "012":
+            self.sh(f"seq 1500 | braid mqtt pub out -q {qos}")
+            self.assertEqual([paho.next()[1] for _ in range(1500)], [str(i + 1) for i in range(1500)])
+        paho.publish("in/0", "kept", retain=True)
+        reader = self.begin("braid mqtt sub 'in/#' other -q 2 -n 3")
+        reader.says("kept")
+        paho.publish("in/1", "once", qos=2)
+        paho.publish("other", "more")
+        self.ends_well(reader)
+        self.assertEqual(reader.said(), "in/0 kept\nin/1 once\nother more\n")
+        self.assertIn("is refused", self.sh("braid mqtt sub 'a/#/b'", 1))
+
+    def test_amqp_beside_pika(self):
+        self.start()
+        channel = self.channel()
+        channel.queue_declare("q", durable=True)
+        large = "x" * 300_000
+        self.sh("braid amqp publish q -H a=b", input=f"small\n{large}")
+        for body in ("small", large):
+            _, properties, got = channel.basic_get("q", auto_ack=True)
+            self.assertEqual((got.decode(), properties.headers, properties.delivery_mode), (body, {"a": "b"}, 2))
+            channel.basic_publish("", "q", body, pika.BasicProperties(headers={"n": 7}))
+        self.sh("braid amqp get q > /dev/full", 1)  # and so it stays
+        self.assertEqual(self.sh(r"braid amqp get q -n 5 -f '%V %h\n'"), "5 n=7\n300000 n=7\n")
+        self.sh("braid amqp get q", 4)
+        self.assertIn("no queue gets", self.sh("braid amqp publish nowhere x", 4))
+
+    def test_all_protocols_over_tls_with_a_log_in(self):
+        self.start("security.authentication=required", f"security.admin_password={PASSWORD}", tls=True)
+        self.env.update(BRAID_BROKER=f"https://localhost:{self.broker.tls_ports['http']}", BRAID_USER="admin", BRAID_PASSWORD=PASSWORD)
+        trust = f"--ca {self.broker.authority.certificate}"
+        for protocol, words in {"mqtt": "mqtt pub a 1", "kafka": "produce a 1", "amqp": "amqp get none"}.items():
+            self.assertEqual(self.json(f"braid bench {protocol} -n 3000 {trust}")["messages"], 3000)
+            address = f"--address tls://localhost:{self.broker.tls_ports[protocol]}"
+            self.assertRegex(self.sh(f"BRAID_PASSWORD=wrong braid {words} {address} {trust}", 1), "(?i)refused|authentication")
+            self.assertIn("certificate", self.sh(f"braid {words} {address}", 1))
+
+
+class Diagnosis(CommandCase):
+    def findings(self, line, code):
+        done = self.tries(line + " -o json")
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return {(each["check"], each["verdict"]): each["finding"] for each in json.loads(done.stdout)}
+
+    def test_the_doctor_finds_what_is_wrong_with_a_machine(self):
+        old = Authority(self.here, "tests").issue("localhost", days=-1)
+        found = self.findings(f"ulimit -n 200; braid doctor --set limits.memory_budget_bytes=1TiB --set limits.disk_free_bytes=1024TiB"
+                              f" --set tls.certificate={old.certificate} --set tls.key={old.key}", 3)
+        for check in ("open files", "memory", "disk space", "certificate"):
+            self.assertIn((check, "problem"), found)
+        self.assertIn(("disk", "problem"), self.findings("braid doctor --set storage.path=/proc/braid", 3))
+        self.assertIn("is in memory", self.findings("braid doctor --set storage.path=/dev/shm/braid --set limits.disk_free_bytes=off", 0)["disk", "warning"])
+        self.sh(f"braid doctor --broker {HOST}:1", 3)
+
+    def test_and_with_a_broker_that_runs(self):
+        soon = Authority(self.here, "tests").issue("localhost", days=3)
+        other = self.new_broker()
+        other.start()
+        self.start(f"kafka.advertised={HOST}:{other.ports['kafka']}", f"tls.certificate={soon.certificate}", f"tls.key={soon.key}", tls=True)
+        resource.prlimit(self.broker.process.pid, resource.RLIMIT_NOFILE, (2000, 2000))
+        found = self.findings("braid doctor", 3)
+        self.assertIn("another cluster", found["advertised address", "problem"])
+        self.assertRegex(found["certificate", "warning"], "runs out in [23] days")
+        self.assertIn("of 2000", found["open files", "warning"])
+        self.assertIn(("clock here", "ok"), found)
+        other.stop()
+        self.assertIn("no broker answers", self.findings("braid doctor", 3)["advertised address", "problem"])
+
+    def test_a_bundle_has_no_secret_and_no_message(self):
+        self.start("security.authentication=required", "security.admin_password=hush-1", "cluster.secret=hush-2 is long enough",
+                   f"traces.endpoint=http://{HOST}:1/v1/traces?key=hush-3", "traces.authorization=Bearer hush-4",
+                   f"security.http.url=http://{HOST}:1/hush-5", "log.level=trace", tls=True)
+        self.env.update(BRAID_USER="admin", BRAID_PASSWORD="hush-1")
+        self.sh("echo hush-6 | braid user create ada --password-file - && braid produce orders hush-7 && braid mqtt pub a hush-8 -r")
+        token = self.sh("braid user token ada").strip()
+        self.assertEqual(self.json("braid debug bundle")["refused"], [])
+        with tarfile.open(self.here / "braid-bundle.tar.gz") as bundle:
+            parts = {each.name.split("/")[1]: bundle.extractfile(each).read().decode() for each in bundle}
+        for name, text in parts.items():
+            self.assertNotRegex(text, f"hush|PRIVATE KEY|{re.escape(token)}", name)
+        for name, text in {"log.txt": "; ready", "topics.json": "orders", "settings.json": "log.level", "metrics.txt": "braid_",
+                           "doctor.json": "open files", "overview.json": "version"}.items():
+            self.assertIn(text, parts[name])
+        self.sh("BRAID_USER=ada BRAID_PASSWORD=hush-6 braid debug bundle", 1)
+
+    def test_a_trace_says_who_would_get_a_message_and_why_not(self):
+        self.start("routes=[{filter: plant/#, topic: sensors}]")
+        self.sh("braid topic create sensors && braid produce sensors 1 2 3 && braid queue create hot && braid queue create cold &&"
+                "braid binding create amq.topic hot -k '*.hot' && braid binding create amq.direct cold -k cold")
+        self.commit("billing", "sensors", 1)
+        here, away = self.mqtt(client_id="here"), self.mqtt(client_id="away", lasting=True, version=4)
+        here.subscribe("+/hot")
+        here.subscribe("$share/workers/plant/#")
+        away.subscribe("plant/#")
+        away.close()
+
+        def trace(words):
+            return {(each["kind"], each["name"], each["gets"]): each["why"] for each in self.json(f"braid trace message {words}")["steps"]}
+
+        eventually(lambda: "is away" in trace("plant/hot")["subscription", "away", True])
+        receivers = {("topic", "sensors", True), ("group", "billing", True), ("subscription", "here", True), ("subscription", "away", True),
+                     ("shared_subscription", "$share/workers/plant/#", True), ("queue", "hot", True)}
+        self.assertEqual(set(trace("plant/hot")), receivers)
+        self.assertEqual(set(trace("plant.hot -e amq.topic")), receivers | {("name", "plant/hot", True)})
+        self.assertIn("2 behind", trace("plant/hot")["group", "billing", True])
+        nobody = trace("other/cold")
+        self.assertEqual(set(nobody), {("topic", "other", False), ("subscription", "", False), ("exchange", "amq.topic", False)})
+        self.assertIn("('*.hot')", nobody["exchange", "amq.topic", False])
+        self.assertIn("('cold')", trace("warm -e amq.direct")["exchange", "amq.direct", False])
+        self.assertEqual(list(trace("cold -e ''")), [("queue", "cold", True)])
+        self.assertEqual(list(trace("a -e none")), [("exchange", "none", False)])
+        self.sh("braid trace message 'a/#'", 1)
+        self.assertEqual(self.json("braid queue describe hot")["messages"], 0)
