@@ -1,0 +1,67 @@
+// Braid, Apache-2.0.
+//
+// The messages of one source: how to read it, the rows, and the one that is chosen.
+import { link } from '../lib/address.js';
+import { fill, h, settled } from '../lib/dom.js';
+import { action, note, searchField, select } from '../lib/parts.js';
+import { POSITIONS } from '../lib/position.js';
+import { feed } from './feed.js';
+import { describeMessage } from './message.js';
+import { redrive } from './redrive.js';
+import { filterOf } from './sources.js';
+
+export function browser(source) {
+  const rows = h('div.fed');
+  const chosen = h('aside.message', { 'aria-label': 'The chosen message', tabindex: 0 });
+  const filter = searchField('Filter', settled(read), 'Filter: text, key:a/+/c, header:unit=C');
+  const ways = select(
+    'Which messages',
+    Object.fromEntries(Object.entries(source.ways).map(([name, { title }]) => [name, title])),
+    read,
+  );
+  const position = h('input', { 'aria-label': 'Position', title: POSITIONS, value: '1h ago', oninput: settled(read) });
+
+  /** A tail shows a change by itself. */
+  const afterChange = () => source.ways[ways.value].tail || read();
+  const publish = (like) => source.publish(like).then(afterChange);
+  const sendBack = (message) => redrive(source.queue, message).then(afterChange);
+
+  function choose(message) {
+    fill(
+      chosen,
+      describeMessage(message),
+      h(
+        'div.actions',
+        message.death && message.id != null && action('Redrive', () => sendBack(message), 'primary'),
+        // What was cut short would be published so.
+        !message.truncated && action('Publish again', () => publish(message)),
+      ),
+    );
+  }
+
+  function read() {
+    const way = source.ways[ways.value];
+    position.hidden = !way.needsPosition;
+    fill(rows, feed(way, filterOf(filter.value), position.value, choose));
+    fill(chosen, note('Choose a message to see all of it.'));
+  }
+
+  read();
+  return [
+    h(
+      'section.messages',
+      h(
+        'header',
+        h('h2', source.title, ' ', h('small', source.details ? link(source.kind, ...source.details) : source.kind)),
+        h(
+          'div.actions',
+          source.queue && action('Redrive all', () => sendBack()),
+          action('Publish', () => publish(), 'primary'),
+        ),
+      ),
+      h('div.tools', filter, ways, position),
+      rows,
+    ),
+    chosen,
+  ];
+}

@@ -1,0 +1,45 @@
+// Braid, Apache-2.0.
+//
+// Dead letters go back to the queues where they died: one, or all.
+import { path, post } from '../lib/api.js';
+import { ask, field } from '../lib/dialog.js';
+import { note, table } from '../lib/parts.js';
+import { count, number } from '../lib/words.js';
+
+const skippedText = (skipped) => `${count(skipped, 'message')} left: no dead letter, or its queue is gone or full.`;
+
+export function redrive({ vhost, name }, message) {
+  const request = async ({ to }, dry_run) =>
+    post(path`api/v1/queues/${vhost}/${name}/redrive`, { ids: message && [message.id], to: to || undefined, dry_run });
+  return ask({
+    title: message ? 'Redrive this message' : `Redrive all of ${name}`,
+    fields: field('To the queue', 'to', { placeholder: 'where each one died' }),
+    async preview(values) {
+      const { to, skipped, more } = await request(values, true);
+      return [
+        table(
+          [
+            ['Back to', ([queue]) => queue],
+            ['Messages', ([, moved]) => number(moved), 'figure'],
+          ],
+          Object.entries(to),
+          'Nothing would be moved.',
+        ),
+        skipped > 0 && note(skippedText(skipped)),
+        more && note('There are more than were counted.'),
+      ];
+    },
+    verb: 'Redrive',
+    // One round only: what fails again comes back here, and a loop would never end.
+    async run(values) {
+      const { moved, skipped, more } = await request(values, false);
+      return [
+        `Moved ${count(moved, 'message')}.`,
+        skipped > 0 && skippedText(skipped),
+        more && 'Time was up: redrive again for the rest.',
+      ]
+        .filter(Boolean)
+        .join(' ');
+    },
+  });
+}

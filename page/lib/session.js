@@ -1,0 +1,29 @@
+// Braid, Apache-2.0.
+//
+// Who is looking. The broker decides what they may; the page only leaves out what is sure to be refused.
+import { call, get, remove } from './api.js';
+
+export const session = {};
+
+export async function findSession() {
+  // A refusal takes an old cookie away, and this broker may need none.
+  const ask = () => get('api/v1/session');
+  const { user, roles, login_needed, may } = await ask().catch(ask);
+  Object.assign(session, {
+    user,
+    needsLogin: login_needed,
+    isAnonymous: user === 'ANONYMOUS',
+    administers: may.administer,
+    seesCluster: may.describe_cluster,
+    // Rules may let anybody else change some topics or queues.
+    isReader: !may.administer && roles.includes('monitoring'),
+  });
+}
+
+/** The password goes out once; what stays is a cookie that no script can read. */
+export function logIn(user, password) {
+  const bytes = new TextEncoder().encode(`${user}:${password}`);
+  return call('POST', 'api/v1/session', { headers: { Authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` } });
+}
+
+export const logOut = () => remove('api/v1/session');

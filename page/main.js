@@ -1,0 +1,129 @@
+// Braid, Apache-2.0.
+//
+// The frame: who is looking, the sections, and which of them the address names.
+import { addressOf, currentAddress } from './lib/address.js';
+import { notices } from './lib/dialog.js';
+import { fill, h } from './lib/dom.js';
+import { live, problem } from './lib/live.js';
+import { button, heading, state } from './lib/parts.js';
+import { forgetPulse, pulse } from './lib/pulse.js';
+import { findSession, logOut, session } from './lib/session.js';
+import { access } from './views/access.js';
+import { clients } from './views/clients.js';
+import { cluster } from './views/cluster.js';
+import { data } from './views/data.js';
+import { diagnosis } from './views/diagnosis.js';
+import { exchanges } from './views/exchanges.js';
+import { groups } from './views/groups.js';
+import { login } from './views/login.js';
+import { overview } from './views/overview.js';
+import { queues } from './views/queues.js';
+import { openSearch } from './views/search.js';
+import { topics } from './views/topics.js';
+
+// A view is a function from the values of the address to what is shown.
+const SECTIONS = [
+  { name: 'overview', title: 'Overview', view: overview, isOfCluster: true },
+  { name: 'data', title: 'Data', view: data },
+  { name: 'topics', title: 'Topics', view: topics },
+  { name: 'groups', title: 'Groups', view: groups },
+  { name: 'queues', title: 'Queues', view: queues },
+  { name: 'exchanges', title: 'Exchanges', view: exchanges },
+  { name: 'clients', title: 'Clients', view: clients, isOfCluster: true },
+  { name: 'cluster', title: 'Cluster', view: cluster, isOfCluster: true },
+  { name: 'access', title: 'Access', view: access, isOfCluster: true },
+  { name: 'diagnosis', title: 'Diagnosis', view: diagnosis, isOfCluster: true },
+];
+const NOWHERE = { title: 'Not found', view: () => heading('Not found', 'This address leads nowhere.') };
+
+const menu = h('nav.menu', { 'aria-label': 'Sections' });
+const main = h('main', { tabindex: -1 });
+
+function showAddress() {
+  if (!main.isConnected) return;
+  const { section, values } = currentAddress();
+  const offered = SECTIONS.filter(({ isOfCluster }) => session.seesCluster || !isOfCluster);
+  const current = section ? (SECTIONS.find(({ name }) => name === section) ?? NOWHERE) : offered[0];
+  document.title = `${values.name ?? current.title} · Braid`;
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  fill(
+    menu,
+    offered.map(({ name, title }) =>
+      h('a', { href: addressOf(name), 'aria-current': name === current.name && 'page' }, title),
+    ),
+  );
+
+  // A view with `follow` stays, and is told the new values.
+  const follower = main.dataset.section === section && main.firstChild?.follow;
+  if (follower) return follower(values);
+  main.dataset.section = section;
+  fill(main, current.view(values));
+  main.focus({ preventScroll: true });
+  scrollTo(0, 0);
+}
+
+const health = () =>
+  live(
+    () =>
+      pulse().then(
+        ({ healthy }) => (healthy ? state('All is well', 'good') : state('Needs you', 'bad')),
+        () => state('No answer', 'warn'),
+      ),
+    (word) => h('a', { href: addressOf('overview') }, word),
+  );
+
+function showFrame() {
+  forgetPulse();
+  fill(main);
+  fill(
+    document.body,
+    button('Skip to the content', () => main.focus(), 'skip'),
+    h(
+      'header.top',
+      h('a.brand', { href: '#/' }, h('img', { src: 'page/icon.svg', alt: '' }), h('span', 'Braid')),
+      h(
+        'button.find',
+        { onclick: openSearch },
+        h('span', 'Find', h('span.minor', ' a topic, queue, group or client')),
+        h('kbd.minor', '/'),
+      ),
+      session.seesCluster && health(),
+      session.needsLogin &&
+        h(
+          'div.actions',
+          h('span.minor', session.user, session.isReader && ', reading only'),
+          session.isAnonymous ? button('Log in', showLogin) : button('Log out', () => logOut().then(start, start)),
+        ),
+    ),
+    menu,
+    main,
+    notices,
+  );
+  showAddress();
+}
+
+function showLogin() {
+  document.title = 'Log in · Braid';
+  fill(document.body, login(start));
+  document.querySelector('input').focus();
+}
+
+async function start() {
+  try {
+    await findSession();
+    showFrame();
+  } catch (error) {
+    if (error.status === 401) return showLogin();
+    fill(document.body, h('main.alone', h('h1', 'Braid'), problem(error), button('Try again', start)));
+  }
+}
+
+addEventListener('hashchange', showAddress);
+// To who has not logged in, 401 is just how a rule says no.
+addEventListener('loggedout', () => main.isConnected && !(session.isAnonymous && session.needsLogin) && showLogin());
+addEventListener('keydown', (event) => {
+  if (event.key !== '/' || !main.isConnected || event.target.closest('input, textarea, select, dialog')) return;
+  event.preventDefault();
+  openSearch();
+});
+start();

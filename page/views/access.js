@@ -1,0 +1,156 @@
+// Braid, Apache-2.0.
+//
+// Users, rules, and what they come to.
+import { change, get, path, post, remove } from '../lib/api.js';
+import { ask, askToDestroy, choicesOf, field, form } from '../lib/dialog.js';
+import { fill, h } from '../lib/dom.js';
+import { list, pagedHere } from '../lib/list.js';
+import { adminAction, code, heading, note, panel, state, tabs } from '../lib/parts.js';
+import { session } from '../lib/session.js';
+import { sentence } from '../lib/words.js';
+
+const VERBS = choicesOf(
+  'read',
+  'write',
+  'create',
+  'delete',
+  'alter',
+  'describe',
+  'describe_configs',
+  'alter_configs',
+  'configure',
+  'all',
+);
+const RESOURCES = 'topic:orders*, group:billing, mqtt:sensors/#, queue:jobs, exchange:events, cluster';
+
+/** Without a `user`: a new one. */
+const editUser = (user) =>
+  ask({
+    title: user ? `Change ${user.name}` : 'New user',
+    fields: [
+      !user && field('Name', 'name', { required: true }),
+      field('Password', 'password', {
+        type: 'password',
+        autocomplete: 'new-password',
+        help: user && 'Empty: it stays as it is.',
+      }),
+      field('Roles', 'roles', {
+        value: user?.roles.join(', '),
+        help: 'administrator may do all, monitoring may look; others are for rules to name.',
+      }),
+      field('Tenant', 'tenant', { value: user?.tenant }),
+    ],
+    verb: user ? 'Change' : 'Create',
+    async run({ name = user.name, password, roles, tenant }) {
+      const said = {
+        password: password || undefined,
+        roles: roles
+          .split(',')
+          .map((role) => role.trim())
+          .filter(Boolean),
+        tenant,
+      };
+      await (user ? change(path`api/v1/users/${name}`, said) : post('api/v1/users', { name, ...said }));
+      return `${user ? 'Changed' : 'Created'} ${name}.`;
+    },
+  });
+
+const deleteUser = ({ name }) =>
+  askToDestroy('Delete', name, 'The rules that name this user go too.', async () => {
+    await remove(path`api/v1/users/${name}`);
+    return `Deleted ${name}.`;
+  });
+
+const addRule = () =>
+  ask({
+    title: 'New rule',
+    fields: [
+      field('Effect', 'effect', { choices: choicesOf('allow', 'deny') }),
+      field('Who', 'subject', { required: true, help: 'user:ada, role:devices, or * for everybody' }),
+      field('Verb', 'verb', { choices: VERBS }),
+      field('Resource', 'resource', { required: true, help: RESOURCES }),
+    ],
+    verb: 'Add',
+    run: (rule) => post('api/v1/rules', { add: [rule] }).then(() => 'Added the rule.'),
+  });
+
+const removeRule = (rule) =>
+  askToDestroy('Remove', 'this rule', code(Object.values(rule).join(' ')), () =>
+    post('api/v1/rules', { remove: [rule] }).then(() => 'Removed the rule.'),
+  );
+
+const users = () =>
+  list({
+    things: 'users',
+    load: pagedHere('users', () => get('api/v1/users')),
+    shape: [
+      ['Name', ({ name }) => name],
+      ['Roles', ({ roles }) => roles.join(', ') || null, 'minor'],
+      ['Tenant', ({ tenant }) => tenant || null, 'narrow minor'],
+      [
+        'Logs in by',
+        ({ password, token }) =>
+          [password !== 'none' && 'password', token && 'token'].filter(Boolean).join(', ') || null,
+        'minor',
+      ],
+      session.administers && ['Change', (user) => adminAction('Change', () => editUser(user), 'quiet'), 'buttons'],
+      session.administers && ['Delete', (user) => adminAction('Delete', () => deleteUser(user), 'quiet'), 'buttons'],
+    ],
+    whenEmpty: 'There are no users.',
+  });
+
+const limitsOf = ({ vhost, exchange, from }) =>
+  [vhost && `in ${vhost}`, exchange && `at ${exchange}`, from && `from ${from}`].filter(Boolean).join(' ');
+
+const rules = () =>
+  list({
+    things: 'rules',
+    load: pagedHere('rules', () => get('api/v1/rules')),
+    shape: [
+      ['Who', ({ subject }) => subject],
+      ['May', ({ effect, verb }) => (effect === 'allow' ? state(verb, 'good') : state(`not ${verb}`, 'bad'))],
+      ['Resource', ({ resource }) => code(resource)],
+      ['Only', (rule) => limitsOf(rule) || null, 'minor'],
+      session.administers && ['Remove', (rule) => adminAction('Remove', () => removeRule(rule), 'quiet'), 'buttons'],
+    ],
+    whenEmpty: 'There are no rules. What no rule allows is denied to all but administrators.',
+  });
+
+function question() {
+  const answer = h('div', { role: 'status' });
+  async function decide(asked) {
+    fill(answer);
+    const { allowed, why } = await post('api/v1/rules/test', asked);
+    fill(answer, h('p', allowed ? state('Allowed.', 'good') : state('Denied.', 'bad'), ' ', sentence(why)));
+  }
+  return panel(
+    'May they?',
+    null,
+    form(
+      decide,
+      h(
+        'div.row',
+        field('User', 'user', { required: true }),
+        field('Verb', 'verb', { choices: VERBS }),
+        field('Resource', 'resource', { required: true, placeholder: 'topic:orders' }),
+        h('button', 'Ask'),
+      ),
+      answer,
+    ),
+  );
+}
+
+export const access = ({ view }) => [
+  heading(
+    'Access',
+    'One set of users and rules for all protocols.',
+    view === 'rules'
+      ? adminAction('New rule', addRule, 'primary')
+      : adminAction('New user', () => editUser(), 'primary'),
+  ),
+  !session.needsLogin &&
+    note('This broker asks nobody to log in, so no rule holds yet. The setting security.authentication decides that.'),
+  tabs('access', { '': 'Users', rules: 'Rules' }, view),
+  view === 'rules' ? rules() : users(),
+  question(),
+];

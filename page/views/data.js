@@ -1,0 +1,26 @@
+// Braid, Apache-2.0.
+//
+// The browser of data: a tree of all that holds messages, the messages of what is chosen there, and one of them in full.
+import { browser } from '../data/browser.js';
+import { sourceAt } from '../data/sources.js';
+import { tree } from '../data/tree.js';
+import { fill, h } from '../lib/dom.js';
+import { heading } from '../lib/parts.js';
+
+export function data(values) {
+  const places = tree();
+  const messages = h('div.browser');
+  const view = h(
+    'div.stack',
+    heading('Data', 'Every message, whatever protocol it came by.'),
+    h('div.panel.data', places, messages),
+  );
+  // The tree stays as it is when something else is chosen in it.
+  view.follow = (chosen) => {
+    const source = sourceAt(chosen);
+    places.mark(source.address);
+    fill(messages, browser(source));
+  };
+  view.follow(values);
+  return view;
+}

@@ -1,0 +1,123 @@
+// Braid, Apache-2.0.
+//
+// For when something is odd: where a message would go, who does not keep up, what is logged, and how it is all set.
+import { change, get } from '../lib/api.js';
+import { ask, choicesOf, field, form } from '../lib/dialog.js';
+import { fill, h } from '../lib/dom.js';
+import { list, pagedHere } from '../lib/list.js';
+import { live } from '../lib/live.js';
+import { adminAction, code, columns, facts, heading, panel, protocol, state, table, tabs } from '../lib/parts.js';
+import { session } from '../lib/session.js';
+import { bytes, number, sentence } from '../lib/words.js';
+import { clientLink } from './clients.js';
+
+function trace() {
+  const way = h('div', { role: 'status' });
+  async function follow({ name, exchange, vhost }) {
+    fill(way);
+    const { steps } = await get('api/v1/trace', exchange ? { exchange, routing_key: name, vhost } : { name });
+    fill(
+      way,
+      table(
+        [
+          ['Who', (step) => [step.name, h('small', ` ${step.kind.replaceAll('_', ' ')}`)]],
+          ['Gets it', ({ gets }) => (gets ? state('yes', 'good') : state('no')), 'figure'],
+          ['Why', ({ why }) => sentence(why), 'prose'],
+        ],
+        steps,
+        'Nobody would get it.',
+      ),
+    );
+  }
+  return panel(
+    'Where would a message go?',
+    'nothing is sent',
+    form(
+      follow,
+      h(
+        'div.row',
+        field('MQTT name or routing key', 'name', { required: true, placeholder: 'sensors/kitchen/temperature' }),
+        field('Exchange', 'exchange', { placeholder: 'none: by MQTT' }),
+        field('Virtual host', 'vhost', { placeholder: '/' }),
+        h('button', 'Trace'),
+      ),
+      way,
+    ),
+  );
+}
+
+const slowClients = ({ clients }) =>
+  table(
+    [
+      ['Client', clientLink],
+      ['Protocol', (client) => protocol(client.protocol), 'narrow minor'],
+      ['Unsent', ({ unsent_bytes }) => bytes(unsent_bytes), 'figure'],
+      ['Waiting', ({ waiting }) => number(waiting), 'figure minor'],
+    ],
+    clients.filter((client) => client.unsent_bytes > 0 || client.waiting > 0),
+    'All clients take what they are sent.',
+  );
+
+const setLevel = () =>
+  ask({
+    title: 'Change what is logged',
+    text: 'On this node, until it starts again.',
+    fields: [
+      field('Level', 'level', { choices: choicesOf('trace', 'debug', 'info', 'warn', 'error', 'off'), value: 'info' }),
+      field('Component', 'component', { placeholder: 'all' }),
+    ],
+    verb: 'Change',
+    async run({ level, component }) {
+      await change('api/v1/log', component ? { components: { [component]: level } } : { level });
+      return `The level is ${level}.`;
+    },
+  });
+
+const tools = () => [
+  trace(),
+  columns(
+    panel(
+      'Slow readers',
+      null,
+      live(() => get('api/v1/clients', { sort: 'unsent', limit: 10 }), slowClients),
+    ),
+    panel(
+      'Log levels',
+      adminAction('Change', setLevel),
+      live(
+        () => get('api/v1/log'),
+        ({ level, components }) => facts({ 'All components': level, ...components }),
+      ),
+    ),
+  ),
+];
+
+const set = ({ setting, value }) =>
+  ask({
+    title: `Change ${setting}`,
+    text: 'It holds at once, on all nodes.',
+    fields: field('Value', 'text', { value, help: 'Empty: the default.' }),
+    verb: 'Change',
+    async run({ text }) {
+      await change('api/v1/settings', { settings: { [setting]: text || null } });
+      return `Changed ${setting}.`;
+    },
+  });
+
+const settings = () =>
+  list({
+    things: 'settings',
+    load: pagedHere('settings', () => get('api/v1/settings')),
+    shape: [
+      ['Setting', ({ setting }) => setting],
+      ['Value', ({ value }) => code(value)],
+      ['From', ({ from }) => from, 'narrow minor'],
+      session.administers && ['Change', (each) => adminAction('Change', () => set(each), 'quiet'), 'buttons'],
+    ],
+  });
+
+export const diagnosis = ({ view }) => [
+  heading('Diagnosis', 'For when something does not arrive.'),
+  tabs('diagnosis', { '': 'Tools', settings: 'Shared settings' }, view),
+  view === 'settings' ? settings() : tools(),
+];

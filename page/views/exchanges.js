@@ -1,0 +1,84 @@
+// Braid, Apache-2.0.
+//
+// AMQP's exchanges.
+import { publishToExchange } from '../data/publish.js';
+import { go, link } from '../lib/address.js';
+import { get, path, put, remove } from '../lib/api.js';
+import { argumentsIn, ask, askToDestroy, checkbox, choicesOf, field } from '../lib/dialog.js';
+import { list } from '../lib/list.js';
+import { live } from '../lib/live.js';
+import { action, asTexts, facts, heading, headingOf, panel } from '../lib/parts.js';
+import { number, yesNo } from '../lib/words.js';
+import { bindingsPanel } from './bindings.js';
+
+const pathOf = ({ vhost, name }) => path`api/exchanges/${vhost}/${name}`;
+
+const create = () =>
+  ask({
+    title: 'New exchange',
+    fields: [
+      field('Name', 'name', { required: true }),
+      field('Virtual host', 'vhost', { required: true, value: '/' }),
+      field('Type', 'type', { choices: choicesOf('direct', 'topic', 'fanout', 'headers') }),
+      field('Arguments', 'more', { rows: 2, placeholder: 'alternate-exchange=unrouted' }),
+      checkbox('Durable: it outlives a restart', 'durable', true),
+    ],
+    verb: 'Create',
+    async run({ type, more, durable, ...exchange }) {
+      await put(pathOf(exchange), { type, durable: Boolean(durable), arguments: argumentsIn(more) });
+      return `Created ${exchange.name}.`;
+    },
+  });
+
+const destroy = (exchange) =>
+  askToDestroy('Delete', exchange.name, 'Its bindings go with it. Queues stay.', async () => {
+    await remove(pathOf(exchange));
+    go('exchanges');
+    return `Deleted ${exchange.name}.`;
+  });
+
+const describe = (exchange) =>
+  facts([
+    ['Virtual host', exchange.vhost],
+    ['Type', exchange.type],
+    ['Durable', yesNo(exchange.durable)],
+    ['Internal', yesNo(exchange.internal)],
+    ['Deleted when unused', yesNo(exchange.auto_delete)],
+    ...asTexts(exchange.arguments),
+  ]);
+
+const oneExchange = (exchange) => [
+  headingOf(
+    'exchanges',
+    exchange.name,
+    action('Publish', () => publishToExchange(exchange)),
+    action('Delete', () => destroy(exchange)),
+  ),
+  panel(
+    'Declared as',
+    null,
+    live(() => get(pathOf(exchange)), describe),
+  ),
+  bindingsPanel({ vhost: exchange.vhost, source: exchange.name }),
+];
+
+const allExchanges = () => [
+  heading(
+    'Exchanges',
+    'Where AMQP clients publish, and by which bindings it goes on.',
+    action('New exchange', create, 'primary'),
+  ),
+  list({
+    things: 'exchanges',
+    load: (query) => get('api/v1/exchanges', query),
+    shape: [
+      ['Name', ({ name, vhost }) => (name ? link(name, 'exchanges', { name, vhost }) : 'the default exchange')],
+      ['Virtual host', ({ vhost }) => vhost, 'narrow minor'],
+      ['Type', ({ type }) => type, 'narrow minor'],
+      ['Bindings', ({ bindings }) => number(bindings), 'figure'],
+    ],
+    whenEmpty: 'There are no exchanges that you may see.',
+  }),
+];
+
+export const exchanges = ({ name, vhost = '/' }) => (name ? oneExchange({ name, vhost }) : allExchanges());

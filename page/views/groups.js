@@ -1,0 +1,125 @@
+// Braid, Apache-2.0.
+//
+// Consumer groups: how far behind they are, and moving their offsets.
+import { go, link } from '../lib/address.js';
+import { get, path, post, remove } from '../lib/api.js';
+import { ask, askToDestroy, field } from '../lib/dialog.js';
+import { list } from '../lib/list.js';
+import { live } from '../lib/live.js';
+import { action, figures, heading, headingOf, panel, state, table } from '../lib/parts.js';
+import { positionOf, POSITIONS } from '../lib/position.js';
+import { count, duration, number } from '../lib/words.js';
+
+const pathOf = (name) => path`api/v1/groups/${name}`;
+const stateOf = (group) => state(group.state, group.members > 0 && (/stable/i.test(group.state) ? 'good' : 'warn'));
+
+export const GROUP_COLUMNS = [
+  ['Name', ({ name }) => link(name, 'groups', { name })],
+  ['Topics', ({ topics }) => topics.join(', '), 'minor'],
+  ['State', stateOf, 'narrow minor'],
+  ['Members', ({ members }) => number(members), 'figure minor'],
+  ['Lag', ({ lag }) => number(lag), 'figure'],
+  ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure minor'],
+];
+
+function seek(name) {
+  let wanted; // as it was shown: "2h ago" moves on
+  const request = async (dry_run) => (await post(`${pathOf(name)}/seek`, { ...wanted, dry_run })).offsets;
+  ask({
+    title: `Move the offsets of ${name}`,
+    text: 'Its consumers have to be stopped first. -100 and +100 count from where it is now.',
+    fields: [
+      field('To', 'to', { value: 'start', help: POSITIONS }),
+      field('Topic', 'topic', { placeholder: 'all that it has read' }),
+    ],
+    async preview({ to, topic }) {
+      wanted = { to: positionOf(to), topic: topic || undefined };
+      return table(
+        [
+          ['Partition', (each) => `${each.topic} / ${each.partition}`],
+          ['Now', (each) => number(each.from), 'figure'],
+          ['Then', (each) => number(each.to), 'figure'],
+          ['Lag then', (each) => number(each.lag), 'figure minor'],
+        ],
+        await request(true),
+        'It has no offsets yet: name a topic.',
+      );
+    },
+    verb: 'Move',
+    run: async () => `Moved ${count((await request(false)).length, 'offset')}.`,
+  });
+}
+
+const destroy = (name) =>
+  askToDestroy('Delete', name, 'It forgets how far it has read. The records stay.', async () => {
+    await remove(pathOf(name));
+    go('groups');
+    return `Deleted ${name}.`;
+  });
+
+const describe = ({ group, members, offsets }) => [
+  figures({
+    Lag: number(group.lag),
+    'Oldest unread': duration(group.lag_seconds),
+    Members: number(members.length),
+    State: group.state,
+  }),
+  panel(
+    'Offsets',
+    null,
+    table(
+      [
+        ['Topic', ({ topic }) => link(topic, 'topics', { name: topic })],
+        ['Partition', ({ partition }) => partition, 'figure'],
+        ['Committed', ({ committed }) => number(committed), 'figure minor'],
+        ['End', ({ end }) => number(end), 'figure minor'],
+        ['Lag', ({ lag }) => number(lag), 'figure'],
+        ['Oldest', ({ lag_seconds }) => duration(lag_seconds), 'figure minor'],
+      ],
+      offsets,
+      'It has committed nothing.',
+    ),
+  ),
+  panel(
+    'Members',
+    null,
+    table(
+      [
+        ['Client', ({ client_id }) => client_id],
+        ['Host', ({ host }) => host, 'minor'],
+        [
+          'Reads',
+          ({ assigned }) =>
+            Object.entries(assigned)
+              .map(([topic, partitions]) => `${topic} ${partitions.join(', ')}`)
+              .join('; '),
+        ],
+      ],
+      members,
+      'Nobody is in it now.',
+    ),
+  ),
+];
+
+const oneGroup = (name) => [
+  headingOf(
+    'groups',
+    name,
+    action('Move offsets', () => seek(name)),
+    action('Delete', () => destroy(name)),
+  ),
+  live(() => get(pathOf(name)), describe),
+];
+
+const allGroups = () => [
+  heading('Groups', 'Consumers that share topics, and how far behind they are.'),
+  list({
+    things: 'groups',
+    load: (query) => get('api/v1/groups', query),
+    orders: { name: 'By name', lag: 'Furthest behind' },
+    shape: GROUP_COLUMNS,
+    whenEmpty: 'There are no groups. One appears when a Kafka consumer joins it.',
+  }),
+];
+
+export const groups = ({ name }) => (name ? oneGroup(name) : allGroups());

@@ -1,0 +1,122 @@
+// Braid, Apache-2.0.
+//
+// AMQP's queues: what waits in them, who takes it, and what leads into them.
+import { redrive } from '../data/redrive.js';
+import { go, link } from '../lib/address.js';
+import { get, path, put, remove } from '../lib/api.js';
+import { argumentsIn, ask, askToDestroy, checkbox, field } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { list } from '../lib/list.js';
+import { live, speedometer } from '../lib/live.js';
+import { action, asTexts, buttonTo, columns, facts, figures, heading, headingOf, panel, table } from '../lib/parts.js';
+import { bytes, duration, number, rate, yesNo } from '../lib/words.js';
+import { bindingsPanel } from './bindings.js';
+
+const pathOf = ({ vhost, name }) => path`api/queues/${vhost}/${name}`;
+
+export const queueLink = ({ name, vhost }) => [
+  link(name, 'queues', { name, vhost }),
+  vhost !== '/' && h('small', ` in ${vhost}`),
+];
+
+const create = () =>
+  ask({
+    title: 'New queue',
+    fields: [
+      field('Name', 'name', { required: true }),
+      field('Virtual host', 'vhost', { required: true, value: '/' }),
+      field('Arguments', 'more', { rows: 2, placeholder: 'x-message-ttl=60000' }),
+      checkbox('Durable: it outlives a restart', 'durable', true),
+    ],
+    verb: 'Create',
+    async run({ more, durable, ...queue }) {
+      await put(pathOf(queue), { durable: Boolean(durable), arguments: argumentsIn(more) });
+      return `Created ${queue.name}.`;
+    },
+  });
+
+const purge = (queue) =>
+  askToDestroy('Purge', queue.name, 'All messages that wait in it are deleted.', async () => {
+    await remove(`${pathOf(queue)}/contents`);
+    return `Purged ${queue.name}.`;
+  });
+
+const destroy = (queue) =>
+  askToDestroy('Delete', queue.name, 'Its messages and bindings go with it.', async () => {
+    await remove(pathOf(queue));
+    go('queues');
+    return `Deleted ${queue.name}.`;
+  });
+
+const describe = (queue) => [
+  figures({
+    Ready: number(queue.messages_ready),
+    Unacknowledged: number(queue.messages_unacknowledged),
+    Size: bytes(queue.message_bytes_ready),
+    Oldest: duration(queue.head_message_age_seconds),
+  }),
+  columns(
+    panel(
+      'Consumers',
+      null,
+      table(
+        [
+          ['Tag', ({ consumer_tag }) => consumer_tag],
+          ['Connection', ({ channel_details }) => channel_details?.connection_name, 'minor'],
+          ['Prefetch', ({ prefetch_count }) => (prefetch_count ? number(prefetch_count) : 'any'), 'figure'],
+        ],
+        queue.consumer_details ?? [],
+        'Nobody consumes it.',
+      ),
+    ),
+    panel(
+      'Declared as',
+      null,
+      facts([
+        ['Virtual host', queue.vhost],
+        ['Type', queue.type],
+        ['Durable', yesNo(queue.durable)],
+        ['Exclusive', yesNo(queue.exclusive)],
+        ['Deleted when unused', yesNo(queue.auto_delete)],
+        ['Policy', queue.policy],
+        ...asTexts(queue.arguments),
+      ]),
+    ),
+  ),
+];
+
+const oneQueue = (queue) => [
+  headingOf(
+    'queues',
+    queue.name,
+    buttonTo('Browse', 'data', { queue: queue.name, vhost: queue.vhost }),
+    action('Redrive', () => redrive(queue)),
+    action('Purge', () => purge(queue)),
+    action('Delete', () => destroy(queue)),
+  ),
+  live(() => get(pathOf(queue)), describe),
+  bindingsPanel({ vhost: queue.vhost, destination: queue.name }),
+];
+
+function allQueues() {
+  const speedOf = speedometer();
+  return [
+    heading('Queues', 'Messages that wait for one consumer each.', action('New queue', create, 'primary')),
+    list({
+      things: 'queues',
+      load: (query) => get('api/v1/queues', query),
+      orders: { name: 'By name', messages: 'Longest first' },
+      shape: [
+        ['Name', queueLink],
+        ['Type', ({ type }) => type, 'narrow minor'],
+        ['Ready', ({ messages_ready }) => number(messages_ready), 'figure'],
+        ['Unacked', ({ messages_unacknowledged }) => number(messages_unacknowledged), 'figure minor'],
+        ['Messages/s', ({ vhost, name, arrived }) => rate(speedOf(`${vhost} ${name}`, arrived)), 'figure minor'],
+        ['Consumers', ({ consumers }) => number(consumers), 'figure minor'],
+      ],
+      whenEmpty: 'There are no queues. AMQP clients declare their own.',
+    }),
+  ];
+}
+
+export const queues = ({ name, vhost = '/' }) => (name ? oneQueue({ name, vhost }) : allQueues());
