@@ -16,7 +16,7 @@ MAX_LINES = 700
 MAX_COLUMNS = 120
 
 # Slow to compile: how many sources outside tests/ may include them. Never a header.
-HEAVY = {"spdlog/": 1, "CLI/": 1, "nlohmann/": 1, "httplib.h": 2}
+HEAVY = {"spdlog/": 1, "nlohmann/": 1, "httplib.h": 2}
 
 # What only some places may name, and why.
 FENCES = [
@@ -37,6 +37,7 @@ FENCES = [
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')
 BEHIND_THE_DOOR = re.compile(r"\b(?:Log|Queue|Routing|Session|Vhost)?Services\b")
+LOGS_AS = re.compile(r'(?:\blog::(?:trace|debug|info|warning|error)\(|BRAID_LOG_LIMITED\(\s*\w+,)\s*"(\w+)"')
 UNFINISHED = re.compile(r"\b(?:TODO|FIXME|XXX|HACK)\b")
 MACHINE_PATH = re.compile(r"/work/|/root/|/home/[a-z]")
 
@@ -93,8 +94,12 @@ def check():
     texts = list(sources())
     for field in unread_settings(texts):
         report("config/settings.hpp", 1, f"the setting '{field}' is read and checked, but nothing uses it")
+    components = (ROOT / "config/log_components.hpp").read_text(encoding="utf-8")
     for path, text in texts:
         room = path.parts[0]
+        for found in LOGS_AS.finditer(text if room in ROOMS else ""):
+            if f'"{found[1]}"' not in components:
+                report(path, text.count("\n", 0, found.start()) + 1, f"config/log_components.hpp lacks '{found[1]}'")
         lines = text.split("\n")
         if len(lines) > MAX_LINES + 1:
             report(path, len(lines), f"{len(lines) - 1} lines: a file holds one idea, {MAX_LINES} lines at most")

@@ -14,6 +14,9 @@ if(NOT BRAID_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Werror=return-type)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  add_compile_options(-fsigned-char)  # as where the tests run
+endif()
 option(BRAID_BATCHES "Compile the sources of a folder together" ON)
 if(BRAID_BATCHES AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-subobject-linkage)  # to the compiler the sources of a batch are headers
@@ -55,6 +58,6 @@ if(BRAID_CCACHE)
 endif()
 
 find_program(BRAID_MOLD mold)
-if(BRAID_MOLD)
+if(BRAID_MOLD AND NOT CMAKE_CROSSCOMPILING)  # a cross compiler does not find it
   add_link_options(-fuse-ld=mold)
 endif()

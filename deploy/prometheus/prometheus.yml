@@ -1,0 +1,14 @@
+# What the dashboards and the alerts expect. Where clients have to log in, give each job a user with the role monitoring:
+#   basic_auth: {username: prometheus, password_file: /etc/prometheus/braid-password}
+global:
+  scrape_interval: 15s
+rule_files: [alerts.yml]
+scrape_configs:
+  - job_name: braid
+    static_configs: &nodes
+      - targets: ["127.0.0.1:8080"]
+  # Two series for each partition that a group reads.
+  - job_name: braid-groups
+    metrics_path: /metrics/detail
+    params: {group: ["*"]}
+    static_configs: *nodes
