@@ -19,7 +19,7 @@ function(braid_client_suite name)
     list(APPEND SUITE_SETTINGS --tls)
   endif()
   add_test(NAME "clients: ${name}"
-    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/launch.py --braid $<TARGET_FILE:braid> ${SUITE_SETTINGS}
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/launch.py --braid $<TARGET_FILE:braid> ${SUITE_SETTINGS}
       -- ${SUITE_COMMAND})
   set_tests_properties("clients: ${name}" PROPERTIES LABELS clients TIMEOUT 300 ENVIRONMENT "${SUITE_ENVIRONMENT}")
   if(SUITE_KIND)
@@ -120,16 +120,38 @@ foreach(part login login_sources rules access_table)
 endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
+# The commands, and what the broker tells other tools; likewise.
+foreach(part commands_test.Table commands_test.Messages commands_test.Diagnosis backup_test traces_test)
+  string(REGEX REPLACE "_test\\.?" " " name ${part})
+  string(STRIP ${name} name)
+  braid_python_suite("${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES ${part} ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+endforeach()
+# The admin port. The crowd is a hundred thousand in an optimized build.
+foreach(part table data rabbitmq crowd)
+  braid_python_suite("http ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES http_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
+endforeach()
+set_tests_properties("clients: python http crowd" PROPERTIES RUN_SERIAL ON)
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load.
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
-    shards_test.Failover shards_test.Copies shards_test.Faults)
-  string(REGEX REPLACE "nodes_test.|shards_test.|_test" "" name ${part})
+    shards_test.Failover shards_test.Copies any_node_test places_test faults_test.Faults faults_test.Upgrades cuts_test
+    transactions_test)
+  string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 endforeach()
 set_tests_properties("clients: python cluster GoingOn" "clients: python cluster Faults" PROPERTIES LABELS "clients;long"
   TIMEOUT 900)
-set_tests_properties("clients: python cluster Faults" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java")
+set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" PROPERTIES LABELS "clients;long"
+  TIMEOUT 4500)
+foreach(name Faults Upgrades cuts transactions)
+  set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
+endforeach()
+# Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
+braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
+  SETTINGS kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms ENVIRONMENT BRAID_CLUSTER=1)
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
 # The matrix of docs/protocol-mapping.md.

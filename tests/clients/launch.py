@@ -16,7 +16,11 @@
 #   BRAID_CONTROL                                     a port that takes one line, `restart` (in order) or `crash` (kill -9
 #                                                     and start), and answers `ok` when the broker is ready again; or
 #                                                     `pid`, which it answers
+#
+# With BRAID_CLUSTER=1 in its own environment the ports are those of a node that keeps nothing, in front of three that do;
+# `restart` and `crash` then meet the one of these that leads.
 import argparse
+import json
 import os
 import pathlib
 import random
@@ -29,6 +33,7 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.request
 
 START_TIMEOUT_S = 60
 STOP_TIMEOUT_S = 60
@@ -74,6 +79,7 @@ class Broker:
         self.held = Ports()
         self.ports = dict(zip(("mqtt", "kafka", "amqp", "http"), self.held.numbers))
         self.process = None
+        self.host, self.before_command = "127.0.0.1", []
         self.tls_ports = {}
         if tls:
             self.add_tls()
@@ -94,7 +100,7 @@ class Broker:
         settings = [f"storage.path={self.directory}/data", "kafka.group_initial_rebalance_delay=0ms"]
         settings += [f"listeners.{name}.port={port}" for name, port in self.ports.items()]
         settings += [f"listeners.{name}.tls_port={port}" for name, port in self.tls_ports.items()]
-        arguments = [self.binary, "serve"]
+        arguments = [*self.before_command, self.binary, "serve"]
         for setting in settings + self.settings:
             arguments += ["--set", setting]
         self.logged = len(self.text())
@@ -103,8 +109,14 @@ class Broker:
 
     def start(self):
         self.launch()
+        self.wait_until(self.is_ready)
+
+    def is_ready(self):
+        return "; ready" in self.text()[self.logged:]
+
+    def wait_until(self, condition):
         deadline = time.monotonic() + START_TIMEOUT_S
-        while "; ready" not in self.text()[self.logged:]:
+        while not condition():
             if self.process.poll() is not None or time.monotonic() > deadline:
                 raise RuntimeError("the broker did not start")
             time.sleep(0.02)
@@ -122,6 +134,50 @@ class Broker:
         self.process.kill()
         self.process.wait()
 
+    def restart(self, by_force):
+        if by_force:
+            self.kill()
+        elif (code := self.stop()) != 0:
+            raise RuntimeError(f"the broker ended with exit code {code}")
+        self.start()
+
+
+class Entrance(Broker):
+    def __init__(self, binary, settings, tls=False):
+        super().__init__(binary, [*settings, "node.id=4", "node.roles=broker"], tls)
+        self.keepers = [Broker(binary, [*self.settings[:-2], f"node.id={number}"]) for number in (1, 2, 3)]
+        self.held_for_nodes = Ports()
+        seeds = ",".join(f"127.0.0.1:{port}" for port in self.held_for_nodes.numbers[:3])
+        for node, port in zip([*self.keepers, self], self.held_for_nodes.numbers):
+            node.ports["cluster"] = port
+            node.settings.append(f"cluster.seeds={seeds}")
+        for node in self.keepers if tls else []:
+            node.held_for_tls = Ports()
+            node.tls_ports = dict(zip(self.tls_ports, node.held_for_tls.numbers))
+
+    def status(self):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.ports['http']}/api/v1/cluster") as answer:
+            return json.load(answer)
+
+    def leader(self):
+        return next(self.keepers[each["id"] - 1] for each in self.status()["nodes"] if each["shards"] == "leader")
+
+    def is_whole(self):
+        return self.status()["state"] == "healthy" and "serves every protocol" in self.leader().text()[self.leader().logged:]
+
+    def start(self):
+        for node in self.keepers:
+            node.launch()
+        super().start()
+        self.wait_until(self.is_whole)
+
+    def restart(self, by_force):
+        leader = self.leader()
+        leader.kill() if by_force else leader.stop()
+        self.wait_until(lambda: self.leader() is not leader)
+        leader.start()
+        self.wait_until(self.is_whole)
+
 
 def control(broker):
     """A server that takes the orders of the tests, one connection for each."""
@@ -133,15 +189,9 @@ def control(broker):
                 if order == "pid":
                     self.wfile.write(f"{broker.process.pid}\n".encode())
                     return
-                if order == "restart":
-                    code = broker.stop()
-                    if code != 0:
-                        raise RuntimeError(f"the broker ended with exit code {code}")
-                elif order == "crash":
-                    broker.kill()
-                else:
+                if order not in ("restart", "crash"):
                     raise RuntimeError(f"unknown order {order!r}")
-                broker.start()
+                broker.restart(by_force=order == "crash")
                 self.wfile.write(b"ok\n")
             except RuntimeError as error:
                 self.wfile.write(f"{error}\n".encode())
@@ -181,19 +231,20 @@ def main():
     # A signal ends this script as an exception does, so that the broker is ended as well (ctest's time-out).
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
-    broker = Broker(options.braid, options.settings, options.tls)
+    broker = (Entrance if os.environ.get("BRAID_CLUSTER") else Broker)(options.braid, options.settings, options.tls)
     code = 1
     try:
         code = run(broker, options.command)
     except RuntimeError as error:
         print(f"launch: {error}", file=sys.stderr)
     finally:
-        if broker.process is not None and broker.process.poll() is None:
-            broker.kill()
-        if code != 0:
-            tail = broker.text().splitlines()[-LOG_LINES_SHOWN:]
-            print("launch: the last lines of the broker's log", *tail, sep="\n  ", file=sys.stderr)
-        shutil.rmtree(broker.directory, ignore_errors=True)
+        for node in [broker, *getattr(broker, "keepers", [])]:
+            if node.process is not None and node.process.poll() is None:
+                node.kill()
+            if code != 0:
+                tail = node.text().splitlines()[-LOG_LINES_SHOWN:]
+                print("launch: the last lines of the broker's log", *tail, sep="\n  ", file=sys.stderr)
+            shutil.rmtree(node.directory, ignore_errors=True)
     return code
 
 

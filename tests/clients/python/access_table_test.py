@@ -14,6 +14,7 @@ import confluent_kafka.admin
 import paho.mqtt.client as paho
 import pika
 
+import http_calls
 import kafka_groups
 import kafka_requests
 import kafka_telemetry
@@ -62,6 +63,13 @@ class AccessTableTest(SecuredCase):
                 self.channel.queue_declare(name, durable=True, arguments={"x-queue-type": "stream"} if "stream" in request else {})
             if request == "basic.publish into a stream":
                 self.channel.queue_bind(name, name)
+        elif protocol == "HTTP" and re.search("/(queues|exchanges|bindings)", request):
+            self.channel.exchange_declare(name, "direct", durable=True)
+            self.channel.queue_declare(name, durable=True)
+            (self.channel.exchange_bind if "/e/*/e/" in request else self.channel.queue_bind)(name, name, name)
+        elif request == "GET /api/v1/groups":
+            self.topic(name)
+            self.admin("POST", f"/api/v1/groups/{name}/seek", {"topic": name, "to": "start"})
         elif request not in MADE_BY and (protocol == "Kafka" or "topic" in request):
             self.topic(name)
             self.topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(self.admin("GET", f"/api/v1/topics/{name}")["topic"]["id"] + "=="))
@@ -136,6 +144,9 @@ class AccessTableTest(SecuredCase):
                 wanted = kafka_telemetry.subscribe(connection if request.startswith("Get") else self.kafka("admin"))
                 error = wanted and (wanted.error if request.startswith("Get") else kafka_telemetry.push(connection, wanted, b""))
                 return OUTSIDE if error is None else DONE if error == 0 else error
+            if request == "UnregisterBroker":  # of one that is not there
+                answer = kafka_telemetry.exchange(connection, 64, b"\0\0\0\x09")
+                return OUTSIDE if answer is None else {102: DONE, self.code: DENIED}[answer[1]]
             answer = kafka_requests.ask(connection, request, version, **values)
         if answer is None:
             return OUTSIDE
@@ -151,14 +162,14 @@ class AccessTableTest(SecuredCase):
         names = {each.API_KEY: name.removesuffix("Request") for name, each in kafka_requests.MESSAGES.items() if name.endswith("Request") and hasattr(each, "API_KEY")}
         names |= kafka_telemetry.REQUESTS
         kafka_requests.ask(self.kafka("admin"), "AlterConfigs", 2, resource_type=16, resource_name="all", name="metrics", value="*")
-        names |= kafka_groups.REQUESTS
+        names |= kafka_groups.REQUESTS | {64: "UnregisterBroker"}
         served = {names[each.api_key]: each for each in kafka_requests.ask(self.connection("kafka", False), "ApiVersions", 0).api_keys}
         self.assertEqual(set(served), {request.split()[0] for request in table("Kafka")})
 
         def version(request, newest):
             first = {"Produce": 3, "FindCoordinator of a transactional id": 1}.get(request, 0)
             request = request.split()[0]
-            if request in kafka_telemetry.REQUESTS.values():
+            if request in (*kafka_telemetry.REQUESTS.values(), "UnregisterBroker"):
                 return 0
             known = (0, 2) if request in kafka_groups.REQUESTS.values() else kafka_requests.MESSAGES[request + "Request"].valid_versions
             return min(served[request].max_version, known[1]) if newest else max(served[request].min_version, known[0], first)
@@ -288,16 +299,21 @@ class AccessTableTest(SecuredCase):
     # -- HTTP
 
     def test_every_route_of_the_admin_port(self):
-        routes = in_source("actors/admin/*_routes.cpp", r'\{"([A-Z]+)",\s+"(/[^"]*)"')
+        routes = in_source("actors/admin/**/*_routes.cpp", r'\{"([A-Z]+)",\s+"(/[^"]*)"')
         self.assertEqual({" ".join(each) for each in routes}, set(table("HTTP")))
 
         def attempt(request, name, user, tls):
-            method, path = request.replace("*", name).split()
+            query, body = http_calls.example(request, name)
+            method, path = re.sub(r"(/(queues|exchanges|bindings)/)\*", r"\1%2F", request).replace("*", name).split()
+            if path.endswith("/tail"):
+                return {401: OUTSIDE, 403: DENIED, 200: DONE}[self.http("HEAD", path + query, None, basic(user) if user else {}, tls and self.encrypted)[0]]
             if request in ("GET /subjects", "GET /schemas") or request.startswith(("GET /schemas/ids", "GET /schemas/guids")):
                 made = self.admin("POST", f"/subjects/{name}-value/versions", {"schema": json.dumps({"type": "int", "of": name})})
                 path = path.replace(name, made["guid"] if "guids" in path else str(made["id"]))
-            status, answer = self.http(method, path, {"name": name} if method[0] == "P" else None, basic(user) if user else {},
-                                       tls and self.encrypted)
+            status, answer = self.http(method, path + query, body, basic(user) if user else {}, tls and self.encrypted)
+            if (listed := re.fullmatch(r"GET /api/(?:v1/(queues|exchanges|bindings|groups)|(?:queues|exchanges|bindings)(?:/\*)?)", request)) and status == 200:
+                things = answer[listed[1]] if listed[1] else answer
+                return DONE if any(each.get("source", each.get("name")) == name for each in things) else DENIED
             if request.startswith(("GET /subjects", "GET /schemas")) and "types" not in path and name not in path and status in (200, 404):
                 return DONE if status == 200 and name in str(answer) else DENIED
             if request == "GET /api/v1/topics" and status == 200:

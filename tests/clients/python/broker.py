@@ -10,6 +10,7 @@ import urllib.error
 import urllib.request
 import uuid
 
+IN_CLUSTER = bool(os.environ.get("BRAID_CLUSTER"))
 HOST = os.environ["BRAID_HOST"]
 KAFKA = int(os.environ["BRAID_KAFKA"])
 MQTT = int(os.environ["BRAID_MQTT"])

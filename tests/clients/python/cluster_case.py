@@ -3,6 +3,7 @@
 # What the tests of a cluster share: real processes, each with ports and a directory of its own, and their operator.
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -20,7 +21,7 @@ SECRET = "cluster.secret=long enough not to be guessed"
 
 class Node(launch.Broker):
     def __init__(self, case, number, *settings):
-        super().__init__(os.environ["BRAID_BINARY"], [f"node.id={number}", "node.loops=2", *settings])
+        super().__init__(os.environ["BRAID_BINARY"], [f"node.id={number}", "node.loops=2", *settings], case.HAS_TLS)
         self.case, self.id, self.held_for_nodes = case, number, launch.Ports()
         self.ports["cluster"] = self.held_for_nodes.numbers[0]
         self.address, self.data = f"{HOST}:{self.ports['cluster']}", self.directory / "data"
@@ -29,7 +30,7 @@ class Node(launch.Broker):
         return self.process is not None and self.process.poll() is None
 
     def tries(self, *words, **options):
-        return run(self.binary, *words, "--broker", f"{HOST}:{self.ports['http']}", env={**os.environ, **self.case.login}, **options)
+        return run(self.binary, *words, "--broker", f"{self.host}:{self.ports['http']}", env={**os.environ, **self.case.login}, **options)
 
     def braid(self, *words, **options):
         """The answer of a command that has to succeed."""
@@ -45,16 +46,23 @@ class Node(launch.Broker):
 
     def probe(self, path):
         try:
-            return urllib.request.urlopen(f"http://{HOST}:{self.ports['http']}{path}", timeout=PATIENCE_S).status
+            return urllib.request.urlopen(f"http://{self.host}:{self.ports['http']}{path}", timeout=PATIENCE_S).status
         except urllib.error.HTTPError as refusal:
             return refusal.code
 
     def metrics(self):
-        return urllib.request.urlopen(f"http://{HOST}:{self.ports['http']}/metrics", timeout=PATIENCE_S).read().decode()
+        return urllib.request.urlopen(f"http://{self.host}:{self.ports['http']}/metrics", timeout=PATIENCE_S).read().decode()
 
     def listens(self, protocol):
         with socket.socket() as probe:
-            return probe.connect_ex((HOST, self.ports[protocol])) == 0
+            return probe.connect_ex((self.host, self.ports[protocol])) == 0
+
+    def leads(self):
+        """And has its residents."""
+        said = self.text()[self.logged:]
+        turns = re.findall("serves every protocol|starts again from its journals", said)
+        has_grown = 0 <= said.find("; ready") < said.find("cluster on")
+        return self.runs() and (turns[-1] == "serves every protocol" if turns else has_grown)
 
     def says(self, words):
         """Since its last start."""
@@ -70,6 +78,8 @@ class Node(launch.Broker):
 
 
 class ClusterCase(unittest.TestCase):
+    HAS_TLS = False
+
     def setUp(self):
         warnings.simplefilter("ignore", ResourceWarning)
         self.login = {}
@@ -85,7 +95,7 @@ class ClusterCase(unittest.TestCase):
             if node.runs():
                 node.process.send_signal(signal.SIGCONT)
                 self.assertEqual(node.stop(), 0, node.text())
-            self.assertNotRegex(node.text(), "Sanitizer|runtime error|has failed")
+            self.assertNotRegex(node.text(), "Sanitizer|runtime error|has failed(?!, and is tried again)")
         finally:
             shutil.rmtree(node.directory)
 
@@ -122,12 +132,15 @@ class ClusterCase(unittest.TestCase):
         return nodes
 
     def serving(self, *nodes):
-        """Waits until one of these leads the shards, and has its ports open."""
-        return eventually(lambda: [node for node in nodes if node.runs() and node.listens("amqp")],
+        """Waits until one of these leads the shards."""
+        return eventually(lambda: [node for node in nodes if node.leads()],
                           lambda: "\n".join(node.text()[-2000:] for node in nodes))[0]
 
+    def joined(self, number, *settings):
+        return self.start(self.node(number, self.seed_list, *settings))[0]
+
     def kcat(self, node, *words, **options):
-        done = run("kcat", "-b", f"{HOST}:{node.ports['kafka']}", *words, **options)
+        done = run("kcat", "-b", f"{node.host}:{node.ports['kafka']}", *words, **options)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 

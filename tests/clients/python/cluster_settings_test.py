@@ -136,7 +136,7 @@ class SharedUsers(ClusterCase):
 
     def test_one_node_that_others_reach_makes_all_ask_for_a_log_in(self):
         nodes = self.seeds()
-        nodes[2].settings.append("listeners.mqtt.bind=192.0.2.1")  # which a node without messages does not open
+        nodes[2].settings += ["listeners.mqtt.bind=192.0.2.1", "node.roles=journal,meta"]  # so it is not opened
         self.start(*nodes)
         eventually(lambda: [node.probe("/api/v1/topics") for node in nodes] == [401] * 3)
         nodes[2].says("has the password")

@@ -1,70 +1,19 @@
 # Braid, Apache-2.0.
 #
 # Messages, queues, sessions and offsets outlive the node that had them (docs/cluster.md). Real processes and clients.
-import itertools
-import os
-import pathlib
-import random
 import re
 import resource
 import shutil
-import signal
-import statistics
-import subprocess
-import threading
 import time
 
 import confluent_kafka
 import confluent_kafka.admin
-import paho.mqtt.client as paho
 import pika
 
 from broker import HOST, eventually
-from cluster_case import ClusterCase
+from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from secured import Mqtt
 from tls_case import PATIENCE_S, run
-
-CACHE = os.environ["BRAID_CLIENTS_CACHE"]
-WITNESS = pathlib.Path(__file__).resolve().parents[1] / "java/Witness.java"
-PERSISTENT = pika.BasicProperties(delivery_mode=2)
-AMQP_ENDS = (pika.exceptions.AMQPError, OSError)
-
-
-def kafka_settings(nodes, **more):
-    return {"bootstrap.servers": ",".join(f"{HOST}:{node.ports['kafka']}" for node in nodes), "log_level": 0,
-            **{name.replace("_", "."): value for name, value in more.items()}}
-
-
-def amqp_channel(*nodes):
-    """The loop of pika's documentation: the first of the hosts that takes it."""
-    hosts = [pika.ConnectionParameters(HOST, node.ports["amqp"], heartbeat=4, socket_timeout=1, stack_timeout=2) for node in nodes]
-    channel = pika.BlockingConnection(hosts).channel()
-    channel.confirm_delivery()
-    return channel
-
-
-def drained(channel, name):
-    left = channel.queue_declare(name, passive=True).method.message_count
-    return [body.decode() for _, _, body in itertools.islice(channel.consume(name, auto_ack=True), left)]
-
-
-class ShardsCase(ClusterCase):
-    def killed(self, nodes):
-        """The one that leads is killed; its successor."""
-        dead = self.serving(*nodes)
-        dead.kill()
-        return dead, self.serving(*nodes)
-
-    def fill(self, node, topic, values, *words):
-        self.kcat(node, "-P", "-t", topic, *words, input="\n".join(values))
-
-    def only_with_what_it_has(self, node, nodes):
-        """The others are gone for good."""
-        for each in nodes:
-            each.kill()
-        self.assertEqual(node.on_data("cluster", "recover", "--force").returncode, 0)
-        node.settings.remove(self.seed_list)
-        node.start()
 
 
 class Failover(ShardsCase):
@@ -173,7 +122,7 @@ class Failover(ShardsCase):
         for node in others:
             node.kill()
         self.assertRaises(AMQP_ENDS, channel.basic_publish, "", "work", "who knows", PERSISTENT)
-        eventually(lambda: not one.listens("amqp") and one.listens("http") and one.probe("/readyz") == 503)
+        eventually(lambda: not one.leads() and one.listens("http") and one.probe("/readyz") == 503)
         self.start(others[0])
         self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
 
@@ -275,177 +224,3 @@ class Copies(ShardsCase):
         eventually(lambda: one.probe("/healthz") == 200, lambda: one.tries("health").stderr)
         self.only_with_what_it_has(one, self.whole(*nodes))
         self.assertEqual(self.records(one, "kept"), ["precious"])
-
-
-class Load:
-    """A publisher of each protocol, and Java's clients, each with what was acknowledged to it."""
-
-    def __init__(self, nodes):
-        self.nodes, self.over, self.failures = nodes, threading.Event(), []
-        self.acknowledged = {"kafka": [], "amqp": [], "mqtt": [], "java": []}
-        self.witness = subprocess.Popen(["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", f"{CACHE}/java/jars/*", WITNESS,
-                                         kafka_settings(nodes)["bootstrap.servers"]],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.threads = [threading.Thread(target=getattr(self, name), daemon=True) for name in self.acknowledged]
-        for thread in self.threads:
-            thread.start()
-
-    def numbers(self):
-        return map(str, itertools.takewhile(lambda _: not self.over.is_set(), itertools.count()))
-
-    def kafka(self):
-        producer = confluent_kafka.Producer(kafka_settings(self.nodes, enable_idempotence=True))
-        report = lambda error, sent: self.failures.append(error) if error else self.acknowledged["kafka"].append(sent.value().decode())
-        for number in self.numbers():
-            producer.produce("load", number, partition=int(number) % 8, on_delivery=report)
-            producer.poll(0)
-            time.sleep(0.002)
-        if producer.flush(120):
-            self.failures.append("not flushed")
-
-    def java(self):
-        for line in self.witness.stdout:
-            self.acknowledged["java"].append(line)
-        if self.witness.wait() != 0:
-            self.failures.append("Java's clients have failed")
-
-    def amqp(self):
-        channel = None
-        for number in self.numbers():
-            try:
-                channel = channel or amqp_channel(*self.nodes)
-                channel.basic_publish("", "load", number, PERSISTENT)
-                self.acknowledged["amqp"].append(number)
-            except (*AMQP_ENDS, pika.adapters.utils.connection_workflow.AMQPConnectorException):
-                channel = None
-            time.sleep(0.005 if channel else 0.05)
-
-    def mqtt(self):
-        client = None
-        for number in self.numbers():
-            if client is None:
-                client = Publisher(random.choice(self.nodes))
-            if client.publish("readings/all", number):
-                self.acknowledged["mqtt"].append(number)
-            else:
-                client = None
-            time.sleep(0.005 if client else 0.02)
-
-    def goes_on(self):
-        """Waits until each has got something through; for how long, by protocol."""
-        began, took = time.monotonic(), {}
-        before = {name: len(each) for name, each in self.acknowledged.items()}
-
-        def look():
-            for name, each in self.acknowledged.items():
-                if len(each) > before[name] + (20 if name == "kafka" else 2):
-                    took.setdefault(name, time.monotonic() - began)
-            return len(took) == len(before)
-
-        eventually(look, lambda: f"only {took} go on\n" + "\n".join(node.text()[-2500:] for node in self.nodes), 90)
-        return took
-
-    def end(self):
-        self.over.set()
-        self.witness.stdin.close()
-        for thread in self.threads:
-            thread.join()
-
-
-class Publisher:
-    """Paho without a thread, for one connection."""
-
-    def __init__(self, node):
-        self.client = paho.Client()
-        try:
-            self.client.connect(HOST, node.ports["mqtt"])
-        except OSError:
-            self.client = None
-
-    def publish(self, name, payload):
-        sent, until = self.client and self.client.publish(name, payload, 1), time.monotonic() + 3
-        while sent and sent.rc == 0 and not sent.is_published():
-            if self.client.loop(0.1) != 0 or time.monotonic() > until:
-                return False
-        return bool(sent) and sent.rc == 0
-
-
-class Faults(ShardsCase):
-    LASTING = {"client_id": "away", "lasting": True, "version": 4}
-
-    def under_load(self, harms):
-        """Each harm is a function of the nodes that returns how to heal it."""
-        nodes = self.formed("storage.file_bytes=8MiB", "storage.checkpoint_interval=2s", "mqtt.max_queued_messages=1000000")
-        nodes[0].braid("topic", "create", "load", "--partitions", 8)
-        for topic in ("plain", "left", "right"):
-            nodes[0].braid("topic", "create", topic)
-        amqp_channel(*nodes).queue_declare("load", durable=True)
-        device = Mqtt(nodes[0].ports["mqtt"], **self.LASTING)
-        device.subscribe("readings/#")
-        device.close()
-        load, pauses = Load(nodes), {}
-        self.addCleanup(load.over.set)
-        self.addCleanup(load.witness.kill)
-        for harm in harms:
-            load.goes_on()
-            heal = harm(nodes)
-            for name, took in load.goes_on().items():
-                pauses.setdefault((harm.__name__, name), []).append(took)
-            heal()
-            self.whole(*nodes)
-        load.end()
-        self.assertEqual(load.failures, [])
-
-        leader = self.serving(*nodes)
-        partitions = {}
-        for line in self.kcat(leader, "-C", "-e", "-q", "-t", "load", "-f", "%p %s\n").splitlines():
-            partitions.setdefault(int(line.split()[0]), []).append(int(line.split()[1]))
-        sent = len(load.acknowledged["kafka"])
-        self.assertEqual(partitions, {number: list(range(number, sent, 8)) for number in range(8)})
-        self.assert_among(load.acknowledged["amqp"], drained(amqp_channel(leader), "load"))
-        Mqtt(leader.ports["mqtt"]).publish("readings/end", "end")
-        device = Mqtt(leader.ports["mqtt"], **self.LASTING)
-        self.assert_among(load.acknowledged["mqtt"], list(iter(lambda: device.next()[1], "end")))
-        print({name: len(each) for name, each in load.acknowledged.items()}, "acknowledged")
-        for (harm, name), all in sorted(pauses.items()):
-            print(f"{harm}, {name}: went on after {statistics.median(all):.2f} s, at worst {max(all):.2f} s of {len(all)}")
-
-    def assert_among(self, acknowledged, found):
-        """Nothing was sent twice, so nothing comes twice."""
-        self.assertEqual(set(acknowledged) - set(found), set())
-        self.assertEqual(len(set(found)), len(found))
-
-    def kill(self, nodes):
-        leader = self.serving(*nodes)
-        leader.kill()
-        return lambda: self.start(leader)
-
-    def stop(self, nodes):
-        leader = self.serving(*nodes)
-        self.assertEqual(leader.stop(), 0)
-        return lambda: self.start(leader)
-
-    def pause(self, nodes):
-        leader = self.serving(*nodes)
-        leader.process.send_signal(signal.SIGSTOP)
-        self.serving(*(node for node in nodes if node is not leader))
-        leader.process.send_signal(signal.SIGCONT)
-        return lambda: None
-
-    def kill_all(self, nodes):
-        for node in nodes:
-            node.process.kill()
-        for node in nodes:
-            node.kill()
-        self.start(*nodes)
-        return lambda: None
-
-    def empty_another(self, nodes):
-        victim = random.choice([node for node in nodes if node is not self.serving(*nodes)])
-        victim.empty()
-        return lambda: self.start(victim)
-
-    def test_nothing_acknowledged_is_lost_or_doubled(self):
-        harms = [self.kill, self.stop, self.pause, self.kill_all, self.empty_another]
-        harms = harms * 8 + [self.kill] * 12 if os.environ.get("BRAID_LONG") else harms
-        self.under_load(random.sample(harms, len(harms)))

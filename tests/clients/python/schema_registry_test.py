@@ -19,7 +19,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format, timestamp_pb2
 
-from broker import BOOTSTRAP, HOST, HTTP, eventually, order, unique
+from broker import IN_CLUSTER, BOOTSTRAP, HOST, HTTP, eventually, order, unique
 from secured import PASSWORD, SecuredCase, basic
 
 V1 = "application/vnd.schemaregistry.v1+json"
@@ -280,9 +280,11 @@ class InterfaceTest(RegistryCase, unittest.TestCase):
                 schema = record(self.name, **{f"f{writer}_{n}": ("int", 0)}).schema_str
                 try:
                     status, _, said = ask("POST", f"/subjects/{self.subject}/versions", {"schema": schema})
+                    if status == 503 and IN_CLUSTER:  # between two leaders
+                        continue
                     self.assertEqual(status, 200, said)
                     self.assertEqual(answered.setdefault(said["id"], (said["version"], schema)), (said["version"], schema))
-                    self.assertEqual(ask("GET", f"/schemas/ids/{said['id']}")[0], 200)
+                    self.assertIn(ask("GET", f"/schemas/ids/{said['id']}")[0], (200, 503) if IN_CLUSTER else (200,))
                 except (OSError, http.client.HTTPException):
                     time.sleep(0.02)
 

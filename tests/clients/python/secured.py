@@ -31,7 +31,7 @@ class Mqtt:
     """Paho, one step after the other. `code` is the CONNACK's."""
 
     def __init__(self, port, user=None, password=PASSWORD, client_id="", version=paho.MQTTv5, tls=None, will=None,
-                 lasting=False, source=""):
+                 lasting=False, source="", host=HOST):
         self.answers, self.messages, self.ends = queue.Queue(), queue.Queue(), queue.Queue()
         self.client = client = paho.Client(client_id, False if lasting else None, protocol=version, reconnect_on_failure=False)
         number = lambda code: getattr(code, "value", code)
@@ -46,7 +46,7 @@ class Mqtt:
             client.tls_set_context(tls)
         if will:
             client.will_set(will, "gone", 1)
-        client.connect("localhost" if tls else HOST, port, bind_address=source)
+        client.connect("localhost" if tls else host, port, bind_address=source)
         client.loop_start()
         self.code = self.answers.get(timeout=PATIENCE_S)
 
@@ -82,8 +82,8 @@ class SecuredCase(TlsCase):
             connection.request(method, path, None if body is None else json.dumps(body).encode(),
                                {"Content-Type": "application/json", **headers})
             answer = connection.getresponse()
-            self.head, text = answer.headers, answer.read().decode()
-            return answer.status, json.loads(text) if "json" in self.head.get("Content-Type", "") else text
+            self.head, text = answer.headers, answer.read().decode(errors="replace")
+            return answer.status, json.loads(text) if text and "json" in self.head.get("Content-Type", "") else text
         finally:
             connection.close()
 

@@ -1,0 +1,55 @@
+// Braid, Apache-2.0.
+//
+// franz-go with its default settings, while python/cluster_load.py does harm to the nodes: an idempotent producer, and a
+// group that reads it. A line for each acknowledgement until the input ends; then it fails unless the group has read
+// each record once and in order.
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func main() {
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.DefaultProduceTopic("franz-go"),
+		kgo.ConsumerGroup("franz-go"), kgo.ConsumeTopics("franz-go"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	var over atomic.Bool
+	var read atomic.Int64
+	go func() { io.Copy(io.Discard, os.Stdin); over.Store(true) }()
+	go func() {
+		for {
+			client.PollFetches(context.Background()).EachRecord(func(record *kgo.Record) {
+				// A group that has rebalanced reads again what it had not committed: the same number at the same offset.
+				if number, _ := strconv.ParseInt(string(record.Value), 10, 64); number != record.Offset || number > read.Load() {
+					log.Fatalf("record %d at offset %d, behind %d", number, record.Offset, read.Load())
+				}
+				read.Store(record.Offset + 1)
+			})
+		}
+	}()
+	var sent int64
+	for ; !over.Load(); sent++ {
+		if err := client.ProduceSync(context.Background(), kgo.StringRecord(fmt.Sprint(sent))).FirstErr(); err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(sent)
+		time.Sleep(20 * time.Millisecond)
+	}
+	for until := time.Now().Add(90 * time.Second); read.Load() < sent; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(until) {
+			log.Fatalf("sent %d, read %d", sent, read.Load())
+		}
+	}
+}

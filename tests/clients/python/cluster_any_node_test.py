@@ -1,0 +1,124 @@
+# Braid, Apache-2.0.
+#
+# Clients of MQTT and AMQP through nodes that do not lead. Whole suites come that way too: see BRAID_CLUSTER in launch.py.
+import http.client
+import json
+import os
+import socket
+import ssl
+import time
+
+import paho.mqtt.client as paho
+import pika
+
+import greedy_clients as greedy
+from broker import HOST, eventually
+from cluster_clients import PERSISTENT, ShardsCase, amqp_channel
+from secured import PASSWORD, Mqtt, basic
+from tls_case import CONNACK, CONNECT, PATIENCE_S, publish, receive
+
+
+def raw_mqtt(node):
+    connection = socket.create_connection((HOST, node.ports["mqtt"]), PATIENCE_S)
+    connection.sendall(CONNECT)
+    assert receive(connection, 4) == CONNACK
+    return connection
+
+
+class AnyNode(ShardsCase):
+    HAS_TLS = True
+
+    def test_mqtt_is_one_broker(self):
+        one, two, three = nodes = self.formed()
+        watcher = Mqtt(two.tls_ports["mqtt"], tls=ssl.create_default_context(cafile=two.authority.certificate))
+        watcher.subscribe("#")
+        workers = [Mqtt(node.ports["mqtt"]) for node in nodes]
+        for worker in workers:
+            worker.subscribe("$share/crew/jobs")
+        sender = Mqtt(three.ports["mqtt"], client_id="only", will="last")
+        for number in range(3):
+            sender.publish("jobs", number, 2)
+        self.assertEqual(sorted(worker.next()[1] for worker in workers), list("012"))
+        self.assertIn("braid_relayed_connections 2\n", two.metrics())
+
+        successor = Mqtt(two.ports["mqtt"], client_id="only")
+        self.assertEqual(sender.ends.get(timeout=PATIENCE_S), 0x8E)  # taken over
+        self.assertEqual(watcher.until("last"), ["jobs"] * 3)
+        browser = paho.Client(transport="websockets")
+        browser.will_set("lost", "with its node")
+        browser.connect(HOST, three.ports["http"])
+        eventually(lambda: browser.loop(0.1) or browser.is_connected())
+        three.kill()
+        self.assertEqual(watcher.next(), ("lost", "with its node"))
+        successor.publish("still", "there")
+        self.assertEqual(watcher.next(), ("still", "there"))
+
+    def test_amqp_is_one_broker(self):
+        one, two, three = self.formed()
+        first, second = amqp_channel(two), amqp_channel(three)
+        first.queue_declare("own", exclusive=True)
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "RESOURCE_LOCKED", amqp_channel(three).queue_declare, "own")
+        first.queue_declare("work", durable=True, arguments={"x-single-active-consumer": True})
+        active, waiting = first.consume("work", inactivity_timeout=0.1), second.consume("work", inactivity_timeout=0.1)
+        next(active), next(waiting)
+        body = os.urandom(5 << 20)
+        amqp_channel(one).basic_publish("", "work", body, PERSISTENT)
+        self.assertEqual(eventually(lambda: next(active)[2]), body)
+        self.assertIsNone(next(waiting)[2])
+        two.kill()
+        self.assertEqual(eventually(lambda: next(waiting)[2]), body)
+        second.queue_declare("own", exclusive=True)
+
+    def test_the_admin_port_answers_for_the_data_node_and_for_itself(self):
+        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
+        one, two, three = self.formed("security.authentication=required", f"security.admin_password={PASSWORD}")
+
+        def ask(connection, method, path, body=None, **headers):
+            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json", **headers})
+            answer = connection.getresponse()
+            return answer.headers, json.loads(answer.read() or "null")
+
+        port = http.client.HTTPConnection(HOST, two.ports["http"], PATIENCE_S)
+        ask(port, "PUT", "/api/queues/%2F/work", {"durable": True}, **basic("admin"))
+        self.assertEqual(ask(port, "GET", "/api/v1/nodes/self", **basic("admin"))[1]["id"], two.id)
+        cookie = ask(port, "POST", "/api/v1/session", **basic("admin"))[0]["Set-Cookie"].partition(";")[0]
+        other = http.client.HTTPConnection(HOST, three.ports["http"], PATIENCE_S)
+        self.assertEqual(ask(other, "GET", "/api/v1/queues", Cookie=cookie)[1]["queues"][0]["name"], "work")
+        self.assertEqual(ask(other, "GET", "/api/v1/queues")[1]["status"], 401)
+
+    def test_who_does_not_read_holds_up_nobody_and_goes(self):
+        one, two, three = self.formed("limits.send_timeout=2s", "node.loops=1")
+        stuck, reader, sender = raw_mqtt(two), raw_mqtt(two), raw_mqtt(three)
+        for connection in (stuck, reader):
+            greedy.subscribe(connection, ["flood"])
+        for number in range(300):
+            message = publish(b"flood", b"%06d" % number * 20000)
+            sender.sendall(message)
+            self.assertEqual(receive(reader, len(message)), message)
+        eventually(lambda: "braid_relayed_connections 1\n" in two.metrics())
+        sender.sendall(message * 20)  # and what stands before its end counts
+        sender.close()
+        self.assertEqual(receive(reader, 20 * len(message)), message * 20)
+
+    def test_who_comes_during_a_change_of_leader_waits_for_the_next(self):
+        one, *others = self.formed()
+        before = [Mqtt(node.ports["mqtt"]) for node in others]
+        one.kill()
+        for client in before:
+            client.ends.get(timeout=PATIENCE_S)
+        for client in [eventually(lambda: self.tries_to_connect(node)) for node in others]:
+            greedy.subscribe(client, ["any"])
+
+        leader = self.serving(*others)
+        leader.kill()
+        alone, = set(others) - {leader}
+        eventually(lambda: alone.probe("/readyz") == 503)
+        began = time.monotonic()
+        self.assertIsNone(self.tries_to_connect(alone))
+        self.assertGreater(time.monotonic() - began, 2)
+
+    def tries_to_connect(self, node):
+        try:
+            return raw_mqtt(node)
+        except (AssertionError, ConnectionError):
+            return None

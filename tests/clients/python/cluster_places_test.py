@@ -1,0 +1,112 @@
+# Braid, Apache-2.0.
+#
+# Where the shards are: racks, roles, drained nodes, and what Kafka's tools wish.
+import socket
+import struct
+import time
+
+import confluent_kafka.admin
+
+import kafka_requests
+import kafka_telemetry
+from broker import HOST, eventually
+from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
+from secured import Mqtt
+from tls_case import PATIENCE_S
+
+
+class Places(ShardsCase):
+    def shards(self, asked):
+        return {each["id"]: each["shards"] for each in asked.braid("node", "list")["nodes"] if each["shards"] != "none"}
+
+    def are_on(self, asked, leader, *followers):
+        wanted = {leader.id: "leader", **{node.id: "in sync" for node in followers}}
+        eventually(lambda: self.shards(asked) == wanted, lambda: self.shards(asked))
+
+    def ask(self, node, request, version, **values):
+        with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+            return kafka_requests.ask(connection, request, version, **values)
+
+    def test_a_drained_node_gives_up_all_that_another_can_take(self):
+        one, two, three = nodes = self.formed("cluster.copy_bytes_per_second=4MiB")
+        values = [f"{number:0999}" for number in range(16_000)]
+        self.fill(one, "kept", values)
+        two.braid("node", "drain", one.id, "-y")
+        leader = self.serving(two, three)
+        self.are_on(two, leader, *set(nodes) - {leader})
+        eventually(lambda: not one.leads() and one.listens("http") and one.probe("/readyz") == 503 and one.probe("/healthz") == 200)
+        self.assertRaises(Exception, amqp_channel, one)
+
+        began, four = time.monotonic(), self.joined(4)
+        self.are_on(two, leader, four, *{two, three} - {leader})
+        self.assertGreater(time.monotonic() - began, 3)
+        self.assertEqual(two.braid("node", "status", one.id)["drain"], "done")
+        two.braid("node", "undrain", one.id)
+        self.assertEqual(one.probe("/readyz"), 200)
+        self.only_with_what_it_has(four, [*nodes, four])
+        self.assertEqual(self.records(four, "kept"), values)
+
+    def test_replicas_go_into_all_racks_and_are_as_many_as_is_set(self):
+        one, two, three = nodes = self.formed("node.rack=a")
+        four, five = self.joined(4, "node.rack=b"), self.joined(5, "node.rack=c")
+        self.are_on(one, one, four, five)
+        told = confluent_kafka.admin.AdminClient(kafka_settings([one]))
+        self.assertEqual(sorted(each.rack for each in told.describe_cluster().result().nodes), list("aaabc"))
+        one.braid("settings", "set", "cluster.replicas", 5)
+        self.are_on(one, *nodes, four, five)
+        self.fill(one, "kept", ["five times"])
+        for node in (one, four):
+            node.kill()
+        self.assertEqual(self.records(self.serving(two, three, five), "kept"), ["five", "times"])
+
+    def test_kafkas_tools_move_all_partitions_and_their_leader(self):
+        one, two, three = self.formed("cluster.copy_bytes_per_second=1MiB")
+        one.braid("topic", "create", "moved", "--partitions", 2)
+        self.fill(one, "along", [f"{number:0999}" for number in range(4000)])
+        four, wish = self.joined(4), [4, two.id, one.id]
+        Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
+
+        def reassign(*wishes):
+            Topic = Request.fields["topics"].data_class
+            places = [Topic.fields["partitions"].data_class(partition_index=at, replicas=each) for at, each in enumerate(wishes)]
+            with socket.create_connection((HOST, three.ports["kafka"]), PATIENCE_S) as connection:
+                answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 0, Request(topics=[Topic(name="moved", partitions=places)]))
+            return [each.error_code for each in answer.responses[0].partitions]
+
+        self.assertEqual([reassign(wish, wish[::-1]), reassign(wish[:2]), reassign([4, 5, 6]), reassign(None)], [[39, 39], [39], [39], [85]])
+        self.assertEqual([reassign(wish), reassign([4, three.id, one.id])], [[0], [60]])
+        moving = lambda: {topic.name: topic.partitions[0] for topic in self.ask(two, "ListPartitionReassignments", 0, topics=None).topics}
+        along = moving()["along"]
+        self.assertEqual((along.replicas, along.adding_replicas, along.removing_replicas), ([*wish, three.id], [4], [three.id]))
+        eventually(lambda: not moving())
+        self.are_on(two, one, two, four)
+        elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="moved", partitions=[0]), "error_code")
+        self.assertEqual(elect(), [0, 0])
+        self.assertEqual(len(self.records(self.serving(four), "along")), 4000)
+        eventually(lambda: elect() == [0, 84])
+        self.assertEqual(kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "replica_nodes"), [wish])
+
+        with socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S) as connection:
+            unregister = lambda number: struct.unpack_from(">h", kafka_telemetry.exchange(connection, 64, struct.pack(">i", number)))[0]
+            self.assertEqual([unregister(9), unregister(three.id)], [102, 0])
+        three.ends_with("was removed from the cluster")
+
+    def test_one_broker_three_journals_and_three_that_vote(self):
+        voters = self.seeds("node.roles=meta", "node.loops=1")
+        keepers = [self.node(number, self.seed_list, "node.roles=journal", "node.loops=1") for number in (4, 5, 6)]
+        broker = self.node(7, self.seed_list, "node.roles=broker", "node.loops=1")
+        self.whole(*self.start(*voters, *keepers, broker))
+        leader = self.serving(*keepers)
+        self.are_on(broker, leader, *set(keepers) - {leader})
+        self.assertEqual([each["id"] for each in broker.braid("node", "list")["nodes"] if each["role"] != "learner"], [1, 2, 3])
+        self.assertEqual([[node.listens(name) for name in ("mqtt", "kafka")] for node in (voters[0], leader)], [[False, False], [False, True]])
+        channel = amqp_channel(broker)
+        channel.queue_declare("work", durable=True)
+        channel.basic_publish("", "work", "kept", PERSISTENT)
+        self.fill(broker, "plant", ["kafka"])
+        for node in (leader, voters[0]):
+            node.kill()
+        self.serving(*keepers)
+        Mqtt(broker.ports["mqtt"]).publish("plant/pump", "mqtt")
+        self.assertEqual((drained(amqp_channel(broker), "work"), self.records(broker, "plant")), (["kept"], ["kafka", "mqtt"]))
+        self.assertIn("braid_shards_followed 0\n", broker.metrics())
