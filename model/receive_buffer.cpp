@@ -9,6 +9,18 @@
 
 namespace braid {
 
+namespace {
+
+/// Most are free again before the thread's next read. They are too large for the allocator's own cache, and what its
+/// bins take instead goes up and down with whatever else is on the heap.
+BlockRef smallest_block() {
+  thread_local BlockRef last;
+  if (!last || !last->unique()) last = BlockRef::make(ReceiveBuffer::kMinBlockBytes);
+  return last;
+}
+
+}  // namespace
+
 std::span<std::uint8_t> ReceiveBuffer::writable(std::size_t min) {
   // The last few bytes of a block are not worth a system call.
   std::size_t room = std::max(min, kMinBlockBytes / 2);
@@ -30,7 +42,8 @@ void ReceiveBuffer::make_room(std::size_t room) {
     // Nobody has a slice of this block, and only the owner of a slice could make another one.
     std::memmove(block_->data(), block_->data() + begin_, kept);
   } else {
-    auto larger = BlockRef::make(std::max(next_block_bytes_, kept + room));
+    const std::size_t capacity = std::max(next_block_bytes_, kept + room);
+    auto larger = capacity == kMinBlockBytes ? smallest_block() : BlockRef::make(capacity);
     if (kept > 0) std::memcpy(larger->data(), block_->data() + begin_, kept);
     block_ = std::move(larger);
   }
