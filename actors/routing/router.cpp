@@ -31,7 +31,10 @@ Router::behavior_type Router::make_behavior() {
             request, [this](const Rebind& change) { return rebind(change); }, true);
       },
       [this](const MemberBusy& told) {
-        if (const auto slot = slot_of(told.session); slot != nobody) subscribers_[slot].busy = told.busy;
+        const auto slot = slot_of(told.session);
+        if (slot == nobody) return;
+        subscribers_[slot].busy = told.busy;
+        subscribers_[slot].is_relayed = told.is_relayed;
       },
       [this](const Redispatch& request) {
         const auto promise = std::make_shared<Promise<Redispatched>>(this);
@@ -51,7 +54,7 @@ void Router::enqueue(Waiting waiting) {
 
 void Router::step_back() {
   yields_ = false;
-  if (queue_.empty() || blocked_ || in_record_ || !queue_.front().is_batch) return;
+  if (queue_.empty() || in_record_ || !queue_.front().is_batch) return;
   // With all of its flow that waits: what one read brought may be several batches.
   const auto flow = queue_.front().flow;
   const auto stop = std::find_if(queue_.begin(), queue_.end(), [](const Waiting& other) { return !other.is_batch; });
@@ -87,18 +90,23 @@ std::list<Router::Waiting> Router::take_passing(std::list<Waiting>::iterator cha
 void Router::work_off() {
   // What is worked on may enqueue more.
   if (std::exchange(working_, true)) return;
-  while (!queue_.empty() && !blocked_ && steps_ != 0) {
-    if (queue_.front().work())
+  const Waiting* stalled = nullptr;  // the first since anything was done: when it is in front again, all wait
+  while (!queue_.empty() && &queue_.front() != stalled && steps_ != 0) {
+    const bool is_done = queue_.front().work(), stalls = std::exchange(stalls_, false);
+    stalled = !stalls ? nullptr : stalled ? stalled : &queue_.front();
+    if (is_done)
       queue_.pop_front();
-    else if (yields_ && !in_record_)
+    else if (stalls || (yields_ && !in_record_))
       step_back();
+    if (stalls) spend(queue_.size());
   }
   working_ = false;
+  if (stalled && &queue_.front() == stalled) return;
   if (in_record_)
     yields_ = true;
   else
     step_back();
-  if (queue_.empty() || blocked_ || std::exchange(resumes_, true)) return;
+  if (queue_.empty() || std::exchange(resumes_, true)) return;
   // Not by a message: the loop is to look at its sockets and other actors first.
   loop().post(guard([this] {
     resumes_ = false;

@@ -12,7 +12,8 @@
 // the router does so much work and no more while its loop waits (a step is a tenth of a microsecond or two). The rest
 // waits in a queue and goes on in the loop's next turns, one publisher's after another's, so that a small message does
 // not wait for a large read of somebody else. Who published it is told, and takes nothing more from its client
-// meanwhile. What is done at once, which is nearly all, never sees the queue.
+// meanwhile. Nor do others wait while a batch is inflated on another thread. What is done at once, which is nearly all,
+// never sees the queue.
 #pragma once
 
 #include <algorithm>
@@ -56,6 +57,7 @@ class Router : public Pinned<RouterActor::base> {
     std::uint32_t subscriptions = 0;
     bool connected = true;
     bool busy = false;
+    bool is_relayed = false;
     std::uint32_t tenant = 0;
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
@@ -68,7 +70,7 @@ class Router : public Pinned<RouterActor::base> {
 
   // router.cpp
   void spend(std::size_t steps) { steps_ -= std::min(steps_, steps); }
-  /// Goes on with something and says whether it is done, or sets `blocked_` until it can go on.
+  /// Goes on with something and says whether it is done, or sets `stalls_` when it waits for another thread.
   using Work = std::function<bool()>;
   struct Waiting {
     Work work;
@@ -102,7 +104,7 @@ class Router : public Pinned<RouterActor::base> {
     const PublishBatch* batch;
     std::unique_ptr<const PublishBatch> kept;  ///< what `batch` points to, when it outlives its message
     std::optional<BatchWalker> walker;
-    enum class Records : std::uint8_t { unopened, open, elsewhere, none } state = Records::unopened;
+    enum class Records : std::uint8_t { unopened, open, too_large, elsewhere, none } state = Records::unopened;
     std::size_t records = 0;  ///< read so far
     // The last of them:
     RecordView record;
@@ -119,7 +121,7 @@ class Router : public Pinned<RouterActor::base> {
   /// True when all subscribers have it.
   bool route(Routing& routing);
   void open(Routing& routing);
-  void inflate(const std::shared_ptr<Routing>& routing);
+  void inflate_next();
   void have_records(Routing& routing, const BatchHeader& header, Result<Bytes, BatchError> records);
   bool next_record(Routing& routing);
   bool match(Routing& routing);
@@ -129,6 +131,10 @@ class Router : public Pinned<RouterActor::base> {
   /// Hands a message to the member of a group whose turn it is, `besides` one; false when there is none for it.
   bool to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication, std::uint32_t besides,
                  const Routing* routing = nullptr);
+  SharedStrategy strategy_of(std::uint32_t group) const;
+  routing::Turn turn_for(SharedStrategy strategy, const Publication& publication);
+  routing::Standing standing_of(const routing::Posting& member, const Publication& publication,
+                                SharedStrategy strategy) const;
   SubscribersFound find_subscribers(const FindSubscribers& request);
   SubscribersListed list_subscribers(const ListSubscribers& request);
   void redispatch(const Redispatch& request, Promise<Redispatched> promise);
@@ -183,6 +189,8 @@ class Router : public Pinned<RouterActor::base> {
   void go_on_changing();
   bool change_subscriptions();
   bool put(std::string_view filter, const routing::Posting& posting);
+  /// An exclusive filter that another subscriber has.
+  bool is_taken(std::string_view filter, std::uint32_t slot) const;
   Unsubscribed unsubscribe(std::uint64_t session, const std::vector<Bytes>& filters);
   routing::SubscriptionIndex::Unsubscribed remove(std::string_view filter, std::uint32_t slot);
   Rebound rebind(const Rebind& request);
@@ -216,8 +224,9 @@ class Router : public Pinned<RouterActor::base> {
   bool yields_ = false;                     ///< it is to let others go first when that record is done
   bool in_record_ = false;                  ///< what is in front stopped inside of a record: nothing may come between
   bool working_ = false, resumes_ = false;  ///< on the queue now; in the next turn
-  bool blocked_ = false;                    ///< what is in front waits for another thread
-  std::uint64_t waiting_bytes_ = 0;         ///< of batches in the queue, and what they were inflated to
+  bool stalls_ = false;                     ///< what was just tried waits for another thread
+  std::deque<std::shared_ptr<Routing>> inflations_;  ///< one at a time, the first
+  std::uint64_t waiting_bytes_ = 0;                  ///< of batches in the queue, and what they were inflated to
   BudgetShare budget_;
   std::shared_ptr<Changes> changing_;  ///< null: what comes is in force at once
   std::shared_ptr<Changes> waiting_;   ///< behind those

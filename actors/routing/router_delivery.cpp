@@ -43,7 +43,12 @@ void Router::keep_for_later(Routing routing) {
   const Work work = [this, later, delay] {
     const bool is_done = route(*later);
     in_record_ = later->matching;
-    if (later->state == Routing::Records::elsewhere) inflate(later);
+    if (later->state == Routing::Records::too_large) {
+      later->state = Routing::Records::elsewhere;
+      inflations_.push_back(later);
+      if (inflations_.size() == 1) inflate_next();
+    }
+    stalls_ = later->state == Routing::Records::elsewhere;
     if (!is_done) return false;
     count_memory(*later, 0);
     delay(true);
@@ -69,7 +74,7 @@ bool Router::route(Routing& routing) {
   using State = Routing::Records;
   if (routing.state == State::unopened) open(routing);
   if (routing.state == State::none) return true;
-  if (routing.state == State::elsewhere) return false;
+  if (routing.state != State::open) return false;
   if (routing.storing && (storing_.empty() || storing_.back() != routing.storing)) storing_.push_back(routing.storing);
   while (true) {
     if (steps_ == 0 || (yields_ && !routing.matching)) return false;
@@ -92,22 +97,23 @@ void Router::open(Routing& routing) {
   if (header->compression() != Compression::none) spend(kStepsPerInflation);
   auto records = batch_records(batch.batch, *header, inflated_here_bytes);
   if (!records && records.error() == BatchError::inflates_too_large)
-    routing.state = Routing::Records::elsewhere;
+    routing.state = Routing::Records::too_large;
   else
     have_records(routing, *header, std::move(records));
 }
 
-void Router::inflate(const std::shared_ptr<Routing>& routing) {
+void Router::inflate_next() {
+  const std::shared_ptr<Routing> routing = inflations_.front();
   const PublishBatch& batch = *routing->batch;
   const auto header = read_batch_header(batch.batch.span());
   const std::size_t most = max_inflated_bytes(batch.topic ? batch.topic->settings : TopicSettings(), services_.budget);
-  blocked_ = true;
   count_memory(*routing, batch.batch.size() + most);
   inflate_elsewhere(this, batch.batch, *header, most,
                     [this, routing, header = *header](Result<Bytes, BatchError> records) {
                       count_memory(*routing, routing->batch->batch.size() + (records ? records->size() : 0));
                       have_records(*routing, header, std::move(records));
-                      blocked_ = false;
+                      inflations_.pop_front();
+                      if (!inflations_.empty()) inflate_next();
                       go_on();
                     });
 }
@@ -165,7 +171,8 @@ bool Router::match(Routing& routing) {
   return true;
 }
 
-void Router::deliver(Routing& routing, std::span<const routing::Posting> postings) {
+// Flattened, since what the compiler leaves as calls here changes with whatever else is in the room.
+[[gnu::flatten]] void Router::deliver(Routing& routing, std::span<const routing::Posting> postings) {
   auto& publication = routing.publication;
   const std::uint64_t publisher = routing.batch->publisher;
   for (const auto& posting : postings) {
@@ -197,18 +204,60 @@ void Router::deliver(Routing& routing, std::span<const routing::Posting> posting
   }
 }
 
+SharedStrategy Router::strategy_of(std::uint32_t group) const {
+  const MqttSettings& settings = services_.settings.mqtt_protocol;
+  for (const SharedGroupSetting& its : settings.shared_groups)
+    if (its.group == mqtt::split_shared(groups_.name(group))->group) return its.strategy;
+  return settings.shared_strategy;
+}
+
+routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publication) {
+  switch (strategy) {
+    case SharedStrategy::random:
+      return {loop().random()};
+    case SharedStrategy::sticky:
+      return {.stays = true};
+    case SharedStrategy::hash_client:
+      return {publication.publisher >> 1};  // the last bit of a client's number is always set
+    case SharedStrategy::hash_topic:
+      return {std::hash<std::string_view>{}(publication.topic.view())};
+    case SharedStrategy::round_robin:
+    case SharedStrategy::local_first:
+      break;
+  }
+  return {};
+}
+
+[[gnu::always_inline]] inline routing::Standing Router::standing_of(const routing::Posting& member,
+                                                                    const Publication& publication,
+                                                                    SharedStrategy strategy) const {
+  using routing::Standing;
+  const Subscriber& subscriber = subscribers_[member.subscriber()];
+  if (subscriber.is_foreign(publication.topic) || (member.no_local() && subscriber.client == publication.publisher))
+    return Standing::unfit;
+  if (!subscriber.connected) {
+    // Who is away gets what a session keeps.
+    const bool kept = std::min(member.qos(), publication.qos) != 0 || services_.settings.mqtt_protocol.queue_qos0;
+    return kept ? Standing::absent : Standing::unfit;
+  }
+  // The others are there to keep an order, which going round a busy member would break.
+  const bool balances = strategy == SharedStrategy::round_robin || strategy == SharedStrategy::random ||
+                        strategy == SharedStrategy::local_first;
+  if (subscriber.busy && balances) return Standing::busy;
+  return subscriber.is_relayed && strategy == SharedStrategy::local_first ? Standing::farther : Standing::ready;
+}
+
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
                        std::uint32_t besides, const Routing* routing) {
-  using routing::Standing;
-  const routing::Posting* chosen = groups_.choose(group, [&](const routing::Posting& member) {
-    const auto& subscriber = subscribers_[member.subscriber()];
+  const MqttSettings& settings = services_.settings.mqtt_protocol;
+  const SharedStrategy strategy = settings.shared_groups.empty() ? settings.shared_strategy : strategy_of(group);
+  const auto standing = [&](const routing::Posting& member) {
     spend(1);
-    if (member.subscriber() == besides || subscriber.is_foreign(publication->topic)) return Standing::unfit;
-    if (subscriber.connected) return subscriber.busy ? Standing::busy : Standing::ready;
-    // Who is away gets what a session keeps.
-    const bool kept = std::min(member.qos(), publication->qos) != 0 || services_.settings.mqtt_protocol.queue_qos0;
-    return kept ? Standing::absent : Standing::unfit;
-  });
+    return member.subscriber() == besides ? routing::Standing::unfit : standing_of(member, *publication, strategy);
+  };
+  const routing::Turn turn =
+      strategy == SharedStrategy::round_robin ? routing::Turn{} : turn_for(strategy, *publication);
+  const routing::Posting* chosen = groups_.choose(group, standing, turn);
   if (!chosen) return false;
   if (const std::uint64_t session = subscribers_[chosen->subscriber()].session;
       routing && routing->name != 0 && is_lasting(session) &&
@@ -221,6 +270,7 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
                     groups_.number(group)};
   if (chosen->subscription_identifier() != 0)
     delivery.subscription_identifiers.push_back(chosen->subscription_identifier());
+  ++services_.metrics.mqtt_shared_messages;
   pending_of(chosen->subscriber()).push_back(std::move(delivery));
   return true;
 }

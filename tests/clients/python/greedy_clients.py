@@ -276,13 +276,16 @@ def batch_of_zeros(size, codec):
     return struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
 
 
+def produce(connection, topic, batch):
+    kafka_request(connection, 0, 7, struct.pack(">hhii", -1, 1, 30000, 1), text(topic), struct.pack(">iii", 1, 0, len(batch)), batch)
+
+
 def inflating_batches(topic, count, batch):
     """For a topic that has an MQTT subscriber, for whom the broker has to look inside."""
     subscriber, producer = mqtt(), connect(KAFKA)
     subscribe(subscriber, [f"{topic}/#", topic])
     for _ in range(count):
-        kafka_request(producer, 0, 7, struct.pack(">hhii", -1, 1, 30000, 1), text(topic),
-                      struct.pack(">iii", 1, 0, len(batch)), batch)
+        produce(producer, topic, batch)
     return [subscriber, producer]
 
 

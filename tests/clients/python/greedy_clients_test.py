@@ -8,13 +8,14 @@
 # What is defined has a quarter of the budget: a partition counts 192 bytes, a retained message 296 and its own. So
 # 256 MiB hold 218,000 small retained messages or 348,000 partitions, and the largest cases (a million partitions, and
 # 300,000 retained messages with a snapshot of more than 256 MiB) need 2 GiB.
+import collections
 import concurrent.futures
+import multiprocessing
 import os
 import pathlib
 import re
 import select
 import statistics
-import threading
 import time
 import unittest
 import urllib.request
@@ -33,6 +34,9 @@ LONG = bool(os.environ.get("BRAID_LONG"))
 SIGNS = ["inflate beyond the limit", "made the broker keep more than others", "members are put out",
          "retained: refused", "amqp: closed: 506 RESOURCE_ERROR", "http: refused: the request took too long"]
 OPTIMIZED = os.environ.get("BRAID_OPTIMIZED") == "1"
+SNAPSHOT_FACTOR = 4  # of actors/log/state_log.hpp
+
+Snapshot = collections.namedtuple("Snapshot", "bytes replaced_bytes partition")
 
 
 def metrics(start):
@@ -59,8 +63,9 @@ class Log:
         return (DIRECTORY / "log").read_bytes()[self.begin:].decode(errors="replace")
 
     def snapshots(self, partition=r"\d+"):
-        """Of the broker's own state, as (bytes, partition)."""
-        return [(int(size), of) for size, of in re.findall(rf"a snapshot of (\d+) partition=({partition})\b", self.text())]
+        """Of the broker's own state, in their order."""
+        found = re.findall(rf"(\d+) bytes of log are replaced by a snapshot of (\d+) partition=({partition})\b", self.text())
+        return [Snapshot(int(size), int(replaced), of) for replaced, size, of in found]
 
 
 def checkpoints():
@@ -75,69 +80,92 @@ def resident_peak_mib():
         return next(int(line.split()[1]) // 1024 for line in status if line.startswith("VmHWM"))
 
 
-class Ordinary(threading.Thread):
-    """Does one small thing again and again, and notes how long each took."""
+class Ordinary(multiprocessing.Process):
+    """Does one small thing again and again, and notes how long each took. As a thread it would wait for the interpreter,
+    which the greedy ones have."""
 
-    def __init__(self, name, once):
-        super().__init__(daemon=True)
-        self.name, self.once, self.took_ms, self.failure, self.over = name, once, [], None, False
+    def __init__(self, name, connect):
+        super().__init__(name=name, daemon=True)
+        self.connect, self.times, self.took_ms = connect, multiprocessing.RawValue("i"), multiprocessing.RawArray("d", 100_000)
 
     def run(self):
-        try:
-            while not self.over:
-                begun = time.monotonic()
-                self.once()
-                self.took_ms.append(1000 * (time.monotonic() - begun))
-                time.sleep(0.05)
-        except Exception as error:  # shown by the test
-            self.failure = error
+        once = self.connect()
+        while True:
+            begun = time.monotonic()
+            once()
+            self.took_ms[self.times.value] = 1000 * (time.monotonic() - begun)
+            self.times.value += 1
+            time.sleep(0.05)
 
 
-def ordinary_clients():
+def ordinary_device():
     device = paho.Client()
     device.connect(HOST, MQTT)
     device.loop_start()
-    producer = KafkaProducer(bootstrap_servers=BOOTSTRAP, acks="all", request_timeout_ms=60000)
-    channel = pika.BlockingConnection(pika.ConnectionParameters(HOST, AMQP)).channel()
-    queue = channel.queue_declare("", exclusive=True).method.queue
-    channel.confirm_delivery()
-    topic = unique("ordinary")
 
     def publish():
         sent = device.publish("ordinary/device", "21.5", qos=1)
         sent.wait_for_publish(60)  # which says nothing when the time is over
         assert sent.is_published(), "no PUBACK"
 
-    return [
-        Ordinary("MQTT", publish),
-        Ordinary("Kafka", lambda: producer.send(topic, b"21.5").get(60)),
-        Ordinary("AMQP", lambda: (channel.basic_publish("", queue, b"21.5"), channel.basic_get(queue, auto_ack=True))),
-        Ordinary("HTTP", lambda: urllib.request.urlopen(f"http://{HOST}:{HTTP}/healthz", timeout=60).read()),
-    ]
+    return publish
+
+
+def ordinary_producer():
+    producer, topic = KafkaProducer(bootstrap_servers=BOOTSTRAP, acks="all", request_timeout_ms=60000), unique("ordinary")
+    return lambda: producer.send(topic, b"21.5").get(60)
+
+
+def ordinary_worker():
+    channel = pika.BlockingConnection(pika.ConnectionParameters(HOST, AMQP)).channel()
+    queue = channel.queue_declare("", exclusive=True).method.queue
+    channel.confirm_delivery()
+    return lambda: (channel.basic_publish("", queue, b"21.5"), channel.basic_get(queue, auto_ack=True))
+
+
+def ordinary_probe():
+    return lambda: urllib.request.urlopen(f"http://{HOST}:{HTTP}/healthz", timeout=60).read()
 
 
 class GreedyClients(unittest.TestCase):
     def until_served(self, ordinary):
         """Each of them three times from now on."""
-        for client, before in [(client, len(client.took_ms)) for client in ordinary]:
-            eventually(lambda: len(client.took_ms) > before + 3 or client.failure, f"{client.name} is served")
-            self.assertIsNone(client.failure, client.name)
+        for client, before in [(client, client.times.value) for client in ordinary]:
+            eventually(lambda: client.times.value > before + 3 or not client.is_alive(), f"{client.name} is served")
+            self.assertTrue(client.is_alive(), client.name)
 
     def all_at_once(self, times, lamps, lamp_bytes, partitions):
         """Returns how many partitions there were, and the bytes of the snapshot."""
         budget_mib = metric("braid_memory_budget_bytes") >> 20
         more = budget_mib // 256  # for the cases that are to fill it
-        ordinary = ordinary_clients()
+        ordinary = [Ordinary("MQTT", ordinary_device), Ordinary("Kafka", ordinary_producer), Ordinary("AMQP", ordinary_worker),
+                    Ordinary("HTTP", ordinary_probe)]
         for client in ordinary:
             client.start()
+            self.addCleanup(client.kill)
         self.until_served(ordinary)
         topic = unique("inflated")
         KafkaProducer(bootstrap_servers=BOOTSTRAP).send(topic, b"so that it exists").get(30)
         greedy.patterns_that_backtrack(50)
         self.assertEqual(len(http("GET", "/api/policies")[1]), 50)
         log, lamps = Log(), greedy.Lamps(lamps, lamp_bytes)
-        _, of_retained = eventually(log.snapshots, "a first snapshot")[0]
+        of_retained = eventually(log.snapshots, "a first snapshot")[0].partition
         self.assertGreaterEqual(metric("braid_mqtt_retained_messages"), lamps.count)
+
+        def set_until_snapshot(log):
+            limit = lamps.sent + 7 * lamps.count + 100_000
+            while not any(each.bytes > lamps.count * (lamp_bytes + 60) for each in log.snapshots(of_retained)):
+                self.assertLess(lamps.sent, limit, "no snapshot has all retained messages")
+                for _ in range(5):
+                    lamps.set_some()
+            return []
+
+        # The next is due after a gigabyte, which would take many minutes in the crowd: most of it is written before.
+        set_until_snapshot(log)
+        so_far = log.snapshots(of_retained)
+        due_bytes = sum(each.replaced_bytes for each in so_far) + SNAPSHOT_FACTOR * so_far[-1].bytes
+        while lamps.sent < lamps.count * (due_bytes / so_far[-1].bytes - 0.2):
+            lamps.set_some()
         partitions = greedy.Partitions(partitions)
         audience = greedy.Audience(200 * times if LONG else 100)
         filters = greedy.OverlappingFilters(16 if LONG else 13)
@@ -145,13 +173,6 @@ class GreedyClients(unittest.TestCase):
         bombs += [greedy.batch_of_zeros(512 << 20, greedy.GZIP)] if LONG else []
         print(f"{partitions.count()} partitions and {lamps.count} retained messages; resident {resident_peak_mib()} MiB")
         log = Log()
-
-        def snapshot():
-            while not any(size > lamps.count * (lamp_bytes + 60) for size, _ in log.snapshots(of_retained)):
-                self.assertLess(lamps.sent, 7 * lamps.count + 100_000, "no snapshot has all retained messages")
-                for _ in range(10):
-                    lamps.set_some()
-            return []
 
         def checkpoint():
             eventually(lambda: len(checkpoints()) == len(metrics("braid_loop_busy_seconds_total")), "checkpoints")
@@ -164,7 +185,7 @@ class GreedyClients(unittest.TestCase):
             return []
 
         # The former say for themselves that they have happened. In the long form the latter begin anew until then.
-        once = [snapshot, checkpoint, audience.publish]
+        once = [lambda: set_until_snapshot(log), checkpoint, audience.publish]
         once += [greedy.subscriber_that_only_pings] if LONG else []
         again = [
             lambda: greedy.wills(100 * times * more),
@@ -192,7 +213,7 @@ class GreedyClients(unittest.TestCase):
                     connection.close()
             return held
 
-        calm = [len(client.took_ms) for client in ordinary]
+        calm = [client.times.value for client in ordinary]
         # It goes on for seconds. First, since its subscriber keeps most, and is the first to go when memory is short.
         flooder, = filters.publish(1000)
         with concurrent.futures.ThreadPoolExecutor(len(once) + len(again)) as threads:
@@ -201,12 +222,11 @@ class GreedyClients(unittest.TestCase):
         self.until_served(ordinary)
         medians = []
         for client, before in zip(ordinary, calm):
-            client.over = True
-            client.join(60)
-            took_ms = client.took_ms[before:]
+            client.kill()
+            took_ms = client.took_ms[before:client.times.value]
             medians.append(statistics.median(took_ms))
             print(f"{client.name}: median {medians[-1]:.1f} ms, longest {max(took_ms):.0f} ms, {len(took_ms)} times")
-        peak, (snapshot_bytes, _) = resident_peak_mib(), max(log.snapshots(of_retained), default=(0, None))
+        peak, snapshot_bytes = resident_peak_mib(), max((each.bytes for each in log.snapshots(of_retained)), default=0)
         print(f"a snapshot of {snapshot_bytes >> 20} MiB", f"resident at most {peak} MiB", *long_handlers(), sep="\n")
         for case in awaited + repeated:
             for connection in case.result():
@@ -262,6 +282,19 @@ class Flood(unittest.TestCase):
         greedy.send(self.other, greedy.packet(0xA2, b"\0\1" + greedy.text("other")))
         self.publish_before_its_end()
         self.assertEqual(greedy.receive(self.other, 4), b"\xb0\2\0\1")
+
+
+class Inflating(unittest.TestCase):
+    def test_others_are_routed_while_a_batch_is_inflated(self):
+        topic, ordinary = unique("inflated"), self.enterContext(greedy.mqtt())
+        self.assertEqual(http("POST", "/api/v1/topics", {"name": topic})[0], 201)
+        greedy.subscribe(self.enterContext(greedy.mqtt()), ["ordinary"])
+        subscriber, producer = map(self.enterContext, greedy.inflating_batches(topic, 20, greedy.batch_of_zeros(64 << 20, greedy.GZIP)))
+        greedy.produce(producer, topic, greedy.batch_of_zeros(1, greedy.PLAIN))
+        for _ in range(100):
+            greedy.exchange(ordinary, greedy.packet(0x32, greedy.text("ordinary") + b"\0\1x"), 4)
+        self.assertEqual(select.select([subscriber], [], [], 0)[0], [], "the batches were over first")
+        self.assertEqual(greedy.receive(subscriber, 1), b"\x30")
 
 
 if __name__ == "__main__":
