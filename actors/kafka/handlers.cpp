@@ -16,6 +16,8 @@ namespace {
 /// what carries payloads is decoded there only beyond what clients send unless they are told to.
 template <class Request>
 constexpr std::size_t max_decoded_on_loop = std::is_same_v<Request, ProduceRequest> ? 1200u << 10 : 128u << 10;
+template <MayRepeat Request>
+constexpr std::size_t max_decoded_on_loop<Request> = 16u << 10;
 
 /// Makes a Handler of a function that takes the decoded request. All handlers go the same way: decode (here), work,
 /// respond.
@@ -25,7 +27,7 @@ Outcome<DecodeError> decode_and(Session& session, const Call& call, Bytes body) 
     decode_elsewhere<Request, Work>(session, call, std::move(body));
     return ok;
   }
-  auto request = decode<Request>(std::move(body), call.version);
+  auto request = decode_without_repeats<Request>(std::move(body), call.version);
   if (!request) return Unexpected{request.error()};
   Work(session, call, *std::move(request));
   return ok;

@@ -12,6 +12,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "actors/kafka/repeats.hpp"
 #include "actors/kafka/session.hpp"
 
 namespace braid::kafka {
@@ -113,7 +114,7 @@ void decode_elsewhere(Session& session, const Call& call, Bytes body) {
   session.loop().offload(
       [request, call, body = std::move(body)]() mutable {
         try {
-          *request = decode<Request>(std::move(body), call.version);
+          *request = decode_without_repeats<Request>(std::move(body), call.version);
         } catch (const std::bad_alloc&) {
           *request = Unexpected{DecodeError{DecodeError::Code::too_much_memory, "request"}};
         }

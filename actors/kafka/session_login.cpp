@@ -7,6 +7,7 @@
 #include "actors/kafka/session.hpp"
 #include "codecs/kafka/frame.hpp"
 #include "model/receive_buffer.hpp"
+#include "runtime/turn_time.hpp"
 
 namespace braid::kafka {
 

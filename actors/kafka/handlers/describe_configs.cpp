@@ -6,7 +6,7 @@
 
 #include "actors/kafka/handlers/config_resources.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
-#include "actors/kafka/large_requests.hpp"
+#include "actors/kafka/request_parts.hpp"
 #include "config/broker_config.hpp"
 
 namespace braid::kafka {
@@ -15,11 +15,14 @@ namespace {
 
 using DescribedConfigs = DescribeConfigsResponse;
 
+/// A group has settings whether or not it is there: a few bytes that name another one are kilobytes of answer.
+constexpr std::size_t kMostDescribedOfAnyName = 10'000;
+
 /// What a client wants to know of each setting. Looks at nothing that changes: very many answers are written on another
 /// thread.
 class Describer {
  public:
-  Describer(Session& session, DescribeConfigsRequest request)
+  Describer(Session& session, const Call& call, DescribeConfigsRequest request)
       : settings_(session.services().settings),
         cluster_(session.access().cluster_settings()),
         resources_(session.access().resource_configs()),
@@ -27,6 +30,10 @@ class Describer {
     for (const DescribeConfigsRequest::Resource& wanted : request_.resources)
       found_.push_back(
           open_config_resource(session, Verb::describe_configs, wanted.resource_type, wanted.resource_name.view()));
+    if (call.part * kNamedInPart <= kMostDescribedOfAnyName) return;
+    for (OpenResource& found : found_)
+      if (found.kind)
+        found.refusal = {ErrorCode::invalid_request, "one request describes 10000 such resources at most"};
   }
 
   DescribedConfigs describe() const {
@@ -136,7 +143,7 @@ class Describer {
 void describe_configs(Session& session, const Call& call, DescribeConfigsRequest request) {
   const std::size_t settings = request.resources.size() * topic_config_table().size();
   respond_with(session, call, settings,
-               [describer = Describer(session, std::move(request))] { return describer.describe(); });
+               [describer = Describer(session, call, std::move(request))] { return describer.describe(); });
 }
 
 }  // namespace braid::kafka

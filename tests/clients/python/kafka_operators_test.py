@@ -13,7 +13,7 @@ import confluent_kafka
 import kafka_groups
 import kafka_telemetry
 from broker import HOST, eventually
-from kafka_requests import ask, found, log_in
+from kafka_requests import MESSAGES, ask, exchange, filled, found, log_in
 from kafka_telemetry import gauge, metrics, push, subscribe
 from secured import PASSWORD, SecuredCase
 
@@ -136,6 +136,32 @@ class Quotas(OperatorsCase):
         crowd = [self.enterContext(socket.create_connection((HOST, self.broker.ports["kafka"]), 30, ("127.0.0.3", 0))) for _ in range(10)]
         self.assertTrue(self.is_served("127.0.0.4"))
         self.assertIn(sum(ask(each, "ApiVersions", 0) is not None for each in crowd), (2, 3, 4))
+
+
+class Repeats(OperatorsCase):
+    def test_no_answer_grows_by_naming_a_thing_again(self):
+        self.start()
+        self.topic("t")
+        client = self.kafka("admin")
+        for times in (5, 20_000):  # the latter is decoded on another thread
+            def answered(request, version, field, counted, **values):
+                message = filled(MESSAGES[request + "Request"], version, {"name": "t", **values})
+                setattr(message, field, getattr(message, field) * times)
+                return len(found(exchange(client, request, version, message), counted))
+
+            self.assertEqual(answered("Metadata", 9, "topics", "partition_index"), 1)
+            self.assertEqual([len(ask(client, "DescribeGroups", 5, groups=["g"] * times).groups),
+                              answered("DescribeConfigs", 4, "resources", "resource_name", resource_type=GROUP, resource_name="g"),
+                              answered("DescribeTransactions", 0, "transactional_ids", "transactional_id", transactional_ids=["x"]),
+                              answered("DescribeProducers", 0, "topics", "partition_index", partition_indexes=[0]),
+                              answered("OffsetFetch", 7, "topics", "partition_index", group_id="g", partition_indexes=[0]),
+                              answered("OffsetFetch", 8, "groups", "partition_index", group_id="g", partition_indexes=[0] * 4) // 3], [3] * 6)
+
+    def test_nor_by_groups_that_nobody_has(self):
+        self.start()
+        message = filled(MESSAGES["DescribeConfigsRequest"], 4, {})
+        message.resources = [type(message.resources[0])(resource_type=GROUP, resource_name=str(n), configuration_keys=["none"]) for n in range(10_002)]
+        self.assertEqual(found(exchange(self.kafka("admin"), "DescribeConfigs", 4, message), "error_code"), [0] * 10_000 + [42] * 2)
 
 
 class GroupSettings(OperatorsCase):

@@ -62,16 +62,15 @@ TEST_CASE("a topic that is asked for is created and answered in one go") {
   for (std::int16_t version = 0; version <= 13; ++version) {
     const std::string name = "made-" + std::to_string(version);
     const auto response = client.call<MetadataResponse>(ask_for({name, name}), version);
-    REQUIRE(response.topics.size() == 2);
-    for (const auto& found : response.topics) {
-      CHECK(found.error_code == ErrorCode::none);
-      CHECK(found.name == Text(name));
-      REQUIRE(found.partitions.size() == 3);
-      CHECK(found.partitions[2].partition_index == 2);
-      CHECK(found.partitions[2].leader_id == world.settings().node_id);
-      CHECK(found.partitions[2].isr_nodes == std::vector<std::int32_t>{world.settings().node_id});
-      if (version >= 10) CHECK_FALSE(found.topic_id.is_zero());
-    }
+    REQUIRE(response.topics.size() == 1);  // as in Kafka
+    const auto& found = response.topics[0];
+    CHECK(found.error_code == ErrorCode::none);
+    CHECK(found.name == Text(name));
+    REQUIRE(found.partitions.size() == 3);
+    CHECK(found.partitions[2].partition_index == 2);
+    CHECK(found.partitions[2].leader_id == world.settings().node_id);
+    CHECK(found.partitions[2].isr_nodes == std::vector<std::int32_t>{world.settings().node_id});
+    if (version >= 10) CHECK_FALSE(found.topic_id.is_zero());
   }
 }
 
