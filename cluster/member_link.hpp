@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <mutex>
 
 #include "cluster/catalog_backend.hpp"
@@ -78,6 +79,8 @@ struct MemberStatus {
   Wishes wishes{};
   std::size_t replicas = 3;     ///< cluster.replicas
   bool lacks_majority = false;  ///< the catalog has had no leader for longer than an election takes
+  /// When each other node was in reach last, by the loops' clock; one that never was, when it was first heard of.
+  std::map<NodeId, std::int64_t> reached_at_ms{};
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.

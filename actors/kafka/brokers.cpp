@@ -10,6 +10,12 @@
 
 namespace braid::kafka {
 
+namespace {
+/// As long as Kafka takes to fence a broker. librdkafka ends its thread for one that Metadata does not name, and then
+/// waits for ever in send_offsets_to_transaction if that was the group's coordinator.
+constexpr std::int64_t kNamedAfterLossMs = 9000;
+}  // namespace
+
 Brokers::Brokers(const Session& session) : leader(session.node_id()) {
   const auto status = session.access().member_status();
   const auto rack_of = [&](NodeId node) {
@@ -20,6 +26,11 @@ Brokers::Brokers(const Session& session) : leader(session.node_id()) {
   all = replicas = in_sync = {leader};
   if (!status) return;
   const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
+  const auto is_named = [&](NodeId node) {
+    const auto last = status->reached_at_ms.find(node);
+    return status->replica.peers.contains(node) ||
+           (last != status->reached_at_ms.end() && session.services().loop.now_ms() < last->second + kNamedAfterLossMs);
+  };
   std::set<NodeId> others;
   for (const auto each : status->replica.roster.enrolled())
     if (each.node.value != leader) others.insert(each.node);
@@ -30,7 +41,7 @@ Brokers::Brokers(const Session& session) : leader(session.node_id()) {
     const auto known = std::ranges::find(status->brokers, node, &cluster::KafkaEndpoints::node);
     if (node == status->replica.replica.node)
       reached.push_back({node.value, session.own_endpoint().host, session.own_endpoint().port, rack_of(node)});
-    else if (known != status->brokers.end() && status->replica.peers.contains(node))
+    else if (known != status->brokers.end() && is_named(node))
       if (const auto there = parse_host_port(session.is_encrypted() ? known->tls : known->plain))
         reached.push_back({node.value, there->host, there->port, rack_of(node)});
   }

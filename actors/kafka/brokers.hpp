@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The cluster as Kafka's clients are told it: the nodes in reach, at the addresses that belong to the listener which
-// the client has dialled. All partitions have the same leader and replicas.
+// The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
+// listener which the client has dialled. All partitions have the same leader and replicas.
 #pragma once
 
 #include <cstdint>

@@ -93,6 +93,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void watch(const cluster::ReplicaStatus& status) {
     if (status_.leader != status.leader) look_soon();
+    for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, loop().now_ms());
+    for (const auto& [node, _] : status_.peers) reached_at_ms_[node] = loop().now_ms();
     status_ = status;
     if (status.leader) led_at_ms_ = loop().now_ms();
     if (status.phase != cluster::Phase::member)
@@ -115,8 +117,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     auto shown = noted_;
     if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
       shown->in_sync.erase(options_.place.node);
-    return {status_, options_.place.address,     shown,           awaited(), lacks_data, brokers_,
-            wishes_, in_force_.cluster.replicas, lacks_majority()};
+    return {status_,
+            options_.place.address,
+            shown,
+            awaited(),
+            lacks_data,
+            brokers_,
+            wishes_,
+            in_force_.cluster.replicas,
+            lacks_majority(),
+            reached_at_ms_};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
@@ -520,6 +530,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms();
+  std::map<NodeId, std::int64_t> reached_at_ms_;
   std::weak_ptr<void> round_, starting_;
   std::map<std::string, int> problems_;  ///< and how often in a row they were seen
   std::function<void()> left_;

@@ -19,6 +19,7 @@ from tls_case import PATIENCE_S
 class Librdkafka:
     def __init__(self, nodes):
         soon = {"reconnect_backoff_max_ms": 200, "retry_backoff_max_ms": 200}
+        soon["metadata_recovery_strategy"] = "none"  # else it hangs when all nodes were down (docs/kafka.md, Transactions)
         self.producer = confluent_kafka.Producer(kafka_settings(nodes, transactional_id="puppet", transaction_timeout_ms=300_000, **soon))
         self.producer.list_topics(timeout=PATIENCE_S)
         self.group = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g")).consumer_group_metadata()
