@@ -256,8 +256,9 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets&
   ErrorCode error = ErrorCode::none;
   Shard* shard = shard_of_unshared(request.group, error, ErrorCode::group_id_not_found);
   Entry* entry = shard ? occupied(request.group, *shard) : nullptr;
-  // A generation of a group that nobody is in: its members are from before a restart.
-  if (shard && !entry && request.generation >= 0) error = ErrorCode::illegal_generation;
+  // A generation of a group that nobody is in. Consumers of KIP-848 know only the first of the two errors.
+  if (shard && !entry && request.generation >= 0)
+    error = shard->table.find(request.group) ? ErrorCode::unknown_member_id : ErrorCode::illegal_generation;
   if (error != ErrorCode::none) {
     refused.errors.assign(request.offsets.size(), error);
     return refused;

@@ -95,6 +95,11 @@ struct CreateWork {
     session.respond(call, response);
   }
 
+  bool exists(std::string_view name) const {
+    Access& access = session.access();
+    return access.may(Verb::describe, {Kind::topic, name}) && access.open_topic(Verb::describe, name);
+  }
+
   void take(std::size_t i) {
     const CreateTopicsRequest::Topic& wanted = request.topics[i];
     response.topics[i].name = wanted.name;
@@ -102,6 +107,9 @@ struct CreateWork {
     if (!granted) return refuse(i, ErrorCode::topic_authorization_failed, {});
     catalog = granted;
     Refusal refusal = check(wanted, Brokers(session));
+    // Applications make sure of their topics at each start, and go on after this one error only.
+    if (refusal.error != ErrorCode::none && exists(wanted.name.view()))
+      refusal = {ErrorCode::topic_already_exists, "topic \"" + wanted.name.str() + "\" exists"};
     if (named[wanted.name.view()] > 1) refusal = {ErrorCode::invalid_request, "the request names the topic twice"};
     if (refusal.error != ErrorCode::none) return refuse(i, refusal.error, refusal.reason);
     NewTopic topic = translate(wanted, session.settings());

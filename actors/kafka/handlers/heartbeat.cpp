@@ -11,7 +11,8 @@ namespace {
 
 void respond(Session& session, const Call& call, const GroupError& result) {
   HeartbeatResponse response;
-  response.error_code = result.error;
+  // Clients do not expect that error here. Sessions begin anew when the log is read, so the member may go on.
+  response.error_code = result.error == ErrorCode::coordinator_load_in_progress ? ErrorCode::none : result.error;
   session.respond(call, response);
 }
 

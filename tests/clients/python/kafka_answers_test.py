@@ -67,6 +67,11 @@ class Answers(unittest.TestCase):
         self.assertIn(self.name, found(self.ask("ListConfigResources", 0), "resource_name"))
         self.assertEqual(self.errors("AlterConfigs", 2, resource_type=CLIENT_METRICS, resource_name=self.name, configs=[]), [0])
 
+    def test_that_a_topic_exists_is_said_before_what_is_wrong_with_the_wish(self):
+        create = lambda name, partitions, factor: self.errors("CreateTopics", 7, name=name, num_partitions=partitions, replication_factor=factor,
+                                                              assignments=[], configs=[], timeout_ms=30000)
+        self.assertEqual([create(self.name, 1, 3), create(self.name, 0, 1), create(unique("answers"), 1, 3)], [[36], [36], [38]])
+
     def test_a_partition_can_be_assigned_to_where_it_is(self):
         for version in (0, 1):
             reassign = lambda replicas, **more: self.errors("AlterPartitionReassignments", version, **{"name": self.name, "replicas": replicas, **more})

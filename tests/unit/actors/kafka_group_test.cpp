@@ -239,8 +239,9 @@ TEST_CASE("only members of the present generation commit, and outsiders only to 
   KafkaWorld world;
   world.create_topic("t");
   auto& client = world.client();
-  CHECK(commit(world, client, "g", 1) == ErrorCode::none);
   CHECK(commit(world, client, "g", 2, "stranger", 3) == ErrorCode::illegal_generation);
+  CHECK(commit(world, client, "g", 1) == ErrorCode::none);
+  CHECK(commit(world, client, "g", 2, "stranger", 3) == ErrorCode::unknown_member_id);
   const std::string member = alone(client, "g");
   CHECK(commit(world, client, "g", 3) == ErrorCode::unknown_member_id);
   CHECK(commit(world, client, "g", 4, member, 1) == ErrorCode::none);
@@ -291,6 +292,17 @@ TEST_CASE("committed offsets and members survive a power failure") {
   sync.member_id = Text(member);
   CHECK(client.call<SyncGroupResponse>(sync, 3).assignment.view() == "all");
   CHECK(client.call<JoinGroupResponse>(join_request("g", member), 3).generation_id == 2);
+}
+
+TEST_CASE("a heartbeat that comes before the coordinator has read its log is no failure") {
+  KafkaWorld world;
+  world.create_topic("t");
+  HeartbeatRequest beat;
+  beat.group_id = Text("g");
+  beat.generation_id = 1;
+  beat.member_id = Text(alone(world.client(), "g"));
+  world.restart();
+  CHECK(world.client().call<HeartbeatResponse>(beat, 3).error_code == ErrorCode::none);
 }
 
 TEST_CASE("members that do not come back after a restart are out after their session") {
