@@ -25,16 +25,25 @@ std::uint64_t control_group_memory_bytes() {
   const auto read = [&](const std::string& file) {
     if (std::uint64_t bytes = 0; std::ifstream("/sys/fs/cgroup" + file) >> bytes) least = std::min(least, bytes);
   };
-  read("/memory/memory.limit_in_bytes");
+  // From a group up to the root, which in a container is the container's.
+  const auto read_upwards = [&](const std::string& front, std::string group, const char* file) {
+    for (group += '/'; !group.empty();) read(front + group.erase(group.rfind('/')) + file);
+  };
   std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);)
-    if (line.starts_with("0::/"))
-      for (std::string group = line.substr(3) + "/"; !group.empty();)
-        read(group.erase(group.rfind('/')) + "/memory.max");
+  for (std::string line; std::getline(groups, line);) {
+    if (line.starts_with("0::/")) read_upwards("", line.substr(3), "/memory.max");
+    if (const std::size_t at = line.find(":memory:/"); at != std::string::npos)
+      read_upwards("/memory", line.substr(line.find('/', at)), "/memory.limit_in_bytes");
+  }
   return least;
 }
 
 }  // namespace
+
+std::uint64_t usable_memory_bytes() {
+  return std::min(static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE)),
+                  control_group_memory_bytes());
+}
 
 MachineFacts read_machine_facts() {
   MachineFacts facts;
@@ -43,8 +52,7 @@ MachineFacts read_machine_facts() {
     while (const ::dirent* entry = ::readdir(open)) facts.open_files += entry->d_name[0] != '.';
     ::closedir(open);
   }
-  facts.memory_bytes = std::min(static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE)),
-                                control_group_memory_bytes());
+  facts.memory_bytes = usable_memory_bytes();
   std::ifstream memory("/proc/meminfo");
   for (std::string word; memory >> word;)
     if (std::uint64_t kib = 0; word == "MemAvailable:" && memory >> kib) facts.available_bytes = kib << 10;

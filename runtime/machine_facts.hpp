@@ -18,6 +18,8 @@ struct MachineFacts {
   std::optional<bool> has_synchronized_clock;
 };
 MachineFacts read_machine_facts();
+/// Its `memory_bytes` alone.
+std::uint64_t usable_memory_bytes();
 
 struct DiskFacts {
   std::int64_t usual_sync_us = 0, longest_sync_us = 0;  ///< of a few small writes

@@ -8,6 +8,7 @@
 #include "persistence/disk.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -61,7 +62,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
                                    else
                                      BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}",
                                                        volume.error().what);
-                                   next_ = after(wait_ms, [this] { measure(); });
+                                   next_ = after(until_next_round(loop(), wait_ms), [this] { measure(); });
                                  }));
   }
 

@@ -12,6 +12,7 @@
 #include "model/internal_topics.hpp"
 #include "model/tenant.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::mqtt {
 
@@ -118,7 +119,7 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
 // -- the start --------------------------------------------------------------------------------------------------------
 
 void Registry::adopt_shards() {
-  tick_ = after(kTickMs, [this] { tick(); });
+  tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
   services_.when_disk_is_low.push_back(guard([this] { look_after_logs(true); }));
   const auto topic = services_.directory.find(kSessionsTopic);
   shards_.resize(topic ? topic->partitions.size() : 0);
@@ -139,7 +140,7 @@ void Registry::adopt_shards() {
 }
 
 void Registry::tick() {
-  tick_ = after(kTickMs, [this] { tick(); });
+  tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
   for (auto& [entry, change] : std::exchange(unstored_ends_, {})) store_end(*entry, std::move(change));
   look_after_logs(false);
   services_.publish_names.trim(services_.expiry_clock.now());

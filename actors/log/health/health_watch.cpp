@@ -8,6 +8,7 @@
 #include "persistence/queue/types.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -58,7 +59,7 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
       return services_.is_replicated() &&
              std::ranges::count(log.journal().damaged_ranges(), range.partition, &DamagedRange::partition) == 0;
     });
-    next_ = after(kLookMs, [this] { look(); });
+    next_ = after(until_next_round(loop(), kLookMs), [this] { look(); });
   }
 
   caf::result<DamageAccepted> accept() {

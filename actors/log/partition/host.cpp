@@ -7,6 +7,7 @@
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -202,14 +203,14 @@ void PartitionHostActor::drain(PartitionId first, std::function<void()> drained)
 }
 
 void PartitionHostActor::sync_regularly() {
-  sync_timer_ = after(services_.settings.storage.sync_interval_ms, [this] {
+  sync_timer_ = after(until_next_round(loop(), services_.settings.storage.sync_interval_ms), [this] {
     for (auto* journal : services_.journals) journal->sync();
     sync_regularly();
   });
 }
 
 void PartitionHostActor::count_memory_regularly() {
-  memory_timer_ = after(kCountMemoryEveryMs, [this] {
+  memory_timer_ = after(until_next_round(loop(), kCountMemoryEveryMs), [this] {
     std::uint64_t bytes = active_.size() * kActorBytes + resting_readers_->memory_bytes();
     for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
     if (services_.lane) bytes += services_.lane->memory_bytes();
