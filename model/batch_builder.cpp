@@ -139,10 +139,10 @@ Bytes BatchBuilder::finish_control(const BatchProducer& producer) {
   return seal(writer(), static_cast<std::int16_t>(transactional | BatchHeader::kControlBit), producer);
 }
 
-std::pair<Bytes, Bytes> BatchBuilder::finish_with(std::string_view beside) {
+std::pair<Bytes, Bytes> BatchBuilder::finish_with(std::string_view beside, const BatchProducer& producer) {
   ByteWriter& all = writer();
-  if (beside.size() > all.capacity() - all.size()) return {finish(), Bytes::copy(beside)};
-  write_header(all, 0, {});
+  if (beside.size() > all.capacity() - all.size()) return {finish(Compression::none, producer), Bytes::copy(beside)};
+  write_header(all, 0, producer);
   const std::size_t batch_bytes = all.size();
   all.raw(beside);
   const Bytes both = all.finish();

@@ -60,7 +60,7 @@ class BatchBuilder {
   /// comes uncompressed. A batch without records is what compaction leaves behind; producers must not make one.
   Bytes finish(Compression codec = Compression::none, const BatchProducer& producer = {});
   /// The same, and a copy of `beside`, which goes the batch's way: in one block if there is room.
-  std::pair<Bytes, Bytes> finish_with(std::string_view beside);
+  std::pair<Bytes, Bytes> finish_with(std::string_view beside, const BatchProducer& producer = {});
   /// A control batch (transaction markers and the like) out of what was added.
   Bytes finish_control(const BatchProducer& producer);
   void clear();

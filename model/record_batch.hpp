@@ -27,6 +27,8 @@ inline constexpr std::size_t kBatchHeaderBytes = 61;
 /// Bytes in front of what the length field counts.
 inline constexpr std::size_t kBatchPrefixBytes = 12;
 inline constexpr std::int8_t kBatchMagic = 2;
+/// In a batch without a producer, where the epoch means nothing to Kafka's clients: its records came by MQTT.
+inline constexpr ProducerEpoch kEpochOfMqtt{-2};
 
 enum class BatchError : std::uint8_t {
   incomplete = 1,            ///< fewer bytes than the header says

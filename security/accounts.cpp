@@ -70,6 +70,12 @@ void Accounts::each_rule(const std::function<void(const std::string&, const Rule
     for (const Rule& rule : entry->second->rules) visit(entry->first, rule);
 }
 
+void Accounts::each_account(const std::function<void(const std::string&, const Account&)>& visit) const {
+  for (const auto& bucket : buckets_)
+    if (bucket)
+      for (const auto& [subject, account] : *bucket) visit(subject, *account);
+}
+
 void Accounts::change(const std::string& subject, const std::function<void(Account&)>& work) {
   Bucket& bucket = unshared(buckets_[bucket_of(subject)]);
   Account& account = unshared(bucket[subject]);

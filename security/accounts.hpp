@@ -66,6 +66,8 @@ class Accounts {
   /// These two in the order of names. With many users they are not for a loop.
   void each_user(const std::function<void(std::string_view name, const User&)>& visit) const;
   void each_rule(const std::function<void(const std::string& subject, const Rule&)>& visit) const;
+  /// In no order, which takes less time.
+  void each_account(const std::function<void(const std::string& subject, const Account&)>& visit) const;
 
   /// Errors are sentences.
   Outcome<std::string> put_user(std::string_view name, User user);

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Users, rules and sessions, in our own words.
-#include "actors/admin/routes.hpp"
+#include "actors/admin/conditional.hpp"
+#include "actors/admin/paging.hpp"
 #include "model/tenant.hpp"
 #include "security/spellings/mosquitto.hpp"
 #include "security/text.hpp"
@@ -88,11 +89,27 @@ void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 }
 
 void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  reply(made_elsewhere([accounts = request.accounts] {
-    Json::Array users;
-    accounts->each_user([&](std::string_view name, const User& user) { users.push_back(user_object(name, user)); });
-    return Json::Object{{"users", std::move(users)}};
-  }));
+  const auto wish = page_wish_of(request);
+  if (!wish) return reply(wish.error());
+  reply(page_made_elsewhere<const User*>(
+      "users", *wish,
+      [accounts = request.accounts, front = security::user_subject({}).size()](auto& pager) {
+        accounts->each_account([&](std::string_view subject, const security::Account& account) {
+          if (account.user && pager.wish.matches(subject.substr(front)))
+            pager.offer(subject.substr(front), [&] { return &*account.user; });
+        });
+      },
+      [](const std::string& name, const User* user) { return user_object(name, *user); }));
+}
+
+void show_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const User* user = request.accounts->find_user(request.names[0]);
+  if (!user) return reply(unknown_user(request.names[0]));
+  const Json shown = user_object(request.names[0], *user);
+  // A new password has a new salt.
+  std::string state = to_json(shown) + user->serial + user->token_digest + user->password.foreign_hash;
+  for (const auto& keys : user->password.keys) state += keys ? keys->salt : "";
+  reply({.body = shown, .allow = {}, .tag = entity_tag(state)});
 }
 
 void delete_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
@@ -122,13 +139,24 @@ void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 // -- rules ------------------------------------------------------------------------------------------------------------
 
 void list_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  reply(made_elsewhere([accounts = request.accounts] {
-    Json::Array rules;
-    accounts->each_rule([&](const std::string& subject, const security::Rule& rule) {
-      rules.push_back(security::to_json_object(subject, rule));
-    });
-    return Json::Object{{"rules", std::move(rules)}};
-  }));
+  using Found = std::pair<const std::string*, const security::Rule*>;
+  const auto wish = page_wish_of(request);
+  if (!wish) return reply(wish.error());
+  AdminResponse response = page_made_elsewhere<Found>(
+      "rules", *wish,
+      [accounts = request.accounts](auto& pager) {
+        accounts->each_account([&](const std::string& subject, const security::Account& account) {
+          for (const security::Rule& rule : account.rules) {
+            // From "allow SUBJECT VERB RESOURCE ..." to "SUBJECT VERB RESOURCE ...\nallow".
+            std::string key = to_string(subject, rule);
+            key.erase(0, key.find(' ') + 1).append(rule.allows ? "\nallow" : "\ndeny");
+            if (pager.wish.matches(key)) pager.offer(key, [&] { return Found(&subject, &rule); });
+          }
+        });
+      },
+      [](const std::string&, Found found) { return security::to_json_object(*found.first, *found.second); });
+  response.tag = entity_tag(request.accounts->revision);
+  reply(std::move(response));
 }
 
 /// {"add": [...], "remove": [...]}, all or nothing.
@@ -229,6 +257,7 @@ void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 constexpr AdminRoute kAccountRoutes[] = {
     {"GET", "/api/v1/users", kLookAtCluster, list_users},
     {"POST", "/api/v1/users", kAdminister, put_user, AdminRoute::Body::needed},
+    {"GET", "/api/v1/users/*", kLookAtCluster, show_user},
     {"PATCH", "/api/v1/users/*", kAdminister, put_user, AdminRoute::Body::needed},
     {"DELETE", "/api/v1/users/*", kAdminister, delete_user},
     {"POST", "/api/v1/users/*/token", kAdminister, set_token<true>, AdminRoute::Body::optional},

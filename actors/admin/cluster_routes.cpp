@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The nodes of a cluster, as the one that is asked sees them, and the settings that they share.
-#include "actors/admin/routes.hpp"
+#include "actors/admin/conditional.hpp"
 #include "actors/door/caller.hpp"
 #include "config/table.hpp"
 #include "config/units.hpp"
@@ -69,7 +69,7 @@ void make_join_token(AdminApi& api, const AdminRequest& request, AdminAnswer rep
 }
 
 void list_settings(AdminApi& api, const AdminRequest&, AdminAnswer reply) {
-  reply({200, api.list_settings(), {}});
+  reply(tagged(api.list_settings()));
 }
 
 /// {"settings": {NAME: TEXT, ...}}; null in place of a text takes back what was set.

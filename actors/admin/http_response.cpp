@@ -49,11 +49,13 @@ std::string_view reason_phrase(int status) {
       {408, "Request Timeout"},
       {409, "Conflict"},
       {411, "Length Required"},
+      {412, "Precondition Failed"},
       {413, "Content Too Large"},
       {414, "URI Too Long"},
       {415, "Unsupported Media Type"},
       {421, "Misdirected Request"},
       {422, "Unprocessable Content"},
+      {429, "Too Many Requests"},
       {431, "Request Header Fields Too Large"},
       {500, "Internal Server Error"},
       {503, "Service Unavailable"},
@@ -91,6 +93,8 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   if (!response.allow.empty()) head += fmt::format("Allow: {}\r\n", response.allow);
   if (!type.empty()) head += fmt::format("Content-Type: {}\r\nX-Content-Type-Options: nosniff\r\n", type);
   if (!response.location.empty()) head += fmt::format("Location: {}\r\n", response.location);
+  if (!response.tag.empty()) head += fmt::format("ETag: {}\r\n", response.tag);
+  if (framing.node) head += fmt::format("Braid-Node: {}\r\n", *framing.node);
   // A proxy is not to gather the pieces.
   if (response.outlet) head += framing.is_1_0 ? "" : "Transfer-Encoding: chunked\r\nX-Accel-Buffering: no\r\n";
   if (response.status != 204 && !response.outlet) head += fmt::format("Content-Length: {}\r\n", body.size());

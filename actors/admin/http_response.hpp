@@ -17,7 +17,8 @@ struct HttpFraming {
   bool without_body = false;  ///< it asked for the head alone
   bool encrypted = false;
   Timestamp now{};
-  bool is_for_script = false;  ///< that has a form to log in: the browser is not to open its own
+  bool is_for_script = false;             ///< that has a form to log in: the browser is not to open its own
+  std::optional<std::int32_t> node = {};  ///< that answers
 };
 
 std::vector<Bytes> http_response(const AdminResponse& response, const HttpFraming& framing);

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/admin/conditional.hpp"
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_response.hpp"
+#include "actors/admin/live_list.hpp"
+#include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
 #include "actors/admin/routes.hpp"
 #include "codecs/http/request_parser.hpp"
@@ -31,14 +34,15 @@ constexpr std::int64_t kLeastBytesPerMs = 64;
 /// Further requests wait while more than this is unsent.
 constexpr std::size_t kLowMark = 64 << 10, kHighMark = 256 << 10;
 
-/// Also all that the page asks, and whatever has to do with a cookie: only the node that has given one knows it. But
-/// who says `self` means the node that it has dialled.
+/// Also all that the page asks, and whatever has to do with a cookie: only the node that has given one knows it. And
+/// changes with If-Match, which take turns there. But who says `self` means the node that it has dialled.
 bool is_for_data_node(const http::RequestHead& head) {
   const std::string_view path = std::string_view(head.target).substr(0, head.target.find('?'));
   if (path.starts_with("/api/v1/nodes/self")) return false;
   const auto claim = claim_of(head);
   return find_route(head.method, path).needs_data_node || path == "/api/v1/session" ||
-         (claim && claim->by == security::Claim::By::session) || !head.field("x-requested-with").empty();
+         (claim && claim->by == security::Claim::By::session) || !head.field("x-requested-with").empty() ||
+         !head.field("if-match").empty();
 }
 
 class HttpSession final : public ConnectionActor<DrainTarget::base> {
@@ -197,6 +201,9 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
       return refused(414, "path_too_long", "the path is longer than " + std::to_string(kMaxPathBytes) + " bytes");
     if (!is_addressed_to_us(head.field("host")))
       return refused(421, "wrong_host", "this port answers to an address or to localhost, not to other names");
+    if (const std::string own = std::to_string(services_.settings.node_id);
+        !head.field("braid-node").empty() && head.field("braid-node") != own)
+      return refused(421, "wrong_node", "it is meant for another node, and has come to node " + own);
     // A link to the page may stand anywhere.
     if (is_cross_site(head) && path_ != "/")
       return refused(403, "cross_site", "a page of another site has no business here");
@@ -299,43 +306,77 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   void run(Result<Json, std::string> body) {
     if (!body) return respond(error_at(path_, 400, "bad_request", "the body is not JSON: " + body.error()));
-    const Need need = route_.route->need;
     // Of the cluster once more: a body may take its time.
-    if (need.of >= Need::Of::cluster) {
-      const std::string name = route_.names.empty() ? body->text("name") : route_.names.front();
-      const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
-      if (!allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic})) return;
-      if (need.verb == Verb::alter ||
-          (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write))
-        caller_.note_change(parser_.head().method + ' ' + path_);
-    }
-    const AdminRequest request{.names = std::move(route_.names),
-                               .query = std::move(query_values_),
-                               .body = std::make_shared<const Json>(std::move(*body)),
-                               .rights = caller_.rights(),
-                               .accounts = need.of == Need::Of::cluster ? caller_.read_accounts() : nullptr,
-                               .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& reply) {
-                                 change_accounts(edit, reply);
-                               }),
-                               .iterations = services_.settings.security.scram_iterations,
-                               .caller = &caller_,
-                               .session = session_,
-                               .body_bytes = body_bytes_,
-                               .route = route_.route};
-    if (need.of == Need::Of::cluster && !request.accounts) return respond(denied(Verb::describe, kCluster));
+    const Need need = route_.route->need;
+    if (!meets(need, route_.names.empty() ? body->text("name") : route_.names.front())) return;
+    if (need.of >= Need::Of::cluster &&
+        (need.verb == Verb::alter ||
+         (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write)))
+      caller_.note_change(parser_.head().method + ' ' + path_);
     rights_changed_ = false;
     caller_.watch(this, [this] {
       rights_changed_ = true;
       if (outlet_) end();
     });
-    route_.route->answer(
-        port_.api, request, guard([this, number = answers_](AdminResponse response) {
-          // It may come behind the answer that its time was up.
-          if (number != answers_) return;
-          const auto& denial = response.denial;
-          if (!denial || allows(denial->verb, denial->topic ? Resource{Kind::topic, *denial->topic} : kCluster))
-            respond(std::move(response));
-        }));
+    const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {
+      // It may come behind the answer that its time was up.
+      if (number != answers_) return;
+      const auto& denial = response.denial;
+      if (!denial || allows(denial->verb, denial->topic ? Resource{Kind::topic, *denial->topic} : kCluster))
+        respond(std::move(response));
+    });
+    auto given = std::make_shared<const Json>(std::move(*body));
+    const auto& head = parser_.head();
+    if (route_.route->method != "GET" && !head.field("if-match").empty()) return run_if_matches(given, reply);
+    if (head.field("accept").starts_with("text/event-stream") && is_paged(route_.route->method, route_.route->path))
+      return answer_live(
+          loop(), guard([this, given](AdminAnswer to) { call(route_, query_values_, given, std::move(to)); }), reply);
+    call(route_, std::move(query_values_), std::move(given), reply);
+  }
+
+  /// False: it is denied, and that is answered.
+  bool meets(Need need, const std::string& name) {
+    if (need.of < Need::Of::cluster) return true;
+    const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
+    return allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic});
+  }
+
+  void call(const FoundRoute& found, std::map<std::string, std::string> query, std::shared_ptr<const Json> body,
+            AdminAnswer reply) {
+    const bool is_of_cluster = found.route->need.of == Need::Of::cluster;
+    const AdminRequest request{.names = found.names,
+                               .query = std::move(query),
+                               .body = std::move(body),
+                               .rights = caller_.rights(),
+                               .accounts = is_of_cluster ? caller_.read_accounts() : nullptr,
+                               .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& to) {
+                                 change_accounts(edit, to);
+                               }),
+                               .iterations = services_.settings.security.scram_iterations,
+                               .caller = &caller_,
+                               .session = session_,
+                               .body_bytes = body_bytes_,
+                               .route = found.route};
+    if (is_of_cluster && !request.accounts) return reply(denied(Verb::describe, kCluster));
+    found.route->answer(port_.api, request, std::move(reply));
+  }
+
+  void run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply) {
+    if (!has_entity_tag(route_.route->path))
+      return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "leave If-Match out"));
+    if (port_.is_entrance()) return respond(error_at(path_, 503, "not_leader", "the data node is not in reach"));
+    const FoundRoute getter = find_route("GET", path_);
+    if (!meets(getter.route->need, getter.names.empty() ? "" : getter.names.front())) return;
+    const auto look = guard([this, getter, number = answers_](AdminAnswer to) {
+      if (number == answers_) call(getter, {}, std::make_shared<const Json>(), std::move(to));
+    });
+    const auto change = guard([this, body, number = answers_](AdminAnswer to) {
+      if (number != answers_) return;
+      // Its turn may have been long in coming.
+      if (rights_changed_ && !meets(route_.route->need, route_.names.empty() ? "" : route_.names.front())) return;
+      call(route_, std::move(query_values_), body, std::move(to));
+    });
+    change_if_matches(loop(), {path_, std::string(parser_.head().field("if-match")), look, change, reply});
   }
 
   using AccountsRoute = std::function<AdminResponse(security::Accounts&)>;
@@ -426,7 +467,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
             .without_body = head.method == "HEAD",
             .encrypted = stream().tls() != nullptr,
             .now = loop().wall_clock(),
-            .is_for_script = !head.field("x-requested-with").empty()};
+            .is_for_script = !head.field("x-requested-with").empty(),
+            .node = services_.settings.node_id};
   }
 
   void send(std::vector<Bytes> chunks) {

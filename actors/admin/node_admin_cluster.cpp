@@ -83,7 +83,7 @@ Json::Array nodes_to_upgrade(const cluster::Roster& roster) {
   return behind;
 }
 
-Unexpected<AdminError> invalid(std::string text) {
+Unexpected<AdminError> invalid_setting(std::string text) {
   return {{Errc::invalid_setting, std::move(text)}};
 }
 
@@ -112,6 +112,8 @@ Json NodeAdmin::describe_cluster() {
   const auto problems = status ? status->problems() : std::vector<std::string>();
   const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
   const cluster::Traits traits = cluster::traits_of(services_.settings);
+  Json::Array wished;
+  for (const NodeId node : status ? status->wishes.replicas : std::vector<NodeId>()) wished.emplace_back(node.value);
   return Json::Object{{"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
                       {"state", !status                    ? "alone"
                                 : !status->awaited.empty() ? "waiting"
@@ -125,11 +127,12 @@ Json NodeAdmin::describe_cluster() {
                                        : Json::Array{node_json(own, "", "leader", "up", nullptr, {}, "", traits)}},
                       {"version", std::int32_t{status ? status->replica.roster.version() : traits.version}},
                       {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
+                      {"wished", std::move(wished)},
                       {"problems", Json::Array(problems.begin(), problems.end())}};
 }
 
 void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {
-  if (!services_.member->status()) return reply(invalid("this node is in no cluster"));
+  if (!services_.member->status()) return reply(invalid_setting("this node is in no cluster"));
   const auto answered = services_.member->back_to(services_.loop, [reply, node](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     reply(Json(Json::Object{{"removed", node.value}}));
@@ -138,7 +141,7 @@ void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) 
 }
 
 void NodeAdmin::drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) {
-  if (!services_.member->status()) return reply(invalid("this node is in no cluster"));
+  if (!services_.member->status()) return reply(invalid_setting("this node is in no cluster"));
   const auto answered = services_.member->back_to(services_.loop, [=](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     reply(Json(Json::Object{{is_drained ? "draining" : "undrained", node.value}}));
@@ -180,10 +183,10 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     const Setting* setting = find_setting(name);
     const std::string usual = setting ? shared_setting_text(*setting, setting->get({})) : "";
     const auto value = parse_shared_setting(name, text.value_or(usual));
-    if (!value) return invalid(value.error());
+    if (!value) return invalid_setting(value.error());
     if (const auto status = services_.member->status();
         status && setting->since_version > status->replica.roster.version())
-      return invalid(name + ": first upgrade all nodes");
+      return invalid_setting(name + ": first upgrade all nodes");
     // In a cluster no node goes back to a value of its own.
     if (!text && services_.member->status()) text = usual;
     shared.erase(name);
@@ -194,9 +197,10 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
   const auto known = check_settings(services_.settings);
   for (const SettingsConflict& conflict : check_settings(next))
     if (std::none_of(known.begin(), known.end(), [&](const auto& old) { return old.setting == conflict.setting; }))
-      return invalid(conflict.setting + ": " + conflict.text);
+      return invalid_setting(conflict.setting + ": " + conflict.text);
   if (needs_login(next) && !needs_login(services_.settings) && !has_administrator)
-    return invalid("nobody could log in: first `braid user create admin --role administrator --password-file FILE`");
+    return invalid_setting(
+        "nobody could log in: first `braid user create admin --role administrator --password-file FILE`");
   return command;
 }
 

@@ -2,11 +2,13 @@
 //
 // What there is of RabbitMQ's management API, in its paths, bodies and answers, so that what operators have written for
 // it (scripts, Terraform) goes on working: virtual hosts, policies, operator policies, and all definitions at once.
+// Beside them our own lists of the first three, which have pages.
 #include <algorithm>
 #include <optional>
 
+#include "actors/admin/conditional.hpp"
 #include "actors/admin/definitions_json.hpp"
-#include "actors/admin/routes.hpp"
+#include "actors/admin/paging.hpp"
 #include "security/spellings/rabbitmq.hpp"
 
 namespace braid {
@@ -48,7 +50,7 @@ struct PolicyRoutes {
     api.list_policies(of_operator, [names = request.names, reply](const Result<Policies, AdminError>& all) {
       if (!all) return reply(rabbitmq_error(all.error()));
       for (const PolicyInfo& policy : all->policies)
-        if (policy.vhost == names[0] && policy.name == names[1]) return reply({200, to_json_object(policy), {}});
+        if (policy.vhost == names[0] && policy.name == names[1]) return reply(tagged(to_json_object(policy)));
       reply(object_not_found());
     });
   }
@@ -76,11 +78,48 @@ void list_vhosts(AdminApi& api, const AdminRequest&, AdminAnswer reply) {
   });
 }
 
+/// `key_of` is empty for what is to be left out.
+template <class Thing, class KeyOf>
+AdminResponse page_of_named(std::string list, const PageWish& wish, std::vector<Thing> things, KeyOf key_of) {
+  return page_made_elsewhere<const Thing*>(
+      std::move(list), wish,
+      [all = std::make_shared<const std::vector<Thing>>(std::move(things)), key_of](auto& pager) {
+        for (const Thing& each : *all)
+          if (const std::string key = key_of(each); !key.empty() && pager.wish.matches(each.name))
+            pager.offer(key, [&] { return &each; });
+      },
+      [](const std::string&, const Thing* thing) { return to_json_object(*thing); });
+}
+
+void page_vhosts(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const auto wish = page_wish_of(request);
+  if (!wish) return reply(wish.error());
+  api.list_vhosts([wish = *wish, reply](Result<std::vector<VhostInfo>, AdminError> all) {
+    reply(all ? page_of_named("vhosts", wish, std::move(*all), std::mem_fn(&VhostInfo::name))
+              : error_response(all.error()));
+  });
+}
+
+void page_policies(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const auto wish = page_wish_of(request);
+  if (!wish) return reply(wish.error());
+  const CallArguments given = *read_arguments(request);
+  api.list_policies(
+      given.flag("operator"), [wish = *wish, vhost = given.text("vhost"), reply](Result<Policies, AdminError> all) {
+        if (!all) return reply(error_response(all.error()));
+        if (!vhost.empty() && !has_vhost(*all, vhost))
+          return reply(error_response(404, "unknown_vhost", "there is no virtual host '" + vhost + "'"));
+        reply(page_of_named("policies", wish, std::move(all->policies), [vhost](const PolicyInfo& policy) {
+          return vhost.empty() || policy.vhost == vhost ? policy.name + '\n' + policy.vhost : "";
+        }));
+      });
+}
+
 void get_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.list_vhosts([name = request.names[0], reply](const Result<std::vector<VhostInfo>, AdminError>& all) {
     if (!all) return reply(rabbitmq_error(all.error()));
     for (const VhostInfo& vhost : *all)
-      if (vhost.name == name) return reply({200, to_json_object(vhost), {}});
+      if (vhost.name == name) return reply(tagged(to_json_object(vhost)));
     reply(object_not_found());
   });
 }
@@ -159,6 +198,8 @@ using OperatorPolicy = PolicyRoutes<true>;
 constexpr auto kNeeded = AdminRoute::Body::needed;
 
 constexpr AdminRoute kRabbitmqRoutes[] = {
+    {"GET", "/api/v1/vhosts", kLookAtCluster, page_vhosts},
+    {"GET", "/api/v1/policies", kLookAtCluster, page_policies},
     {"GET", "/api/vhosts", kLookAtCluster, list_vhosts},
     {"GET", "/api/vhosts/*", kLookAtCluster, get_vhost},
     {"PUT", "/api/vhosts/*", kAdminister, put_vhost, AdminRoute::Body::optional},

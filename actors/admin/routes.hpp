@@ -44,6 +44,7 @@ struct AdminResponse {
   bool is_problem = false;                     ///< the body is one of RFC 9457
   std::string location = {};                   ///< of what was made
   std::shared_ptr<AdminOutlet> outlet = {};    ///< the body follows, of `text_type`
+  std::string tag = {};                        ///< its ETag (conditional.hpp)
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
@@ -136,6 +137,8 @@ std::span<const AdminRoute> rabbitmq_broker_routes();
 std::span<const AdminRoute> upkeep_routes();
 std::span<const AdminRoute> backup_routes();
 std::span<const AdminRoute> trace_routes();
+std::span<const AdminRoute> passage_routes();
+std::span<const AdminRoute> place_routes();
 /// Of all of them.
 std::vector<const AdminRoute*> all_routes();
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "actors/admin/conditional.hpp"
 #include "actors/admin/openapi/arguments.hpp"
 #include "actors/admin/routes.hpp"
 #include "config/suggest.hpp"
@@ -121,14 +122,12 @@ bool is_topic_name(const std::string& name, const AdminAnswer& reply) {
 
 void describe_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!is_topic_name(request.names[0], reply)) return;
-  api.describe_topic(whole_name(request.rights.principal().tenant, request.names[0]), [reply = std::move(reply),
-                                                                                       said = request.names[0]](
-                                                                                          Result<TopicDescription,
-                                                                                                 AdminError>
-                                                                                              description) {
-    if (description) description->topic.name = said;
-    reply(description ? AdminResponse{200, description_json(*description), {}} : error_response(description.error()));
-  });
+  const auto described = [reply = std::move(reply), said = request.names[0]](Result<TopicDescription, AdminError> it) {
+    if (!it) return reply(error_response(it.error()));
+    it->topic.name = said;
+    reply({.body = description_json(*it), .allow = {}, .tag = entity_tag(to_json(to_json_object(it->topic)))});
+  };
+  api.describe_topic(whole_name(request.rights.principal().tenant, request.names[0]), described);
 }
 
 void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {

@@ -29,7 +29,7 @@ storage.path: /var/lib/braid
 # How long topics keep their records, unless they say otherwise.
 #topic_defaults.retention: 7d
 
-# What all clients together may make the broker hold; half of the machine's memory unless it is set.
+# What all clients together may make the broker hold; half of the machine's memory, or of MemoryMax, unless it is set.
 #limits.memory_budget_bytes: 4GiB
 
 # A cluster: the same seeds and secret on each node, and an id of its own.

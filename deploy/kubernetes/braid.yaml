@@ -88,10 +88,9 @@ spec:
             # The volume's top has a lost+found, and is not ours.
             - {name: BRAID_STORAGE__PATH, value: /var/lib/braid/data}
             - {name: BRAID_LOG__FORMAT, value: json}
-            # By itself Braid goes by the machine, not by the pod: a loop for each core asked for, half of the memory.
+            # By itself Braid counts the cores of the machine, not of the pod: a loop for each core asked for.
             - name: BRAID_NODE__LOOPS
               valueFrom: {resourceFieldRef: {resource: requests.cpu}}
-            - {name: BRAID_LIMITS__MEMORY_BUDGET_BYTES, value: 2GiB}
           resources:
             requests: {cpu: "2", memory: 4Gi}
             limits: {memory: 4Gi}

@@ -4,7 +4,7 @@
 import { change, get, path, post, remove } from '../lib/api.js';
 import { ask, askToDestroy, choicesOf, field, form } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
-import { list, pagedHere } from '../lib/list.js';
+import { list } from '../lib/list.js';
 import { adminAction, code, heading, note, panel, state, tabs } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 import { sentence } from '../lib/words.js';
@@ -82,10 +82,10 @@ const removeRule = (rule) =>
 const users = () =>
   list({
     things: 'users',
-    load: pagedHere('users', () => get('api/v1/users')),
+    load: (query) => get('api/v1/users', query),
     shape: [
       ['Name', ({ name }) => name],
-      ['Roles', ({ roles }) => roles.join(', ') || null, 'minor'],
+      ['Roles', ({ roles }) => roles.join(', ') || null],
       ['Tenant', ({ tenant }) => tenant || null, 'narrow minor'],
       [
         'Logs in by',
@@ -105,7 +105,7 @@ const limitsOf = ({ vhost, exchange, from }) =>
 const rules = () =>
   list({
     things: 'rules',
-    load: pagedHere('rules', () => get('api/v1/rules')),
+    load: (query) => get('api/v1/rules', query),
     shape: [
       ['Who', ({ subject }) => subject],
       ['May', ({ effect, verb }) => (effect === 'allow' ? state(verb, 'good') : state(`not ${verb}`, 'bad'))],

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // For when something is odd: where a message would go, who does not keep up, what is logged, and how it is all set.
-import { change, get } from '../lib/api.js';
+import { call, change, get } from '../lib/api.js';
 import { ask, choicesOf, field, form } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
 import { list, pagedHere } from '../lib/list.js';
@@ -58,17 +58,19 @@ const slowClients = ({ clients }) =>
     'All clients take what they are sent.',
   );
 
-const setLevel = () =>
+const setLevel = (node) =>
   ask({
     title: 'Change what is logged',
-    text: 'On this node, until it starts again.',
+    text: `On node ${node}, until it starts again.`,
     fields: [
       field('Level', 'level', { choices: choicesOf('trace', 'debug', 'info', 'warn', 'error', 'off'), value: 'info' }),
       field('Component', 'component', { placeholder: 'all' }),
     ],
     verb: 'Change',
     async run({ level, component }) {
-      await change('api/v1/log', component ? { components: { [component]: level } } : { level });
+      const body = component ? { components: { [component]: level } } : { level };
+      // In a cluster another may answer for the page by now.
+      await call('PATCH', 'api/v1/log', { body, headers: { 'Braid-Node': node } });
       return `The level is ${level}.`;
     },
   });
@@ -81,13 +83,14 @@ const tools = () => [
       null,
       live(() => get('api/v1/clients', { sort: 'unsent', limit: 10 }), slowClients),
     ),
-    panel(
-      'Log levels',
-      adminAction('Change', setLevel),
-      live(
-        () => get('api/v1/log'),
-        ({ level, components }) => facts({ 'All components': level, ...components }),
-      ),
+    live(
+      () => get('api/v1/log'),
+      ({ node, level, components }) =>
+        panel(
+          `Log levels of node ${node}`,
+          adminAction('Change', () => setLevel(node)),
+          facts({ 'All components': level, ...components }),
+        ),
     ),
   ),
 ];

@@ -29,6 +29,7 @@ bool append_records(const Bytes& batch, const BatchHeader& header, BatchHeader& 
 
 bool can_merge(const BatchHeader& before, const BatchHeader& behind) {
   return !before.has_producer() && !behind.has_producer() && !before.is_control() &&
+         (before.producer_epoch == kEpochOfMqtt) == (behind.producer_epoch == kEpochOfMqtt) &&
          before.attributes == behind.attributes && before.partition_leader_epoch == behind.partition_leader_epoch &&
          behind.base_offset > before.last_offset() &&
          (before.timestamp_type() == TimestampType::create_time || before.max_timestamp == behind.max_timestamp) &&

@@ -179,6 +179,14 @@ class Deb(Case):
         (etc / "braid.yaml").write_text(text.replace("/etc/braid", str(etc)))
         run(root / "usr/bin/braid", "serve", "--check", "--config", etc / "braid.yaml")
 
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "there is no systemd here")
+    def test_systemd_has_no_complaint_about_its_unit(self):
+        run("dpkg-deb", "--extract", deb, root := scratch / "unit")
+        unit = root / "lib/systemd/system/braid.service"
+        unit.write_text(unit.read_text().replace("=/usr/bin/", f"={root}/usr/bin/"))
+        verified = subprocess.run(["systemd-analyze", "verify", "--man=no", unit], capture_output=True, text=True)
+        self.assertEqual((verified.returncode, [line for line in verified.stderr.splitlines() if "braid" in line]), (0, []))
+
     @unittest.skipUnless(IS_LONG, "fetches a Debian: ./dev test long packages")
     def test_it_is_installed_started_upgraded_with_its_data_and_removed(self):
         self.assertTrue(IS_ROOT, "this one needs root")

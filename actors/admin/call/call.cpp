@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "actors/access/access.hpp"
-#include "security/crypto.hpp"
 
 namespace braid {
 
@@ -128,31 +127,19 @@ void AdminCall::deny(Verb verb, const Resource& resource) {
 }
 
 std::optional<PageWish> AdminCall::page_wish() {
-  const auto after_key = security::from_base64(given.text("after"));
-  if (after_key)
-    return PageWish{*after_key, static_cast<std::size_t>(given.number("limit", 100)), given.text("search"),
-                    given.text("prefix")};
-  invalid("'after' is no cursor", "give the 'next' of the page before");
+  auto wish = page_wish_of(given);
+  if (wish) return std::move(*wish);
+  answer(wish.error());
   return std::nullopt;
 }
 
 void AdminCall::answer_page(std::string list, std::uint64_t total, const std::optional<std::string>& next,
                             std::function<Json::Array()> things, Json::Object more) {
-  more.emplace_back("total", count_json(total));
-  if (next) more.emplace_back("next", to_cursor(*next));
-  answer(made_elsewhere([list = std::move(list), things = std::move(things), more = std::move(more)] {
-    Json::Object page = more;
-    page.emplace(page.begin(), list, things());
+  answer(made_elsewhere([list = std::move(list), things = std::move(things), total, next, more = std::move(more)] {
+    Json::Object page = page_json(list, things(), total, next);
+    page.insert(page.end(), more.begin(), more.end());
     return page;
   }));
-}
-
-std::string to_cursor(std::string_view key) {
-  std::string cursor = security::to_base64(key);
-  std::erase(cursor, '=');
-  std::ranges::replace(cursor, '+', '-');
-  std::ranges::replace(cursor, '/', '_');
-  return cursor;
 }
 
 // -- piece by piece ---------------------------------------------------------------------------------------------------

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "actors/admin/admin_agent.hpp"
-#include "actors/admin/openapi/arguments.hpp"
+#include "actors/admin/paging.hpp"
 #include "actors/admin/routes.hpp"
 
 namespace braid {
@@ -117,8 +117,6 @@ class AdminCall final : public AdminAgent {
   std::vector<Then> at_end_;
 };
 
-/// Any key as a text that needs no escaping.
-std::string to_cursor(std::string_view key);
 /// One event, of a name other than "message".
 Bytes event_of(std::string_view name, const Json& data);
 

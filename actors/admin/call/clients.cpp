@@ -49,6 +49,10 @@ void find_client(AdminCall& call, std::uint64_t id, bool kicks,
       [found, then = std::move(then)] { then(*found); });
 }
 
+std::string client_id_prefix(const Services& services) {
+  return std::to_string(services.settings.node_id) + '-' + std::to_string(services.start_epoch.value) + '-';
+}
+
 std::string peer_of(const ClientFacts& client) {
   return Address{client.peer_ip, client.peer_port}.text();
 }

@@ -13,6 +13,9 @@ void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientF
 /// With details; null: there is none. `kicks`: its connection ends.
 void find_client(AdminCall& call, std::uint64_t id, bool kicks, std::function<void(std::shared_ptr<ClientFacts>)> then);
 
+/// What the ids of this node's connections begin with in this term, in front of that of their actor: one that was
+/// listed before a restart, or by another node, names nobody.
+std::string client_id_prefix(const Services& services);
 std::string peer_of(const ClientFacts& client);
 
 }  // namespace braid

@@ -40,14 +40,14 @@ void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std
 
 // -- clients ----------------------------------------------------------------------------------------------------------
 
-Json::Object client_json(ClientFacts client, const SessionMap& sessions, bool with_details) {
+Json::Object client_json(const std::string& prefix, ClientFacts client, const SessionMap& sessions, bool with_details) {
   if (const auto at = sessions.find(whole_client_id(client.tenant, client.client_id));
       client.has_session == true && at != sessions.end()) {
     client.subscriptions = at->second.subscriptions;
     client.waiting = at->second.logged - std::min(at->second.logged, client.in_flight.value_or(0));
     for (const auto& [filter, qos] : at->second.filters) client.filters.push_back(filter);
   }
-  Json::Object object{{"id", std::to_string(client.id)},
+  Json::Object object{{"id", prefix + std::to_string(client.id)},
                       {"protocol", client.protocol},
                       {"client_id", client.client_id},
                       {"user", client.user},
@@ -64,6 +64,7 @@ Json::Object client_json(ClientFacts client, const SessionMap& sessions, bool wi
                                     {"waiting", client.waiting},
                                     {"in_flight", client.in_flight},
                                     {"dropped", client.dropped},
+                                    {"late_ms", client.late_ms},
                                     {"channels", client.channel_count},
                                     {"consumers", client.consumer_count}})
     if (count) object.emplace_back(name, count_json(*count));
@@ -82,9 +83,10 @@ void page_clients(AdminCall& call) {
   if (!wish) return;
   const auto pager = call.share<Pager<ClientFacts>>(*wish);
   const bool slow_first = call.given.text("sort") == "unsent";
-  const auto offer = [pager, slow_first, protocol = call.given.text("protocol")](ClientFacts& client) {
+  const auto offer = [pager, slow_first, only_slow = call.given.flag("slow"),
+                      protocol = call.given.text("protocol")](ClientFacts& client) {
     const PageWish& wanted = pager->wish;
-    if ((!protocol.empty() && client.protocol != protocol) ||
+    if ((!protocol.empty() && client.protocol != protocol) || (only_slow && !client.late_ms) ||
         !(wanted.matches(client.client_id) || wanted.matches(client.user) || wanted.matches(peer_of(client))))
       return;
     const std::string rank =
@@ -95,28 +97,33 @@ void page_clients(AdminCall& call) {
     std::vector<std::string> ids;
     for (const auto& [key, client] : pager->things) add_session_id(client, ids);
     describe_sessions(call, ids, 0, [=, &call](const std::shared_ptr<SessionMap>& sessions) {
-      call.answer_page("clients", pager->total, slow_first ? std::nullopt : pager->next(), [pager, sessions] {
-        Json::Array list;
-        for (const auto& [key, client] : pager->things) list.push_back(client_json(client, *sessions, false));
-        return list;
-      });
+      call.answer_page("clients", pager->total, slow_first ? std::nullopt : pager->next(),
+                       [pager, sessions, prefix = client_id_prefix(call.services)] {
+                         Json::Array list;
+                         for (const auto& [key, client] : pager->things)
+                           list.push_back(client_json(prefix, client, *sessions, false));
+                         return list;
+                       });
     });
   });
 }
 
 template <bool kicks>
 void reach_client(AdminCall& call) {
-  const auto id = static_cast<std::uint64_t>(parse_integer(call.names[0]).value_or(0));
-  find_client(call, id, kicks, [&call](const std::shared_ptr<ClientFacts>& client) {
+  const std::string prefix = client_id_prefix(call.services), &said = call.names[0];
+  const auto id =
+      static_cast<std::uint64_t>(said.starts_with(prefix) ? parse_integer(said.substr(prefix.size())).value_or(0) : 0);
+  find_client(call, id, kicks, [&call, prefix](const std::shared_ptr<ClientFacts>& client) {
     if (!client)
-      return call.fail(404, "unknown_client", "no connection of this node has the number " + call.names[0],
+      return call.fail(404, "unknown_client", "no connection of this node has the id " + call.names[0],
                        "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
     if (kicks) return call.answer(Json::Object{{"kicked", call.names[0]}});
     std::vector<std::string> ids;
     add_session_id(*client, ids);
     describe_sessions(
-        call, ids, ClientFacts::kMostDetails, [&call, client](const std::shared_ptr<SessionMap>& sessions) {
-          call.answer(made_elsewhere([client, sessions] { return client_json(*client, *sessions, true); }));
+        call, ids, ClientFacts::kMostDetails, [&call, client, prefix](const std::shared_ptr<SessionMap>& sessions) {
+          call.answer(
+              made_elsewhere([client, sessions, prefix] { return client_json(prefix, *client, *sessions, true); }));
         });
   });
 }
@@ -128,12 +135,12 @@ std::string_view said_client_id(std::string_view whole) {
   return whole.substr(tenant.empty() ? 0 : tenant.size() + 1);
 }
 
-Json::Object session_json(const mqtt::SessionFacts& session) {
+Json::Object session_json(const std::string& prefix, const mqtt::SessionFacts& session) {
   Json::Object object{
       {"client_id", said_client_id(session.client_id)}, {"tenant", tenant_of_client(session.client_id)},
       {"connected", session.connection != 0},           {"subscriptions", count_json(session.subscriptions)},
       {"waiting", count_json(session.logged)},          {"will", session.has_will}};
-  object.emplace_back("client", session.connection == 0 ? Json() : Json(std::to_string(session.connection)));
+  object.emplace_back("client", session.connection == 0 ? Json() : Json(prefix + std::to_string(session.connection)));
   object.emplace_back("expiry_seconds",
                       session.expiry_s == mqtt::never_expires ? Json() : count_json(session.expiry_s));
   object.emplace_back("away_since", session.away_since_ms == 0 ? Json() : Json(session.away_since_ms));
@@ -156,9 +163,9 @@ void page_sessions(AdminCall& call) {
     std::vector<std::string> ids;
     for (const auto& [id, nothing] : pager->things) ids.push_back(id);
     describe_sessions(call, ids, 0, [&call, pager](const std::shared_ptr<SessionMap>& sessions) {
-      call.answer_page("sessions", pager->total, pager->next(), [sessions] {
+      call.answer_page("sessions", pager->total, pager->next(), [sessions, prefix = client_id_prefix(call.services)] {
         Json::Array list;
-        for (const auto& [id, session] : *sessions) list.push_back(session_json(session));
+        for (const auto& [id, session] : *sessions) list.push_back(session_json(prefix, session));
         return list;
       });
     });
@@ -176,11 +183,11 @@ void with_session(AdminCall& call, std::function<void(const mqtt::SessionFacts&)
 
 void show_session(AdminCall& call) {
   with_session(call, [&call](const mqtt::SessionFacts& session) {
-    call.answer(made_elsewhere([session] {
+    call.answer(made_elsewhere([session, prefix = client_id_prefix(call.services)] {
       Json::Array filters;
       for (const auto& [filter, qos] : session.filters)
         filters.push_back(Json::Object{{"filter", filter}, {"qos", std::int32_t{qos}}});
-      Json::Object object = session_json(session);
+      Json::Object object = session_json(prefix, session);
       object.emplace_back("filters", std::move(filters));
       return object;
     }));

@@ -285,7 +285,8 @@ void publish_to_name(AdminCall& call) {
   const std::string name = call.given.text("name");
   if (const auto fault = mqtt::check_topic_name(name, settings.max_topic_levels); fault != mqtt::TopicFault::none)
     return call.invalid(fmt::format("'name' is no name of MQTT: {}", to_string(fault)));
-  if (!mqtt::is_open_to_clients(name)) return call.invalid("names under $SYS are the broker's");
+  if (!mqtt::is_open_to_clients(name)) return call.invalid("names under $SYS and $events are the broker's");
+  if (name.starts_with(mqtt::kDelayedPrefix)) return call.invalid("only clients of MQTT can publish to $delayed");
   const auto value = read_bytes(call.given.body(), "value", "value_encoding");
   if (!value) return call.invalid(value.error());
   mqtt::PropertyWriter properties;

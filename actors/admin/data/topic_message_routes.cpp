@@ -54,13 +54,12 @@ SeenMessage TopicScan::see(const TopicPlace& place, const BatchHeader& batch, co
       record.key && mqtt::valid_topic_name(*record.key) &&
       (routes->belongs(*record.key, *place.topic) || routes->belongs_within(*record.key, *place.topic));
   if (is_named) message.name = *record.key;
-  // A record does not say who wrote it; but MQTT's have such a key, and their batches neither producer nor codec.
-  if (is_named && batch.producer_id.value < 0 && batch.compression() == Compression::none) message.protocol = "mqtt";
+  if (batch.producer_epoch == kEpochOfMqtt) message.protocol = "mqtt";
   message.whereabouts = {
       {"topic", said}, {"partition", place.partition}, {"offset", record.offset.value}, {"name", message.name}};
   HeaderReader headers = record.headers;
   for (HeaderView one; message.headers.size() <= SeenMessage::most_headers && headers.next(one);)
-    if (one.key != header::amqp) message.headers.emplace_back(one.key, one.value);
+    if (one.key != header::amqp && one.key != header::amqp10) message.headers.emplace_back(one.key, one.value);
   if (!came_by_amqp(record)) return message;
   message.protocol = "amqp";
   see_amqp(record, message);

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/admin/openapi/calls.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/admin/openapi/shapes.hpp"
@@ -14,8 +15,13 @@ constexpr NamedShape kNamedShapes[] = {
     {"RabbitmqError", "{error:text reason:text}", "An error under RabbitMQ's paths"},
     {"RegistryError", "{error_code:int message:text}", "An error of the Schema Registry"},
     {"Events", "text",
-     "Server-sent events: ready first; a Message each without a name; dropped {messages}, caught_up {scanned}, and "
-     "problem, which is the last"},
+     "Server-sent events: ready first; a Message or a Step each without a name, or list with a whole page; dropped "
+     "{messages}, caught_up {scanned}, and problem, which is the last"},
+    {"Step",
+     "{time:int step:'receive'|'append'|'deliver'|'acknowledge' protocol:text|null destination:text routing_key?:text "
+     "partition?:int offset?:int messages:int outcome?:'accepted'|'rejected'|'requeued' client?:text client_id?:text "
+     "peer?:text}",
+     "Of a message, or of a batch, on its way through the broker"},
     {"Paging", "{limit?:int(1..1000) after?:text search?:text prefix?:text}", "The parameters of a list"},
     {"Page", "{total:int next?:text}", "How many match, and the cursor of the next page unless this is the last"},
     {"Picking", "{contains?:text name?:text header?:text max_value_bytes?:int(0..16777216)}",
@@ -28,7 +34,7 @@ constexpr NamedShape kNamedShapes[] = {
      "{items:[object] filtered_count:int item_count:int page:int page_count:int page_size:int total_count:int}",
      "One of RabbitMQ's lists when a page was asked for"},
     {"Level", "'trace'|'debug'|'info'|'warn'|'error'|'off'", "The least important lines that are logged"},
-    {"Levels", "{level:Level components:map(Level)}",
+    {"Levels", "{node:int level:Level components:map(Level)}",
      "Of the log: the usual one, and those of components that have their own"},
     {"Encoding", "'text'|'base64'", "How bytes are written"},
     {"Header", "{name:text value:text|null encoding?:Encoding}", "Of a message"},
@@ -47,7 +53,8 @@ constexpr NamedShape kNamedShapes[] = {
     {"Client",
      "{id:text protocol:'mqtt'|'kafka'|'amqp' client_id:text user:text tenant:text peer:text encrypted:bool "
      "connected_at:int unsent_bytes:int version?:text software?:text vhost?:text keep_alive_seconds?:int "
-     "subscriptions?:int waiting?:int in_flight?:int dropped?:int channels?:int consumers?:int session?:bool}",
+     "subscriptions?:int waiting?:int in_flight?:int dropped?:int channels?:int consumers?:int session?:bool "
+     "late_ms?:int}",
      "A connection of this node"},
     {"Session",
      "{client_id:text tenant:text connected:bool client:text|null expiry_seconds:int|null away_since:int|null "
@@ -102,6 +109,10 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"unless", "A SHA-256 in hexadecimal: if the block has it, the answer is 204"},
     {"verbose", "Lists all checks"},
 };
+
+constexpr std::string_view kTaggedPaths[] = {
+    "/api/v1/topics/*", "/api/v1/settings",  "/api/v1/users/*",           "/api/v1/rules",
+    "/api/vhosts/*",    "/api/policies/*/*", "/api/operator-policies/*/*"};
 
 constexpr CallText kNodeCalls[] = {
     {"GET /api/v1/overview", "The node at a glance",
@@ -175,7 +186,7 @@ constexpr CallText kMqttCalls[] = {
 
 constexpr CallText kClientsCalls[] = {
     {"GET /api/v1/clients", "A page of the connections of this node", "{clients:[Client] ..Page}",
-     "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent'}"},
+     "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}"},
     {"GET /api/v1/clients/{id}", "A connection, and the filters or queues that it reads", "{..Client reads:[text]}"},
     {"DELETE /api/v1/clients/{id}", "Ends a connection", "{kicked:text}"},
 };
@@ -194,17 +205,26 @@ constexpr CallText kQueuesCalls[] = {
     {"GET /api/v1/exchanges", "A page of exchanges", "{exchanges:[Exchange] ..Page}", "{..Paging vhost?:text}"},
     {"GET /api/v1/bindings", "A page of bindings", "{bindings:[Binding] ..Page}",
      "{..Paging vhost?:text source?:text destination?:text}"},
+    {"GET /api/v1/vhosts", "A page of virtual hosts", "{vhosts:[object] ..Page}", "{..Paging}"},
+    {"GET /api/v1/policies", "A page of policies, or of operator policies", "{policies:[object] ..Page}",
+     "{..Paging vhost?:text operator?:bool}"},
 };
 
 constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/cluster", "How the cluster is",
-     "{cluster_id:text state:text version:int to_upgrade:[int] asked:int leader:int|null term:int|null nodes:[Node] "
+     "{cluster_id:text state:text version:int to_upgrade:[int] wished:[int] asked:int leader:int|null term:int|null "
+     "nodes:[Node] "
      "problems:[text]}"},
     {"GET /api/v1/nodes", "Its nodes", "{nodes:[Node]}"},
     {"GET /api/v1/nodes/{node}", "One of them, by its number or as self", "Node"},
     {"DELETE /api/v1/nodes/{node}", "Takes a node out of it", "{removed:int}", "{force?:bool}"},
     {"PUT /api/v1/nodes/{node}/drain", "Begins to move its work to the others", "{draining:int}"},
     {"DELETE /api/v1/nodes/{node}/drain", "Lets it work again", "{undrained:int}"},
+    {"PUT /api/v1/cluster/replicas", "Begins to move all partitions and queues to these nodes", "{wished:[int]}", "",
+     "{nodes:[int(0..2147483647)]}"},
+    {"DELETE /api/v1/cluster/replicas", "Leaves it to the cluster again where they are", "{wished:[int]}"},
+    {"PUT /api/v1/cluster/leader", "Has a node that is in sync lead them", "{appointed:int}", "",
+     "{node:int(0..2147483647)}"},
     {"POST /api/v1/cluster/join-tokens", "A token with which another node joins", "{token:text address:text}", "",
      "{valid_for:text host?:text}"},
     {"GET /api/v1/settings", "The settings that all nodes share", "Settings"},
@@ -217,7 +237,8 @@ constexpr CallText kAccessCalls[] = {
      "{user:text tenant:text roles:[text] login_needed:bool may:{administer:bool describe_cluster:bool}}"},
     {"POST /api/v1/session", "A cookie for a browser", "{user:text}", "", "", "201"},
     {"DELETE /api/v1/session", "Ends it"},
-    {"GET /api/v1/users", "All users", "{users:[User]}"},
+    {"GET /api/v1/users", "A page of users", "{users:[User] ..Page}", "{..Paging}"},
+    {"GET /api/v1/users/{user}", "A user", "User"},
     {"POST /api/v1/users", "Makes a user", "User", "", "{name:text password?:text|null roles?:[text] tenant?:text}",
      "201"},
     {"PATCH /api/v1/users/{user}", "Changes what is named", "User", "",
@@ -225,7 +246,8 @@ constexpr CallText kAccessCalls[] = {
     {"DELETE /api/v1/users/{user}", "Deletes a user with its rules", "{deleted:text}"},
     {"POST /api/v1/users/{user}/token", "Gives it a new token", "{token:text}"},
     {"DELETE /api/v1/users/{user}/token", "Takes its token back", "{token:null}"},
-    {"GET /api/v1/rules", "All rules", "{rules:[Rule]}"},
+    {"GET /api/v1/rules", "A page of rules; their name is subject, verb and resource", "{rules:[Rule] ..Page}",
+     "{..Paging}"},
     {"POST /api/v1/rules", "Adds and removes rules, all or none", "{rules:int}", "", "{add?:[Rule] remove?:[Rule]}"},
     {"POST /api/v1/rules/test", "Whether a user may do something, and why", "{allowed:bool why:text}", "",
      "{user:text verb:text resource:text from?:text vhost?:text exchange?:text client_id?:text}"},
@@ -364,6 +386,8 @@ constexpr CallText kUpkeepCalls[] = {
     {"GET /api/v1/trace", "Where a message would go, and why not: one of an MQTT name, or one to an exchange",
      "{steps:[{kind:text name:text gets:bool why:text}] complete:bool}",
      "{name?:text exchange?:text routing_key?:text vhost?:text}"},
+    {"GET /api/v1/trace/steps", "The steps of messages through the broker, as they are taken", "events",
+     "{name?:text client_id?:text}"},
     {"POST /api/v1/backups", "Holds its files as they are now, in place of those that were held",
      "{id:text cluster_id:text version:text time:int block_bytes:int files:[{name:text bytes:int changed_ns?:int}]}",
      "", "", "201"},
@@ -396,6 +420,15 @@ std::span<const NamedShape> named_shapes() {
 
 std::span<const CallSection> call_sections() {
   return kCallSections;
+}
+
+bool is_paged(std::string_view method, std::string_view path) {
+  const CallText* text = find_call(method, path).text;
+  return text && text->answer.ends_with("..Page}");
+}
+
+bool has_entity_tag(std::string_view path) {
+  return std::ranges::count(kTaggedPaths, path) != 0;
 }
 
 std::string_view meaning_of(std::string_view name) {

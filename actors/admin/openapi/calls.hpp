@@ -30,6 +30,11 @@ struct FoundCall {
 /// `path` as in the table of routes.
 FoundCall find_call(std::string_view method, std::string_view path);
 
+/// A list that comes in pages, and live to who accepts events.
+bool is_paged(std::string_view method, std::string_view path);
+/// Whether its GET gives an ETag, which its changes take as If-Match.
+bool has_entity_tag(std::string_view path);
+
 /// Parameters and fields mean the same wherever they stand. Empty: its name says it all.
 std::string_view meaning_of(std::string_view name);
 

@@ -64,7 +64,8 @@ Json body_of(std::string_view shape, bool is_needed) {
   return Json::Object{{"required", is_needed}, {"content", content_of("application/json", std::move(schema))}};
 }
 
-Json responses_of(std::string_view path, const CallText& text) {
+Json responses_of(const AdminRoute& route, const CallText& text) {
+  const std::string_view path = route.path;
   const std::string_view json = is_registry_path(path) ? kRegistryType : "application/json";
   Json::Object all;
   for (std::string_view statuses = !text.statuses.empty() ? text.statuses
@@ -79,8 +80,16 @@ Json responses_of(std::string_view path, const CallText& text) {
       response.emplace_back("content", content_of("text/plain", schema_of("text")));
     else if (text.answer == "bytes" && status != "204")
       response.emplace_back("content", content_of("application/octet-stream", schema_of("text")));
+    else if (is_paged(route.method, path))
+      response.emplace_back("content",
+                            Json::Object{{std::string(json), Json::Object{{"schema", schema_of(text.answer)}}},
+                                         {"text/event-stream", Json::Object{{"schema", schema_of("Events")}}}});
     else if (!text.answer.empty() && status != "204")
       response.emplace_back("content", content_of(json, schema_of(text.answer)));
+    if (route.method == "GET" && has_entity_tag(path))
+      response.emplace_back("headers",
+                            Json::Object{{"ETag", Json::Object{{"description", "Of what can be changed here"},
+                                                               {"schema", schema_of("text")}}}});
     all.emplace_back(status, std::move(response));
   }
   const Json error = is_registry_path(path)   ? content_of(json, schema_of("RegistryError"))
@@ -101,11 +110,15 @@ std::string operation_id(std::string_view method, std::string_view path) {
 Json operation_of(const AdminRoute& route, const FoundCall& call) {
   const CallText text = call.text ? *call.text : CallText{{}, {}, "any"};
   Json::Object operation{{"operationId", operation_id(route.method, call.path)},
-                         {"responses", responses_of(route.path, text)}};
+                         {"responses", responses_of(route, text)}};
   if (call.text)
     operation.insert(operation.begin(), {{"tags", Json::Array(1, call.section)}, {"summary", text.summary}});
-  if (Json::Array parameters = parameters_of(call.path, text.query); !parameters.empty())
-    operation.emplace_back("parameters", std::move(parameters));
+  Json::Array parameters = parameters_of(call.path, text.query);
+  if (route.method != "GET" && has_entity_tag(route.path))
+    parameters.push_back(
+        with_meaning(Json::Object{{"name", "If-Match"}, {"in", "header"}, {"schema", schema_of("text")}},
+                     "The ETag of this path's GET: 412 if it has another by now"));
+  if (!parameters.empty()) operation.emplace_back("parameters", std::move(parameters));
   if (route.body != AdminRoute::Body::none)
     operation.emplace_back("requestBody", body_of(text.body, route.body == AdminRoute::Body::needed));
   if (route.need.of == Need::Of::nothing) operation.emplace_back("security", Json::Array());

@@ -23,7 +23,7 @@ Json connection_json(const ClientFacts& client, const std::string& node) {
                       {"user", client.user},
                       {"state", "running"},
                       {"type", "network"},
-                      {"protocol", "AMQP 0-9-1"},
+                      {"protocol", client.version == "1.0" ? "AMQP 1-0" : "AMQP 0-9-1"},
                       {"channels", count_json(client.channel_count.value_or(0))},
                       {"host", client.local_ip},
                       {"port", std::int32_t{client.local_port}},
@@ -48,6 +48,7 @@ Json channel_json(const ClientFacts& client, const ClientFacts::Channel& channel
                       {"transactional", channel.transactional},
                       {"consumer_count", count_json(channel.consumers)},
                       {"messages_unacknowledged", count_json(channel.unacknowledged)},
+                      {"messages_unconfirmed", count_json(channel.unconfirmed)},
                       {"prefetch_count", std::int32_t{channel.prefetch}},
                       {"global_prefetch_count", std::int32_t{channel.prefetch_all}},
                       {"connection_details", Json::Object{{"name", connection_name(client)},
@@ -56,11 +57,13 @@ Json channel_json(const ClientFacts& client, const ClientFacts::Channel& channel
 }
 
 Json consumer_json(const ClientFacts& client, const ClientFacts::Consumer& consumer, const std::string& node) {
-  return Json::Object{{"consumer_tag", consumer.tag},
+  Json::Object object{{"consumer_tag", consumer.tag},
                       {"queue", Json::Object{{"name", consumer.queue}, {"vhost", client.vhost}}},
                       {"ack_required", consumer.acknowledges},
                       {"exclusive", consumer.exclusive},
                       {"prefetch_count", count_json(consumer.prefetch)},
+                      {"consumer_timeout", consumer.timeout_ms},
+                      {"arguments", Json::Object()},
                       {"channel_details", Json::Object{{"name", channel_name(client, consumer.channel)},
                                                        {"number", std::int32_t{consumer.channel}},
                                                        {"connection_name", connection_name(client)},
@@ -68,6 +71,8 @@ Json consumer_json(const ClientFacts& client, const ClientFacts::Consumer& consu
                                                        {"user", client.user},
                                                        {"peer_host", client.peer_ip},
                                                        {"peer_port", std::int32_t{client.peer_port}}}}};
+  if (!consumer.may_wait) object.emplace_back("active", true);
+  return object;
 }
 
 }  // namespace braid

@@ -218,9 +218,9 @@ void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, 
                             stored);
   message.expiration = {};  // its time to live begins when it has waited
   for (const amqp::ExchangeNumber waiting : routed.delayed)
-    call.inquire<Published>(call.services.amqp_delays,
-                            amqp::DelayMessages{vhost.name(), std::string(vhost.topology().exchange_name(waiting)),
-                                                amqp::delay_ms(properties), batch(), properties.persistent()},
+    call.inquire<Published>(call.services.delays,
+                            DelayMessages{vhost.name(), std::string(vhost.topology().exchange_name(waiting)),
+                                          amqp::delay_ms(properties), batch(), properties.persistent()},
                             stored);
   ++call.services.metrics.amqp_published;
   one_less();

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "actors/core/name_pattern.hpp"
+#include "config/name_pattern.hpp"
 #include "security/text.hpp"
 
 namespace braid {

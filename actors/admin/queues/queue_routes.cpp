@@ -8,6 +8,13 @@
 namespace braid {
 namespace {
 
+/// `key` has its rank, if it has one.
+void offer_queue(Pager<QueueRow>& pager, std::string& key, const std::string& vhost, std::string_view name,
+                 const amqp::QueuePlace& place) {
+  key.append(name).append(1, '\n').append(vhost);  // no name has a line's end in it
+  pager.offer(key, [&] { return QueueRow{vhost, std::string(name), place}; });
+}
+
 void show_queue_page(AdminCall& call, const std::shared_ptr<Pager<QueueRow>>& pager, bool has_next) {
   const auto rows = call.share<QueueRows>();
   for (auto& [key, row] : pager->things) rows->push_back(std::move(row));
@@ -21,28 +28,74 @@ void show_queue_page(AdminCall& call, const std::shared_ptr<Pager<QueueRow>>& pa
   });
 }
 
+/// Beside each queue's place only its depth is asked for, while the walk goes on.
+class DeepestQueues {
+ public:
+  DeepestQueues(AdminCall& call, std::shared_ptr<Pager<QueueRow>> pager, std::vector<VhostRef> vhosts)
+      : call_(call), pager_(std::move(pager)), unasked_(call.services.loops), vhosts_(std::move(vhosts)) {}
+
+  void find() {
+    walk_queues(
+        call_, vhosts_,
+        [this](const std::string& vhost, std::string_view name, const amqp::QueuePlace& place) {
+          if (!pager_->wish.matches(name)) return;
+          unasked_[place.loop].push_back({&vhost, std::string(name), place});
+          if (unasked_[place.loop].size() == AdminAgent::kPerStep) ask_host(place.loop);
+        },
+        [this] {
+          for (std::size_t loop = 0; loop < unasked_.size(); ++loop)
+            if (!unasked_[loop].empty()) ask_host(loop);
+          one_less();
+        });
+  }
+
+ private:
+  struct Found {
+    const std::string* vhost;
+    std::string name;
+    amqp::QueuePlace place;
+  };
+
+  void ask_host(std::size_t loop) {
+    const auto asked = std::make_shared<std::vector<Found>>(std::exchange(unasked_[loop], {}));
+    DescribeQueues request{{}, true};
+    for (const Found& each : *asked) request.queues.push_back(each.place.queue);
+    ++missing_;
+    call_.inquire<QueuesDescribed>(
+        call_.services.queues[loop], std::move(request), [this, asked](const QueuesDescribed& its) {
+          std::string key;
+          for (std::size_t i = 0; i < asked->size(); ++i) {
+            const Found& it = (*asked)[i];
+            offer_queue(*pager_, key.assign(falling_key(its.depths[i])), *it.vhost, it.name, it.place);
+          }
+          one_less();
+        });
+  }
+
+  void one_less() {
+    if (--missing_ != 0) return;
+    vhosts_.clear();  // on their loop
+    show_queue_page(call_, pager_, false);
+  }
+
+  AdminCall& call_;
+  const std::shared_ptr<Pager<QueueRow>> pager_;
+  std::vector<std::vector<Found>> unasked_;  ///< by loop
+  std::vector<VhostRef> vhosts_;             ///< which have the names that are pointed to
+  std::size_t missing_ = 1;                  ///< answers, and the end of the walk
+};
+
 void page_queues(AdminCall& call) {
   const auto wish = call.page_wish();
   if (!wish) return;
   const auto pager = call.share<Pager<QueueRow>>(*wish);
-  // No name has a line's end in it.
   const auto offer = [pager, key = std::string()](const std::string& vhost, std::string_view name,
-                                                  const amqp::QueuePlace& place, std::string_view rank = {}) mutable {
-    if (!pager->wish.matches(name)) return;
-    key.assign(rank).append(name).append(1, '\n').append(vhost);
-    pager->offer(key, [&] { return QueueRow{vhost, std::string(name), place}; });
+                                                  const amqp::QueuePlace& place) mutable {
+    if (pager->wish.matches(name)) offer_queue(*pager, key.erase(), vhost, name, place);
   };
-  if (call.given.text("sort") != "messages")
-    return find_vhosts(call, vhost_named(call), [=, &call](std::vector<VhostRef> vhosts) {
-      walk_queues(call, std::move(vhosts), offer, [&call, pager] { show_queue_page(call, pager, true); });
-    });
-  gather_queues(call, vhost_named(call), false, [=, &call](const std::shared_ptr<QueueRows>& all) {
-    call.elsewhere(
-        [all, each = offer]() mutable {
-          for (const QueueRow& row : *all)
-            each(row.vhost, row.name, row.place, falling_key(row.ready + row.unacknowledged));
-        },
-        [&call, pager] { show_queue_page(call, pager, false); });
+  find_vhosts(call, vhost_named(call), [=, &call](std::vector<VhostRef> vhosts) {
+    if (call.given.text("sort") == "messages") return call.keep<DeepestQueues>(call, pager, std::move(vhosts)).find();
+    walk_queues(call, std::move(vhosts), offer, [&call, pager] { show_queue_page(call, pager, true); });
   });
 }
 

@@ -2,6 +2,8 @@
 //
 // What RabbitMQ's management API says of the broker itself: overview, nodes, health, and AMQP's connections with their
 // channels and consumers. What Braid does not know is left out, not said to be 0.
+#include <unistd.h>
+
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/queues/connections.hpp"
 #include "actors/admin/queues/listing.hpp"
@@ -75,6 +77,12 @@ void rabbitmq_nodes(AdminCall& call) {
       Json::Object node{{"name", name},
                         {"type", "disc"},
                         {"running", each.text("state") != "unreachable"},
+                        {"being_drained", each.text("drain") != "no"},
+                        {"rates_mode", "none"},
+                        {"enabled_plugins", Json::Array()},
+                        // Of Erlang's processes, of which it has none. Clients in typed languages need them.
+                        {"run_queue", 0},
+                        {"proc_total", 0},
                         {"partitions", Json::Array()}};
       if (name == node_name(services))
         node.insert(node.end(),
@@ -84,6 +92,8 @@ void rabbitmq_nodes(AdminCall& call) {
                      {"disk_free", count_json(figures.disk_free_bytes)},
                      {"disk_free_limit", count_json(services.settings.limits.disk_free_bytes)},
                      {"disk_free_alarm", services.disk_space->low()},
+                     {"os_pid", std::to_string(::getpid())},
+                     {"fd_total", std::int64_t{::sysconf(_SC_OPEN_MAX)}},
                      {"sockets_used", count_json(figures.counted().connections)},
                      {"processors", count_json(services.loops)},
                      {"uptime", call.loop().wall_clock().value - static_cast<std::int64_t>(figures.started_s) * 1000}});

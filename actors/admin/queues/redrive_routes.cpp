@@ -123,7 +123,9 @@ class Redrive {
                   expiration,
                   {&one.message.body, 1},
                   one.message.bcc,
-                  one.message.dead_lettered});
+                  one.message.dead_lettered,
+                  false,
+                  one.message.envelope});
     parcel->runs.push_back(run);
     --left_;
     return true;

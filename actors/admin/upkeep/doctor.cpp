@@ -31,7 +31,7 @@ Finding examine_open_files(const Settings& settings, const MachineFacts& facts) 
 Finding examine_memory(const Settings& settings, const MachineFacts& facts) {
   const auto installed = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
   const std::uint64_t budget =
-      settings.limits.memory_budget_bytes != 0 ? settings.limits.memory_budget_bytes : installed / 2;
+      settings.limits.memory_budget_bytes != 0 ? settings.limits.memory_budget_bytes : facts.memory_bytes / 2;
   const std::string has = fmt::format("clients may use {} of {}", in_mib(budget), in_mib(facts.memory_bytes));
   if (budget > facts.memory_bytes / 4 * 3)
     return {"memory", Verdict::problem, has + ", so the system may kill the broker: lower limits.memory_budget_bytes"};

@@ -15,14 +15,15 @@ void show_ports(AdminCall& call) {
   call.answer(call.node.ports());
 }
 
-Json levels_json(const log::Levels& levels) {
+Json levels_json(const AdminCall& call, const log::Levels& levels) {
   Json::Object components;
   for (const auto& [name, level] : levels.components) components.emplace_back(name, log::name_of(level));
-  return Json::Object{{"level", log::name_of(levels.usual)}, {"components", components}};
+  return Json::Object{
+      {"node", call.services.settings.node_id}, {"level", log::name_of(levels.usual)}, {"components", components}};
 }
 
 void show_log_levels(AdminCall& call) {
-  call.answer(levels_json(log::change_levels([](log::Levels&) {})));
+  call.answer(levels_json(call, log::change_levels([](log::Levels&) {})));
 }
 
 void change_log_levels(AdminCall& call) {
@@ -30,14 +31,14 @@ void change_log_levels(AdminCall& call) {
   const Json::Object components = given ? *given->get<Json::Object>() : Json::Object();
   for (const auto& [name, level] : components)
     if (const auto wrong = check_log_component(name)) return call.invalid(*wrong);
-  const Json now = levels_json(log::change_levels([&](log::Levels& levels) {
-    log::parse_level(call.given.text("level"), levels.usual);
-    for (const auto& [name, level] : components)
-      if (const auto* text = level.get<std::string>())
-        log::parse_level(*text, levels.components[name]);
-      else
-        levels.components.erase(name);
-  }));
+  const Json now = levels_json(call, log::change_levels([&](log::Levels& levels) {
+                                 log::parse_level(call.given.text("level"), levels.usual);
+                                 for (const auto& [name, level] : components)
+                                   if (const auto* text = level.get<std::string>())
+                                     log::parse_level(*text, levels.components[name]);
+                                   else
+                                     levels.components.erase(name);
+                               }));
   // Whatever they are now: who reads the log has to know why it says less.
   log::write(log::Level::info, "admin", {}, "the levels of the log are " + to_json(now));
   call.answer(now);

@@ -34,7 +34,8 @@ void acl_change(Call& call) {
 }
 
 void acl_list(Call& call) {
-  const Json answer = call.ask("GET", api_rules);
+  const Json answer =
+      Json::Object{{"rules", call.ask_all(with_query(api_rules, "search", call.text("search")), "rules")}};
   call.show_list(answer, answer.items("rules"),
                  call.form() == OutputForm::name
                      ? Columns{"subject"}

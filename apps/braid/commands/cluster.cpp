@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// `braid cluster ...`, `braid node ...` and `braid health`.
+// `braid cluster ...`, `braid node ...`, `braid partition ...` and `braid health`.
+#include <set>
 #include <thread>
 
 #include "actors/node/broker.hpp"
@@ -17,6 +18,33 @@ std::string path_of_node(const Call& call) {
   if (call.operands.empty()) return "/api/v1/nodes/self";
   if (!parse_integer(call.operands[0])) fail_usage("ID: expected a node.id, not '" + call.operands[0] + "'");
   return "/api/v1/nodes/" + call.operands[0];
+}
+
+/// The answer of `path` once it is as wanted. `otherwise` says what is not so at `--timeout`.
+Json await_state(Call& call, const std::string& path, const std::function<bool(const Json&)>& is_wanted,
+                 const std::string& otherwise) {
+  const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
+  for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
+      if (Json state = call.ask("GET", path); is_wanted(state)) return state;
+    } catch (const Failure& failure) {
+      // The node that is asked starts anew when it gives up the shards.
+      if (failure.exit_code != exit_code::unhealthy) throw;
+    }
+  fail(otherwise, exit_code::unhealthy);
+}
+
+std::int64_t node_named(const std::string& word) {
+  const auto id = parse_integer(word);
+  if (!id || *id < 0 || *id > INT32_MAX) fail_usage("ID: expected a node.id, not '" + word + "'");
+  return *id;
+}
+
+/// The nodes of which the cluster's status says one of these about the shards.
+std::set<std::int64_t> nodes_whose_shards(const Json& cluster, std::initializer_list<std::string_view> are) {
+  std::set<std::int64_t> found;
+  for (const Json& node : cluster.items("nodes"))
+    if (std::ranges::count(are, node.text("shards")) != 0) found.insert(number_of(node, "id"));
+  return found;
 }
 
 }  // namespace
@@ -40,6 +68,7 @@ void cluster_status(Call& call) {
         {"version",
          text_of(member_of(answer, "version")) +
              (answer.items("to_upgrade").empty() ? "" : "; still to upgrade: " + text_of(answer, "to_upgrade"))});
+    if (!answer.items("wished").empty()) rows.push_back({"moved to", text_of(answer, "wished")});
     for (const Json& problem : answer.items("problems")) rows.push_back({"problem", text_of(problem)});
     print_table(call.out, rows);
     print_section(call.out, answer.items("nodes"), node_columns);
@@ -88,16 +117,11 @@ void node_drain(Call& call) {
   call.confirm("Send the clients of " + node + " to the others?");
   const Json begun = call.ask("PUT", path + "/drain");
   if (call.has("no-wait")) return call.say(begun, node + " is being drained");
-  const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
-  for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
-      const Json state = call.ask("GET", path);
-      if (state.text("drain") == "done") return call.say(state, node + " is drained");
-    } catch (const Failure& failure) {
-      // The node that is asked starts anew when it gives up the shards.
-      if (failure.exit_code != exit_code::unhealthy) throw;
-    }
-  fail(node + " is still being drained; `braid node status " + call.operands[0] + "` says what it waits for",
-       exit_code::unhealthy);
+  const auto is_drained = [](const Json& state) { return state.text("drain") == "done"; };
+  call.say(await_state(
+               call, path, is_drained,
+               node + " is still being drained; `braid node status " + call.operands[0] + "` says what it waits for"),
+           node + " is drained");
 }
 
 void node_undrain(Call& call) {
@@ -108,6 +132,42 @@ void node_remove(Call& call) {
   call.confirm("Take node " + call.operands[0] + " out of the cluster for good?");
   const Json answer = call.ask("DELETE", path_of_node(call) + (call.has("force") ? "?force=true" : ""));
   call.say(answer, "removed node " + text_of(answer, "removed"));
+}
+
+void cluster_rebalance(Call& call) {
+  call.say(call.ask("DELETE", "/api/v1/cluster/replicas"),
+           "the cluster chooses where the copies are; one node leads them all, as before");
+}
+
+void partition_move(Call& call) {
+  Json::Array nodes;
+  std::set<std::int64_t> wanted;
+  for (const std::string& word : call.operands) nodes.emplace_back(*wanted.insert(node_named(word)).first);
+  const std::string these = "nodes " + text_of(nodes);
+  call.confirm("Move all partitions and queues to " + these + "?");
+  const Json begun = call.ask("PUT", "/api/v1/cluster/replicas", Json::Object{{"nodes", nodes}});
+  if (call.has("no-wait")) return call.say(begun, "all partitions are being moved to " + these);
+  const auto are_there = [&](const Json& cluster) {
+    return nodes_whose_shards(cluster, {"leader", "in sync"}) == wanted &&
+           nodes_whose_shards(cluster, {"behind"}).empty();
+  };
+  call.say(await_state(call, "/api/v1/cluster", are_there,
+                       "they are still being moved; `braid cluster status` shows how far"),
+           "all partitions are on " + these);
+}
+
+void partition_transfer(Call& call) {
+  const std::int64_t id = node_named(call.operands[0]);
+  const std::string node = "node " + call.operands[0];
+  call.confirm("Have " + node + " lead all partitions and queues? All clients have to connect again.");
+  const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
+  if (call.has("no-wait")) return call.say(begun, node + " is appointed");
+  const auto leads = [&](const Json& cluster) {
+    return nodes_whose_shards(cluster, {"leader"}) == std::set{id} &&
+           call.admin().exchange("GET", "/readyz").status == 200;
+  };
+  call.say(await_state(call, "/api/v1/cluster", leads, node + " does not lead yet; `braid cluster status` says why"),
+           node + " leads all partitions");
 }
 
 }  // namespace braid::cli

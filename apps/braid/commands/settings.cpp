@@ -70,14 +70,18 @@ void serve(Call& call) {
   call.out << "the settings are valid\n";
 }
 
-void dev(Call& call) {
-  Settings settings = load_named_settings(call).settings;
+void run_passing_broker(Call& call, Settings settings, const std::function<void(const Settings&)>& beside) {
   const std::string temporary = from_environment("TMPDIR");
   settings.storage.path = (temporary.empty() ? "/tmp" : temporary) + "/braid-dev-XXXXXX";
   if (!::mkdtemp(settings.storage.path.data()))
     fail("cannot make '" + settings.storage.path + "': " + std::strerror(errno));
+  beside(settings);
   call.exit_code = run_broker(settings);
   remove_path(settings.storage.path);
+}
+
+void dev(Call& call) {
+  run_passing_broker(call, load_named_settings(call).settings, [](const Settings&) {});
 }
 
 void settings_list(Call& call) {

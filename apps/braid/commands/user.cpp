@@ -46,7 +46,8 @@ void user_put(Call& call) {
 }
 
 void user_list(Call& call) {
-  const Json answer = call.ask("GET", api_users);
+  const Json answer =
+      Json::Object{{"users", call.ask_all(with_query(api_users, "search", call.text("search")), "users")}};
   Json::Array users;
   for (const Json& user : answer.items("users"))
     users.push_back(Json::Object{{"user", user.text("name")},

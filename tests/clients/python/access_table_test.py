@@ -305,7 +305,7 @@ class AccessTableTest(SecuredCase):
         def attempt(request, name, user, tls):
             query, body = http_calls.example(request, name)
             method, path = re.sub(r"(/(queues|exchanges|bindings)/)\*", r"\1%2F", request).replace("*", name).split()
-            if path.endswith("/tail"):
+            if path.endswith(("/tail", "/steps")):
                 return {401: OUTSIDE, 403: DENIED, 200: DONE}[self.http("HEAD", path + query, None, basic(user) if user else {}, tls and self.encrypted)[0]]
             if request in ("GET /subjects", "GET /schemas") or request.startswith(("GET /schemas/ids", "GET /schemas/guids")):
                 made = self.admin("POST", f"/subjects/{name}-value/versions", {"schema": json.dumps({"type": "int", "of": name})})

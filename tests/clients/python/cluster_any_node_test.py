@@ -85,6 +85,11 @@ class AnyNode(ShardsCase):
         other = http.client.HTTPConnection(HOST, three.ports["http"], PATIENCE_S)
         self.assertEqual(ask(other, "GET", "/api/v1/queues", Cookie=cookie)[1]["queues"][0]["name"], "work")
         self.assertEqual(ask(other, "GET", "/api/v1/queues")[1]["status"], 401)
+        self.assertEqual([ask(other, "GET", "/api/v1/log", **how)[1]["node"] for how in (basic("admin"), {"Cookie": cookie})], [three.id, one.id])
+        self.assertEqual(ask(other, "PATCH", "/api/v1/log", {"level": "off"}, **{"Cookie": cookie, "Braid-Node": three.id})[1]["status"], 421)
+        same = basic("admin") | {"If-Match": ask(port, "GET", "/api/v1/users/admin", **basic("admin"))[0]["ETag"]}
+        changes = [ask(each, "PATCH", "/api/v1/users/admin", {"roles": ["administrator", "a"]}, **same) for each in (port, other)]
+        self.assertEqual([(head["Braid-Node"], body.get("status")) for head, body in changes], [(str(one.id), None), (str(one.id), 412)])
 
     def test_who_does_not_read_holds_up_nobody_and_goes(self):
         one, two, three = self.formed("limits.send_timeout=2s", "node.loops=1")

@@ -91,6 +91,28 @@ class Places(ShardsCase):
             self.assertEqual([unregister(9), unregister(three.id)], [102, 0])
         three.ends_with("was removed from the cluster")
 
+    def test_commands_move_all_partitions_and_their_leader(self):
+        one, two, three = self.formed("node.rack=a")
+        self.fill(one, "along", ["kept"])
+        pump = Mqtt(three.ports["mqtt"], client_id="pump")
+        listed, = two.braid("client", "list", "--search", "pump")
+        self.assertIn("3 replicas", two.tries("partition", "move", one.id, two.id).stderr)
+        one.braid("partition", "transfer", two.id)
+        self.assertEqual(self.shards(one)[two.id], "leader")
+        pump.ends.get(timeout=PATIENCE_S)
+        self.assertEqual(three.tries("client", "kick", listed["id"]).returncode, 4)
+
+        self.are_on(two, two, one, three)
+        two.braid("partition", "move", one.id, two.id, three.id)
+        four = self.joined(4, "node.rack=b")
+        self.assertEqual((four.braid("cluster", "status")["wished"], four.id in self.shards(two)), ([one.id, two.id, three.id], False))
+        self.assertIn("moved to other nodes", two.tries("partition", "transfer", four.id).stderr)
+        three.braid("cluster", "rebalance")
+        eventually(lambda: self.shards(two).get(four.id) == "in sync" and len(self.shards(two)) == 3)
+        two.braid("partition", "move", four.id, three.id, one.id)
+        self.assertEqual(set(self.shards(four)), {one.id, three.id, four.id})
+        self.assertEqual(self.records(self.serving(one, three, four), "along"), ["kept"])
+
     def test_one_broker_three_journals_and_three_that_vote(self):
         voters = self.seeds("node.roles=meta", "node.loops=1")
         keepers = [self.node(number, self.seed_list, "node.roles=journal", "node.loops=1") for number in (4, 5, 6)]

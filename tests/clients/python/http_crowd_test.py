@@ -27,13 +27,16 @@ class CrowdTest(HttpCase):
                 "queues": [{"name": name, "durable": False} for name in names[first:first + 5000]],
                 "bindings": [{"source": "amq.direct", "destination": name, "destination_type": "queue", "routing_key": name}
                              for name in names[first:first + 5000]]})
+        self.admin("POST", "/api/v1/mosquitto", {"passwords": "".join(f"{name}:$6${'A' * 16}${'A' * 86}==\n" for name in names),
+                                                 "acl": "".join(f"user {name}\ntopic read {name}\n" for name in names)})
         self.admin("POST", "/api/exchanges/%2F/amq.direct/publish", {"routing_key": names[-7], "payload": ""})
         long_handlers = lambda: {name: count for name, count in self.metrics().items() if name.startswith('loop_long_handlers_total{clock="cpu"') and count}
         before = long_handlers()
         for things, query, field, first, total in [
                 ("topics", "figures=true&prefix=n", "name", names[0], MANY), ("topics", f"search={names[-3]}", "name", names[-3], 1),
                 ("queues", "", "name", names[0], MANY), ("queues", f"search={names[-3]}", "name", names[-3], 1),
-                ("queues", "sort=messages", "name", names[-7], MANY), ("bindings", "", "destination", names[0], MANY)]:
+                ("queues", "sort=messages", "name", names[-7], MANY), ("bindings", "", "destination", names[0], MANY),
+                ("users", "prefix=n", "name", names[0], MANY), ("rules", "", "subject", "user:" + names[0], MANY)]:
             with self.subTest(things=things, query=query):
                 times = []
                 for _ in range(5):
@@ -43,7 +46,15 @@ class CrowdTest(HttpCase):
                 print(f"{things}?{query}: {min(times) * 1000:.0f} ms")
                 self.assertEqual((page[things][0][field], page["total"]), (first, total))
                 if OPTIMIZED:
-                    self.assertLess(min(times), 0.25 if "sort" in query else 0.1)  # that one asks for the depth of each
+                    self.assertLess(min(times), 0.1)
+        times = []
+        for _ in range(5):
+            began = time.monotonic()
+            self.assertLess(len(self.get("/metrics")), 2_000_000)
+            times.append(time.monotonic() - began)
+        print(f"/metrics: {min(times) * 1000:.0f} ms")
+        if OPTIMIZED:
+            self.assertLess(min(times), 0.05)
         self.assertEqual([each["name"] for each in self.get("/api/queues?columns=name")], names)
         self.assertEqual(self.head["Transfer-Encoding"], "chunked" if MANY > 20_000 else None)
         self.assertEqual(self.get("/api/overview")["queue_totals"]["messages"], 1)

@@ -51,7 +51,7 @@ class Topics(HttpCase):
         in_queue = self.events("/api/v1/queues/%2F/q/tail")
         properties = Properties(PacketTypes.PUBLISH)
         properties.UserProperty = ("a", "1")
-        producer = self.producer(enable_idempotence=True)
+        producer = self.producer()  # its batch is just like one of MQTT's
 
         def by_kafka():
             producer.produce("t", b"\xff", "t/kafka", headers={"a": "1"})

@@ -89,6 +89,20 @@ class RabbitmqTest(HttpCase):
         self.tool("import", export)
         self.assertEqual(self.listed("list", "queues", "vhost", "name"), [["v", "q"]])
 
+    def test_lists_have_the_fields_that_the_library_of_the_new_rabbitmqadmin_needs(self):
+        channel = self.channel()
+        channel.basic_consume(channel.queue_declare("q").method.queue, print)
+        for things, fields in {
+                "nodes": "name uptime run_queue processors os_pid fd_total proc_total mem_limit mem_alarm disk_free_limit disk_free_alarm "
+                         "rates_mode enabled_plugins being_drained",
+                "connections": "name node protocol user connected_at client_properties",
+                "channels": "number name connection_details vhost state consumer_count confirm prefetch_count messages_unacknowledged "
+                            "messages_unconfirmed",
+                "consumers": "consumer_tag active ack_required prefetch_count exclusive arguments consumer_timeout queue channel_details",
+                "queues": "name vhost type durable auto_delete exclusive arguments", "exchanges": "name vhost type durable auto_delete arguments",
+                "bindings": "vhost source destination destination_type routing_key arguments", "users": "name tags password_hash"}.items():
+            self.assertEqual(set(fields.split()) - set(self.get(f"/api/{things}")[0]), set(), things)
+
     def test_lists_have_pages_and_patterns(self):
         for i in range(5):
             self.admin("PUT", f"/api/queues/%2F/q{i}")

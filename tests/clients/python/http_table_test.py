@@ -17,7 +17,8 @@ from secured import basic
 ROOT = pathlib.Path(__file__).parents[3]
 # A node that is alone has nothing to give up, and is to stay alone; the tests of clusters make these calls.
 REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 400, "PUT /api/v1/nodes/*/drain": 400,
-           "DELETE /api/v1/nodes/*/drain": 400}
+           "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
+           "PUT /api/v1/cluster/leader": 400}
 # Not a GET, and no change of anything.
 HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/rules/test", "POST /subjects/*",
             "POST /compatibility/subjects/*/versions", "POST /compatibility/subjects/*/versions/*"}
@@ -94,7 +95,7 @@ class HttpTableTest(HttpCase):
     def check(self, operation, status, answer):
         content = operation["responses"].get(str(status), operation["responses"]["default"]).get("content", {})
         kind = self.head.get("Content-Type", "").split(";")[0]
-        self.assertEqual([kind] if kind else [], list(content))
+        self.assertEqual([kind] if kind else [], list(content)[:1])
         if "json" in kind:
             self.validate(answer, content[kind]["schema"])
 
@@ -110,9 +111,13 @@ class HttpTableTest(HttpCase):
                     status, answer = self.http(method, target, body, basic(reader))
                     self.assertEqual(status, 403, answer)
                     self.check(operation, status, answer)
-                if "text/event-stream" in operation["responses"].get("200", {}).get("content", {}):
-                    self.events(target).close()
-                    continue
+                if "text/event-stream" in (content := operation["responses"].get("200", {}).get("content", {})):
+                    stream = self.events(target, Accept="text/event-stream")
+                    if "application/json" in content:
+                        self.validate(stream.next()[1], content["application/json"]["schema"])
+                    stream.close()
+                    if "application/json" not in content:
+                        continue
                 status, answer = self.http(method, target, body)
                 self.assertEqual(status, REFUSED[request]) if request in REFUSED else self.assertIn(str(status), operation["responses"], answer)
                 self.check(operation, status, answer)

@@ -282,7 +282,7 @@ class RulesTest(SecuredCase):
         self.rules("deny user:ada configure queue:ada-not", vhost="dev")
         export = self.admin("GET", "/api/definitions")
         self.admin("DELETE", "/api/vhosts/dev")
-        self.assertEqual(self.admin("GET", "/api/v1/rules"), {"rules": []})
+        self.assertEqual(self.admin("GET", "/api/v1/rules"), {"rules": [], "total": 0})
         self.admin("DELETE", "/api/users/ada")
         self.admin("POST", "/api/definitions", export)
         self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "ada")

@@ -109,7 +109,25 @@ class Traces(CommandCase):
         producer.flush()
         # With a routing key that is no text.
         self.channel().basic_publish("amq.fanout", b"\xff", b"", pika.BasicProperties(headers={"traceparent": SAMPLED}))
-        self.await_spans("kafka receive", "append", "mqtt deliver", "amqp receive")
+        self.await_spans("kafka receive", "append", "mqtt deliver", "mqtt acknowledge", "amqp receive")
+
+    def test_an_acknowledgement_ends_a_span_that_began_with_the_delivery(self):
+        self.mqtt(client_id="now").subscribe("sensors/#")
+        self.mqtt(client_id="kept", lasting=True, version=4).subscribe("sensors/#")
+        channel = self.channel()
+        for traceparent in ("none", SAMPLED, "none"):
+            self.publish(traceparent)
+        deliveries = channel.consume("q", inactivity_timeout=PATIENCE_S)
+        tags = [next(deliveries)[0].delivery_tag for _ in range(3)]
+        channel.basic_ack(tags[0])
+        time.sleep(0.2)
+        channel.basic_nack(tags[2], multiple=True, requeue=False)
+        spans = self.await_spans("mqtt receive", "append", "amqp deliver", "amqp acknowledge", *["mqtt deliver", "mqtt acknowledge"] * 2)
+        held = spans["amqp acknowledge"]
+        self.assertEqual(held.start_time_unix_nano, spans["amqp deliver"].end_time_unix_nano)
+        self.assertGreater(held.end_time_unix_nano - held.start_time_unix_nano, 0.2e9)
+        self.assertEqual([as_dict(spans[f"{protocol} acknowledge"].attributes)["braid.outcome"] for protocol in ("mqtt", "amqp")],
+                         ["accepted", "rejected"])
 
     def test_a_collector_that_hangs_or_refuses_holds_nobody_up(self):
         self.collector.may_answer.clear()
@@ -135,13 +153,13 @@ class Logs(CommandCase):
     def test_levels_change_while_it_runs(self):
         self.start("log.format=json", "log.components=kafka=off")
         self.assertEqual(self.lines_for_nonsense(), {"mqtt"})
-        self.assertEqual(self.json("braid log set error kafka=debug"), {"level": "error", "components": {"kafka": "debug"}})
+        self.assertEqual(self.json("braid log set error kafka=debug"), {"node": 1, "level": "error", "components": {"kafka": "debug"}})
         self.assertEqual(self.lines_for_nonsense(), {"kafka"})
         self.sh("braid log set kafka=")
         self.assertEqual(self.lines_for_nonsense(), set())
         self.assertIn("there are access", self.sh("braid log set info kafak=debug", 1))
         self.sh("braid log set loud", 1)
-        self.assertEqual(self.json("braid log show"), {"level": "error", "components": {}})
+        self.assertEqual(self.json("braid log show"), {"node": 1, "level": "error", "components": {}})
         self.assertIn("log.components", self.sh("braid serve --check --set log.components=kafka", 1))
 
     def test_systemd_is_told_priorities_and_when_it_is_ready(self):

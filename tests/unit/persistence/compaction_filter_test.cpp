@@ -197,6 +197,9 @@ TEST_CASE("neighbours that a reader can tell apart stay apart") {
   const BatchHeader plain = header(batch_at(10, {{"a", "1"}})), next = header(batch_at(11, {{"b", "2"}}));
   CHECK(can_merge(plain, next));
   CHECK(!can_merge(next, plain));
+  BatchHeader by_mqtt = next;
+  by_mqtt.producer_epoch = kEpochOfMqtt;
+  CHECK(!can_merge(plain, by_mqtt));
   CHECK(!can_merge(plain, header(batch_at(11, {{"b", "2"}}, Compression::lz4))));
   const BatchHeader produced = header(batch_at(11, {{"b", "2"}}, {}, {ProducerId(0), ProducerEpoch(0), 0, false}));
   CHECK(!can_merge(plain, produced));
