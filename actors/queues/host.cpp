@@ -6,7 +6,9 @@
 #include <algorithm>
 
 #include "actors/log/health/node_health.hpp"
+#include "actors/queues/delays.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 namespace {
@@ -69,7 +71,7 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
   // What a session settled before its end may still be waiting.
   set_down_handler([this](const caf::down_msg& down) { gate_.when_open(this, down, &QueueHostActor::ended); });
   adopt_shards();
-  tick_timer_ = after(kTickMs, [this] { tick(QueueId(0)); });
+  tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
   services_.when_disk_is_low.push_back(guard([this] {
     for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
   }));
@@ -97,6 +99,7 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
       [this](const RemoveMessages& request) {
         return gate_.when_open(this, request, &QueueHostActor::remove_messages);
       },
+      [this](const ClaimMessages& message) { gate_.when_open(this, message, &QueueHostActor::claim); },
       [this](const Settle& message) { gate_.when_open(this, message, &QueueHostActor::settle); },
       [this](const SyncSettlements& request) { return gate_.when_open(this, request, &QueueHostActor::sync); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
@@ -168,6 +171,11 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
   QueueDeclared refused;
   refused.error = QueueErrc::unknown_queue;
   if (request.passive) return promise.deliver(refused);
+  // Any publish may name a new delay. AMQP's definitions are asked before they come here.
+  if (request.owner == QueueOwner::topics && defined_.is_full()) {
+    refused.error = QueueErrc::overloaded;
+    return promise.deliver(refused);
+  }
   const auto at = shards_.find(queue_shard(services_, request.name));
   if (at == shards_.end()) return promise.deliver(refused);  // asked of the wrong loop
   Shard& shard = at->second;
@@ -253,11 +261,17 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
   const auto job = std::make_shared<Job>(Job{std::move(promise), request.queues});
   if (request.queues.empty())
     for (const auto& [id, row] : rows_) job->queues.push_back(id);
-  job->reply.queues.reserve(job->queues.size());
-  const auto describe_some = [this, job] {
+  if (!request.only_depths) job->reply.queues.reserve(job->queues.size());
+  const auto describe_some = [this, job, only_depths = request.only_depths] {
     for (; job->next < job->queues.size(); ++job->next, gate_.spend(1)) {
       if (gate_.steps_left() == 0) return false;
-      if (const Row* row = find(job->queues[job->next])) job->reply.queues.push_back(describe(*row));
+      const Row* row = find(job->queues[job->next]);
+      if (only_depths)
+        job->reply.depths.push_back(!row          ? 0
+                                    : row->active ? row->active->queue.ready() + row->active->queue.held()
+                                                  : row->ready);
+      else if (row)
+        job->reply.queues.push_back(describe(*row));
     }
     job->promise.deliver(std::move(job->reply));
     return true;
@@ -336,7 +350,7 @@ void QueueHostActor::tick(QueueId from) {
   }
   loaded_memory_.set(loaded_bytes_);  // what is in memory only is counted with its journal
   for (auto& [id, shard] : shards_) snapshot_if_due(shard);
-  tick_timer_ = after(kTickMs, [this] { tick(QueueId(0)); });
+  tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
 }
 
 void QueueHostActor::used(Row& row) {
@@ -357,6 +371,10 @@ void QueueHostActor::delete_if_unused(QueueId queue) {
   Row* row = find(queue);
   if (!row || !row->queue.settings.expires_ms) return;
   if (row->active && row->active->queue.consumers() > 0) used(*row);
+  // What has waited may be held up for any time, by a full disk or a clock that was set back.
+  if (parse_delay_queue_name(row->queue.name) &&
+      (describe(*row).ready > 0 || (row->active && !row->active->queue.idle())))
+    used(*row);
   if (loop().now_ms() - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
   erase(*row, [](Errc) {});
 }

@@ -223,6 +223,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   // host_peek.cpp
   void peek(const PeekQueue& request, Promise<QueuePeeked> promise);
   QueuePeeked peeked(const PeekQueue& request, const ReadResult& read);
+  void claim(const ClaimMessages& claim);
   void remove_messages(const RemoveMessages& request, Promise<QueueEmptied> promise);
 
   // host_state.cpp

@@ -45,7 +45,8 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
                                                   .on_demand = request.on_demand,
                                                   .priority = request.priority,
                                                   .prefetch = request.prefetch,
-                                                  .window_bytes = request.window_bytes});
+                                                  .window_bytes = request.window_bytes,
+                                                  .selects = request.selects});
   if (refusal != Queue::Refusal::none) return promise.deliver({to_queue_error(refusal), false});
   session(request.session).consumers.insert({row->id, request.consumer});
   active.consumers.insert(key);
@@ -120,6 +121,7 @@ void QueueHostActor::grant(const GrantCredit& grant) {
   Row* row = find(grant.queue);
   if (!row || !row->active) return;
   row->active->queue.grant({grant.session, grant.consumer}, grant.messages, grant.bytes);
+  if (grant.drain) row->active->queue.drain({grant.session, grant.consumer});
   schedule_pump(*row);
 }
 
@@ -219,8 +221,9 @@ void QueueHostActor::pump(Row& row) {
   for (auto& delivery : out.deliveries) {
     const auto session = sessions_.find(delivery.to.session);
     if (session == sessions_.end()) continue;  // its end is in our mailbox, and gives them back
-    send(session->second.handle, DeliverMessages{row.id, delivery.to.consumer, std::move(delivery.runs),
-                                                 delivery.messages, delivery.bytes, delivery.unused, delivery.wants});
+    send(session->second.handle,
+         DeliverMessages{row.id, delivery.to.consumer, std::move(delivery.runs), delivery.messages, delivery.bytes,
+                         delivery.unused, delivery.wants, delivery.returned});
   }
   for (auto& got : out.got) {
     active.gets.erase(got.token);

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // An operator looks at messages where they lie in the log: no consumer is involved, so nothing is marked as delivered,
-// nothing changes its place, and a queue that expires when it is unused does not count it as a use.
+// nothing changes its place, and a queue that expires when it is unused does not count it as a use. A consumer
+// with a selector looks the same way, and then claims what it wants.
 #include <algorithm>
 
 #include "actors/queues/host.hpp"
@@ -53,6 +54,25 @@ QueuePeeked QueueHostActor::peeked(const PeekQueue& request, const ReadResult& r
     ++found.next.value;
   }
   return found;
+}
+
+void QueueHostActor::claim(const ClaimMessages& claim) {
+  Row* row = find(claim.queue);
+  const auto session = sessions_.find(claim.session);
+  if (!row || !row->active || session == sessions_.end()) return;
+  DeliverMessages delivery{row->id, claim.consumer, {}};
+  for (MessageRun one : claim.runs) {
+    if (!row->active->queue.claim({claim.session, claim.consumer}, one)) {
+      ++delivery.unused;
+      continue;
+    }
+    ++delivery.messages;
+    delivery.bytes += one.records.size();
+    delivery.runs.push_back(std::move(one));
+  }
+  send(session->second.handle, std::move(delivery));
+  mark_dirty(*row);
+  schedule_pump(*row);
 }
 
 void QueueHostActor::remove_messages(const RemoveMessages& request, Promise<QueueEmptied> promise) {

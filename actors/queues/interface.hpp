@@ -45,7 +45,8 @@ enum class QueueErrc : std::uint8_t {
 };
 
 /// Which protocol's objects a queue belongs to: who is told that it has gone, and who routes its dead letters.
-enum class QueueOwner : std::uint8_t { amqp = 0, mqtt = 1, kafka = 2 };
+/// `topics`: messages of MQTT and Kafka that wait for their delay.
+enum class QueueOwner : std::uint8_t { amqp = 0, mqtt = 1, topics = 2 };
 
 // -- messages as they are delivered -----------------------------------------------------------------------------------
 
@@ -59,6 +60,8 @@ struct DeliverMessages {
   // To a consumer on demand, with messages or without:
   std::uint32_t unused = 0;  ///< credit that found nothing, and is the session's again
   bool wants = false;  ///< there is something for it: credit is welcome, and this is not said again until it comes
+  // To one that drains or claims, `unused` too. To one that selects, `wants` for whatever has become ready, and:
+  bool returned = false;  ///< some of that lies before what it has seen
 };
 /// The consumer is no more: its queue was deleted. Nothing it holds needs to be settled.
 struct ConsumerCancelled {
@@ -117,6 +120,7 @@ struct PurgeQueue {
 /// Empty: all queues of the loop.
 struct DescribeQueues {
   std::vector<QueueId> queues;
+  bool only_depths = false;
 };
 struct QueueDescription {
   QueueId queue;
@@ -129,7 +133,8 @@ struct QueueDescription {
   std::uint64_t bytes = 0;  ///< of ready messages, approximately
 };
 struct QueuesDescribed {
-  std::vector<QueueDescription> queues;  ///< unknown ones are left out
+  std::vector<QueueDescription> queues;    ///< unknown ones are left out
+  std::vector<std::uint64_t> depths = {};  ///< instead: ready and unacknowledged, of each that was asked for
 };
 
 // -- publishing -------------------------------------------------------------------------------------------------------
@@ -205,6 +210,7 @@ struct StartConsuming {
   bool granted = false;                     ///< `prefetch` is what it begins with, and only GrantCredit adds to it
   bool on_demand = false;                   ///< gets what GrantCredit gives it, as soon as there is something for it
   std::uint64_t window_bytes = 1ull << 20;  ///< on their way to it and not given back with GrantCredit
+  bool selects = false;  ///< is `granted` nothing: it looks (PeekQueue), and takes what it likes (ClaimMessages)
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;
@@ -231,6 +237,15 @@ struct GrantCredit {
   std::uint64_t consumer = 0;
   std::uint32_t messages = 0;
   std::uint64_t bytes = 0;
+  bool drain = false;  ///< of the credit that it has now, what finds nothing comes back (DeliverMessages::unused)
+};
+/// For a consumer that selects: those of the messages that are still ready are delivered to it, the others are
+/// `unused`.
+struct ClaimMessages {
+  QueueId queue;
+  std::uint64_t session = 0;
+  std::uint64_t consumer = 0;
+  std::vector<MessageRun> runs;  ///< as they were peeked at
 };
 /// One message, or none. It is held by `consumer`, which need not be subscribed, until settled.
 struct GetMessage {
@@ -313,14 +328,15 @@ struct ListenToQueues {
   QueueListener listener;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
-                            Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
-                            Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-                            Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-                            Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-                            Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-                            Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-                            Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>>;
+using QueueHost =
+    Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
+              Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
+              Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+              Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+              Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+              Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>>;
 
 }  // namespace braid
 
@@ -347,6 +363,7 @@ BRAID_MESSAGE(braid::ConsumeStarted)
 BRAID_MESSAGE(braid::StopConsuming)
 BRAID_MESSAGE(braid::ConsumeStopped)
 BRAID_MESSAGE(braid::GrantCredit)
+BRAID_MESSAGE(braid::ClaimMessages)
 BRAID_MESSAGE(braid::GetMessage)
 BRAID_MESSAGE(braid::MessageGot)
 BRAID_MESSAGE(braid::Settle)

@@ -114,11 +114,13 @@ void QueueCursor::hold(Offset offset, Holder holder, std::uint32_t bytes) {
   assert(!test(page.acknowledged, at) && !test(page.held, at));
   if (offset == next_) {
     next_ = Offset(offset.value + 1);
-  } else {
-    assert(test(page.returned, at));
+  } else if (test(page.returned, at)) {
     clear(page.returned, at);
     --page.returned_count;
     --returned_;
+  } else {
+    assert(offset > next_ && offset < end_);
+    ++taken_ahead_;
   }
   set(page.held, at);
   ++page.held_count;
@@ -314,9 +316,8 @@ void QueueCursor::advance() {
 }
 
 void QueueCursor::skip_taken_ahead() {
-  // What a lasting holder had ahead may have come back since.
-  const auto is_returned = [this] { return find(next_) && test(find(next_)->returned, inside(next_)); };
-  while (taken_ahead_ > 0 && next_ < end_ && (is_taken(next_) || is_returned())) {
+  // What was held ahead may have come back since.
+  while (taken_ahead_ > 0 && next_ < end_ && (is_taken(next_) || is_returned(next_))) {
     next_ = Offset(next_.value + 1);
     --taken_ahead_;
   }

@@ -60,7 +60,10 @@ class QueueCursor {
   /// The first that is ready at or behind `from`; end() when there is none.
   Offset first_ready(Offset from) const;
 
-  /// Of what peek() shows: a consumer gets the first of them.
+  /// It was delivered, and is ready again.
+  bool is_returned(Offset offset) const { return find(offset) && test(find(offset)->returned, inside(offset)); }
+
+  /// A consumer gets one that is ready, wherever it stands.
   void hold(Offset offset, Holder holder, std::uint32_t bytes);
   /// Of what peek() shows: the first `count` leave the queue, delivered without acknowledgement, dropped or lost.
   void discard(Offset first, std::uint32_t count);

@@ -125,6 +125,7 @@ void Queue::failed(std::uint8_t priority) {
 void Queue::add_ready(Level& level, std::uint64_t bytes) {
   level.ready_bytes += bytes;
   ready_bytes_ += bytes;
+  ++readied_;
 }
 
 void Queue::remove_ready(Level& level, std::uint64_t bytes) {
@@ -260,7 +261,8 @@ Queue::Refusal Queue::consume(const ConsumerKey& key, const ConsumerSettings& se
   consumer.subscribed = true;
   consumer.credit = settings.granted ? settings.prefetch : 0;
   consumer.told = false;
-  if (settings.on_demand) on_demand_.push_back(consumer.number);
+  consumer.readied = consumer.returns = 0;
+  if (settings.on_demand || settings.selects) on_demand_.push_back(consumer.number);
   consumer.window = static_cast<std::int64_t>(std::min<std::uint64_t>(settings.window_bytes, kMaxWindow));
   consumer.order = subscriptions_++;
   ++subscribed_;
@@ -336,7 +338,7 @@ void Queue::stop(const ConsumerKey& key, bool requeue, bool counted) {
     --subscribed_;
     if (exclusive_ == consumer->number) exclusive_ = 0;
     delist(*consumer);
-    if (consumer->settings.on_demand) std::erase(on_demand_, consumer->number);
+    std::erase(on_demand_, consumer->number);
   }
   if (requeue) {
     std::erase_if(gets_, [&](const Get& get) {
@@ -364,6 +366,13 @@ void Queue::grant(const ConsumerKey& key, std::uint32_t messages, std::uint64_t 
   enlist(*consumer);
 }
 
+void Queue::drain(const ConsumerKey& key) {
+  const Consumer* consumer = find_consumer(key);
+  if (consumer && consumer->subscribed &&
+      std::find(on_demand_.begin(), on_demand_.end(), consumer->number) == on_demand_.end())
+    on_demand_.push_back(consumer->number);
+}
+
 Queue::Refusal Queue::get(const ConsumerKey& key, bool no_ack, std::uint64_t token) {
   if (settings_.single_active_consumer) return Refusal::single_active;
   if (by_key_.size() >= kMaxHolders) return Refusal::too_many;
@@ -387,6 +396,7 @@ void Queue::requeue(Consumer& consumer, Level& level, Offset offset, bool counte
   }
   const std::uint32_t bytes = level.cursor.bytes(offset);
   level.cursor.give_back(offset, counted);
+  ++returns_;
   level.held_bytes -= bytes;
   add_ready(level, bytes);
 }
@@ -401,7 +411,7 @@ bool Queue::settle(const ConsumerKey& key, std::uint8_t priority, Offset first, 
   if (settlement == Settlement::acknowledge || (settlement == Settlement::reject && !settings_.dead_letter)) {
     consumer->held -= acknowledge(*level, first, count, consumer->number).messages;
   } else if (settlement != Settlement::finish) {
-    const std::int64_t behind = std::min(first.value + static_cast<std::int64_t>(count), level->cursor.next().value);
+    const std::int64_t behind = std::min(first.value + static_cast<std::int64_t>(count), level->cursor.end().value);
     for (std::int64_t at = std::max(first.value, level->cursor.first().value); at < behind; ++at) {
       if (level->cursor.holder(Offset(at)) != consumer->number) continue;
       if (settlement == Settlement::receive) {

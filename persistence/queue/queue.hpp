@@ -46,6 +46,7 @@ struct ConsumerSettings {
   std::int32_t priority = 0;
   std::uint32_t prefetch = 0;
   std::uint64_t window_bytes = 1ull << 20;
+  bool selects = false;  ///< claims its messages, and is told whenever others have become ready
 };
 
 /// What the driver has to do for a queue.
@@ -57,6 +58,7 @@ struct QueueOutput {
     std::uint64_t bytes = 0;
     std::uint32_t unused = 0;  ///< credit that found nothing, and is no more
     bool wants = false;        ///< there is something for it, and it has no credit
+    bool returned = false;     ///< to one that selects: something has come back
   };
   struct Read {
     std::uint8_t priority = 0;
@@ -130,6 +132,8 @@ class Queue {
   /// too.
   void stop(const ConsumerKey& key, bool requeue, bool counted);
   void grant(const ConsumerKey& key, std::uint32_t messages, std::uint64_t bytes);
+  /// What its credit does not find in the queue is given back (Delivery::unused).
+  void drain(const ConsumerKey& key);
   /// One message for `key`, answered in an output with the token.
   Refusal get(const ConsumerKey& key, bool no_ack, std::uint64_t token);
   /// True when the queue does not know this consumer (any more): it is not subscribed, and that was the last it held.
@@ -150,6 +154,8 @@ class Queue {
   void tell_past(MessageRun& one) const;
   /// One that is ready leaves, as if it was acknowledged; `bytes` of its body. False when it is not ready.
   bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes);
+  /// One that is ready is held by a consumer that selects, and `one` says its past. False when it is not to be had.
+  bool claim(const ConsumerKey& key, MessageRun& one);
 
   std::uint64_t ready() const;
   std::uint64_t held() const;
@@ -212,11 +218,12 @@ class Queue {
     Holder number = 0;
     bool used = false, subscribed = false, enlisted = false;
     std::uint64_t held = 0;
-    std::uint64_t credit = 0;         ///< when granted or on demand
-    bool told = false;                ///< on demand: that there is something, and has not answered with credit
-    std::int64_t window = 0;          ///< bytes that may be sent
-    std::uint64_t order = 0;          ///< of subscription
-    std::size_t delivery = SIZE_MAX;  ///< in the output that is being made
+    std::uint64_t credit = 0;                ///< when granted or on demand
+    bool told = false;                       ///< on demand: that there is something, and has not answered with credit
+    std::int64_t window = 0;                 ///< bytes that may be sent
+    std::uint64_t order = 0;                 ///< of subscription
+    std::size_t delivery = SIZE_MAX;         ///< in the output that is being made
+    std::uint64_t readied = 0, returns = 0;  ///< one that selects: those of the queue when it was told last
   };
   struct Get {
     Holder holder;
@@ -271,6 +278,7 @@ class Queue {
   void serve_gets(QueueOutput& out);
   void serve_consumers(QueueOutput& out);
   void tell_on_demand(QueueOutput& out);
+  void tell_selecting(Consumer& consumer, QueueOutput& out);
   QueueOutput::Delivery& delivery_to(Consumer& consumer, QueueOutput& out);
   std::uint32_t share(const Consumer& consumer) const;
   MessageRun take(Head& head, std::uint32_t messages, std::uint64_t bytes, Holder holder, bool no_ack,
@@ -306,7 +314,8 @@ class Queue {
   std::vector<Holder> free_;
   std::unordered_map<ConsumerKey, Holder, KeyHash> by_key_;
   std::map<std::int32_t, std::list<Holder>, std::greater<>> waiting_;  ///< with credit, by priority, in turn
-  std::vector<Holder> on_demand_;
+  std::vector<Holder> on_demand_;                                      ///< and those that select, or drain
+  std::uint64_t readied_ = 1, returns_ = 1;  ///< grow when something becomes ready; when it does so again
   std::size_t subscribed_ = 0;
   std::uint64_t subscriptions_ = 0;
   Holder active_ = 0;      ///< the single active consumer

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// For an operator who reads the queue's log beside its consumers.
+// For who reads the queue's log beside its consumers: an operator, or a consumer that selects.
 #include "persistence/queue/queue.hpp"
 
 namespace braid {
@@ -11,13 +11,30 @@ Offset Queue::first_ready(std::uint8_t priority, Offset from) const {
 
 void Queue::tell_past(MessageRun& one) const {
   const Level& level = *levels_.at(one.priority);
-  one.redelivered = one.first < level.cursor.next() || one.first < level.delivered;
+  one.redelivered =
+      one.first < level.cursor.next() || one.first < level.delivered || level.cursor.is_returned(one.first);
   one.deliveries = level.cursor.deliveries(one.first);
 }
 
 bool Queue::take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes) {
   Level* level = find_level(priority);
   if (!level || !level->cursor.take_out(offset)) return false;
+  remove_ready(*level, bytes);
+  return true;
+}
+
+bool Queue::claim(const ConsumerKey& key, MessageRun& one) {
+  Consumer* consumer = find_consumer(key);
+  Level* level = find_level(one.priority);
+  RecordView record;
+  if (!consumer || !is_open(*consumer) || !level || one.first >= level->cursor.end() ||
+      level->cursor.first_ready(one.first) != one.first || !RunWalker(one).next(record))
+    return false;
+  tell_past(one);
+  const auto bytes = static_cast<std::uint32_t>(record.value.value_or("").size());
+  level->cursor.hold(one.first, consumer->number, bytes);
+  level->held_bytes += bytes;
+  ++consumer->held;
   remove_ready(*level, bytes);
   return true;
 }

@@ -279,13 +279,34 @@ void Queue::serve_consumers(QueueOutput& out) {
 void Queue::tell_on_demand(QueueOutput& out) {
   for (const Holder number : on_demand_) {
     Consumer& consumer = holders_[number];
-    const bool finds = ready() > 0 && is_open(consumer);
+    if (consumer.settings.selects) {
+      tell_selecting(consumer, out);
+      continue;
+    }
+    const bool drains = !consumer.settings.on_demand;  // and waits for its window
+    const bool finds = ready() > 0 && (is_open(consumer) || (drains && consumer.window <= 0));
     if (consumer.credit > 0 && !finds) {
       delivery_to(consumer, out).unused = static_cast<std::uint32_t>(std::exchange(consumer.credit, 0));
       delist(consumer);
     }
-    if (consumer.credit == 0 && finds && !std::exchange(consumer.told, true)) delivery_to(consumer, out).wants = true;
+    if (!drains && consumer.credit == 0 && finds && !std::exchange(consumer.told, true))
+      delivery_to(consumer, out).wants = true;
   }
+  std::erase_if(on_demand_, [this](Holder number) {
+    const Consumer& consumer = holders_[number];
+    return !consumer.settings.on_demand && !consumer.settings.selects && consumer.credit == 0;
+  });
+}
+
+void Queue::tell_selecting(Consumer& consumer, QueueOutput& out) {
+  if (!is_open(consumer)) {  // another is the single active one: what it has seen meanwhile, it could not have
+    consumer.readied = consumer.returns = 0;
+    return;
+  }
+  if (ready() == 0 || std::exchange(consumer.readied, readied_) == readied_) return;
+  QueueOutput::Delivery& delivery = delivery_to(consumer, out);
+  delivery.wants = true;
+  delivery.returned = std::exchange(consumer.returns, returns_) != returns_;
 }
 
 QueueOutput::Delivery& Queue::delivery_to(Consumer& consumer, QueueOutput& out) {
