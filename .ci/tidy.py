@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
 ROOMS = ["model", "config", "codecs", "security", "schemas", "persistence", "runtime", "cluster", "actors", "apps"]
-PROTOCOLS = ["mqtt", "kafka", "amqp"]
+PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
 
@@ -137,7 +137,8 @@ def check():
             if include.group(1) == '"' and target.startswith(".."):
                 report(path, number, "includes name the room: \"room/file.hpp\"")
             other = protocol_of(parts)
-            if protocol and other and other != protocol:
+            # Stored messages and definitions have the tables and properties of AMQP 0-9-1, whoever wrote them.
+            if protocol and other and other != protocol and (protocol, target) != ("amqp10", "codecs/amqp/properties.hpp"):
                 report(path, number, f"the folders of {protocol} and {other} do not know each other")
             for name in HEAVY:
                 if target.startswith(name) and room != "tests":

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "actors/amqp/completion_window.hpp"
-#include "actors/amqp/publish_batches.hpp"
-#include "actors/amqp/unacknowledged.hpp"
 #include "actors/vhosts/stream_reader.hpp"
+#include "actors/vhosts/traffic/publish_batches.hpp"
+#include "actors/vhosts/traffic/unacknowledged.hpp"
 #include "codecs/amqp/content.hpp"
 #include "codecs/amqp/methods/basic.hpp"
 #include "persistence/queue/message_run.hpp"

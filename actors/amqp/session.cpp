@@ -18,19 +18,21 @@ constexpr std::uint64_t kBlockedBacklogBytes = 64u << 10;
 constexpr std::size_t kSmallOutput = 512, kLargeOutput = 256u << 10;
 }  // namespace
 
-Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream)
+Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
+                 HandOver hand_over)
     : ConnectionActor(config, loop, std::move(stream)),
       services_(access.loop_services()),
       access_(std::move(access)),
+      hand_over_(std::move(hand_over)),
       budget_(services_.budget),
       kept_(services_.budget),
       decoder_(kHandshakeFrameMax) {
   content_limits_.max_body_bytes = settings().max_message_bytes;
 }
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream) {
+void spawn_session(Access access, std::unique_ptr<Stream> stream, HandOver hand_over) {
   Loop& loop = access.loop_services().loop;
-  spawn_on<Session>(loop, std::move(access), std::move(stream));
+  spawn_on<Session>(loop, std::move(access), std::move(stream), std::move(hand_over));
 }
 
 Session::behavior_type Session::make_behavior() {

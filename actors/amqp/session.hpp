@@ -37,9 +37,9 @@
 #include "actors/access/amqp_access.hpp"
 #include "actors/amqp/channel.hpp"
 #include "actors/amqp/direct_reply.hpp"
-#include "actors/amqp/settlements.hpp"
 #include "actors/core/connected_client.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/traffic/settlements.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/decoder.hpp"
 #include "codecs/amqp/encoder.hpp"
@@ -51,9 +51,12 @@ namespace braid::amqp {
 using SessionActor =
     Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>, Takes<DirectReplies>, Takes<DrainSession>>;
 
+/// Takes a connection that asks for AMQP 1.0, or for a WebSocket, with everything still to be read.
+using HandOver = std::function<void(std::unique_ptr<Stream>, Admission, bool is_websocket)>;
+
 class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
-  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream);
+  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream, HandOver hand_over);
   const char* name() const override { return "amqp-session"; }
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
@@ -146,8 +149,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void watch();
   void tick();
   void check_consumer_timeouts();
-  /// In which deliveries of a queue are to be settled; 0: whenever.
-  std::int64_t timeout_ms_of(const QueuePlace& place) const;
   void note_timeout(std::int64_t timeout_ms);
   std::string_view shortage() const;
   void watch_shortage();
@@ -325,6 +326,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   LoopServices& services_;
   Access access_;
+  HandOver hand_over_;
   BudgetShare budget_;
   KeptMemory kept_;
   std::uint64_t kept_bytes_ = 0;    ///< by channels
@@ -388,6 +390,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool counted_ = false;  ///< among the open connections
 };
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream);
+void spawn_session(Access access, std::unique_ptr<Stream> stream, HandOver hand_over);
 
 }  // namespace braid::amqp

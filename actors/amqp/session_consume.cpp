@@ -8,6 +8,7 @@
 
 #include "actors/amqp/session.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/vhosts/traffic/settle_timeout.hpp"
 
 namespace braid::amqp {
 
@@ -61,7 +62,7 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
                   id_of_method);
     request.priority = static_cast<std::int32_t>(priority->as_integer());
   }
-  std::int64_t timeout_ms = timeout_ms_of(*place);
+  std::int64_t timeout_ms = settle_timeout_ms(*place, settings());
   if (const auto own = method.arguments.find("x-consumer-timeout")) {
     if (!own->is_integer() || own->as_integer() <= 0)
       return fail(channel, ReplyCode::precondition_failed,
@@ -246,7 +247,7 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
   record_reader_.read(record, message);
   const std::uint64_t tag = channel.next_tag++;
   if (!no_ack) {
-    const std::int64_t timeout_ms = timeout_ms_of(place);
+    const std::int64_t timeout_ms = settle_timeout_ms(place, settings());
     channel.unacknowledged.add(
         {tag, 1, run.priority, place.loop, false, run.first, place.queue, channel.getter, loop().now_ms(), timeout_ms});
     note_timeout(timeout_ms);
@@ -261,7 +262,8 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
                  told_of_returns(message.properties, run, place.type == QueueType::quorum), walker.share(message.body));
   ++services_.metrics.amqp_delivered;
   if (services_.spans) [[unlikely]]
-    services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties);
+    services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,
+                               {id(), channel.number, no_ack ? 0 : tag});
   if (run.redelivered) ++services_.metrics.amqp_redelivered;
 }
 

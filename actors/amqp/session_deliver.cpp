@@ -84,8 +84,8 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
                                                           FieldValue::integer(record.offset.value), scratch_)
                                             : told_of_returns(message.properties, run, consumer.counts_returns);
     if (services_.spans) [[unlikely]]
-      services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key,
-                                 message.properties);
+      services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,
+                                 {id(), channel.number, consumer.no_ack ? 0 : method.delivery_tag.value});
     // What is copied anyway needs no reference to the log's memory.
     const bool shared = message.body.size() >= FrameWriter::share_from_bytes;
     encode_content(frames, channel.number, frame_max_, method, properties,

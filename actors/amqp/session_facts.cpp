@@ -20,12 +20,15 @@ bool Session::describe_client(ClientFacts& facts, bool with_details) {
     *facts.in_flight += channel->unacknowledged.size();
     if (facts.channels.size() < ClientFacts::kMostDetails)
       facts.channels.push_back({number, channel->prefetch, channel->prefetch_all, channel->consumers.size(),
-                                channel->unacknowledged.size(), channel->confirming, channel->transaction != nullptr});
+                                channel->unacknowledged.size(), channel->confirming, channel->transaction != nullptr,
+                                channel->confirming ? channel->confirms.next() - channel->confirms.first() : 0});
   }
   for (const auto& [number, consumer] : consumers_) {
     if (facts.consumers.size() == ClientFacts::kMostDetails) break;
+    const auto place = vhost_->find_queue(consumer->queue_name);
     facts.consumers.push_back({consumer->tag, consumer->queue_name, consumer->channel, consumer->prefetch,
-                               !consumer->no_ack, consumer->exclusive});
+                               !consumer->no_ack, consumer->exclusive, consumer->timeout_ms,
+                               place && place->single_active_consumer});
   }
   return true;
 }

@@ -8,6 +8,7 @@
 #include "actors/amqp/session.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "runtime/log.hpp"
+#include "runtime/take_over.hpp"
 
 namespace braid::amqp {
 
@@ -26,16 +27,30 @@ std::string text_property(const Table& client_properties, std::string_view name)
   const auto value = client_properties.find(name);
   return value && value->is_text() ? std::string(value->as_text().substr(0, 128)) : std::string();
 }
+
+/// The beginning of AMQP 1.0's header, or of a request that may yet ask for a WebSocket.
+bool is_too_early_to_say(std::string_view first) {
+  constexpr std::string_view get = "GET ";
+  constexpr std::size_t most_request_bytes = 8192;
+  return first == "AMQP\3" || get.starts_with(first) ||
+         (first.starts_with(get) && first.size() < most_request_bytes && first.find("\r\n\r\n") == first.npos);
+}
 }  // namespace
 
 void Session::handle_wrong_protocol(ReceiveBuffer& buffer) {
+  const std::string_view first = buffer.readable();
+  if (is_too_early_to_say(first)) return;
+  const auto guess = guess_protocol(first);
+  if (guess == WireProtocol::websocket || guess == WireProtocol::amqp_1_0) {
+    hand_over_(take_over(stream()), access_.give_up_admission(), guess == WireProtocol::websocket);
+    return end();
+  }
   ++services_.metrics.protocol_errors;
-  const auto guess = guess_protocol(buffer.readable());
   if (guess != WireProtocol::unknown && guess != WireProtocol::amqp_0_9_1)
     BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}}, "closed: this is the AMQP port; the client speaks {}",
                       to_string(guess));
   else
-    BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}}, "closed: not the protocol header of AMQP 0-9-1");
+    BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}}, "closed: not the protocol header of AMQP 0-9-1 or 1.0");
   out().bytes().raw(protocol_header);
   flush();
   phase_ = Phase::ended;

@@ -74,7 +74,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
   if (!check_publish(channel, properties, method)) return;
   if (services_.spans && asked == Reach::unknown) [[unlikely]]
     services_.spans->note_amqp(SpanRecorder::Step::receive, channel.publish.exchange, channel.publish.routing_key,
-                               header.encoded);
+                               header.encoded, {id()});
 
   PublishBatches::Message message;
   message.publish.exchange = channel.publish.exchange;

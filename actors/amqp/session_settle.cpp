@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "actors/amqp/session.hpp"
+#include "actors/core/spans.hpp"
 
 namespace braid::amqp {
 
@@ -25,6 +26,11 @@ void Session::handle(Channel& channel, const BasicReject& method) {
 void Session::settle(Channel& channel, DeliveryTag tag, bool multiple, Settlement settlement, MethodId method) {
   const auto each = [&](const Held& held) {
     if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
+    if (services_.spans) [[unlikely]]
+      services_.spans->note_acknowledged({id(), channel.number, held.first_tag}, held.count,
+                                         settlement == Settlement::acknowledge ? "accepted"
+                                         : settlement == Settlement::reject    ? "rejected"
+                                                                               : "requeued");
     if (!channel.transaction) return settlements_.add(held, settlement);
     channel.transaction->settlements.emplace_back(held, settlement);
     if (held.by_consumer) channel.transaction->settled += held.count;

@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
-#include "actors/vhosts/definitions/policy.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -56,14 +55,6 @@ void Session::tick() {
     return fail_connection(ReplyCode::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name()));
   check_consumer_timeouts();
   watch();
-}
-
-/// The smaller of what the queue and its policy say goes before the broker's setting.
-std::int64_t Session::timeout_ms_of(const QueuePlace& place) const {
-  std::int64_t timeout_ms = place.consumer_timeout_ms;
-  if (const auto by_policy = place.rules ? place.rules->consumer_timeout_ms : std::nullopt)
-    timeout_ms = timeout_ms == 0 ? *by_policy : std::min(timeout_ms, *by_policy);
-  return timeout_ms == 0 ? settings().consumer_timeout_ms : timeout_ms;
 }
 
 /// The timer may have to look more often from now on.

@@ -5,25 +5,11 @@
 // durable as well. As in RabbitMQ it is not atomic over several queues when the broker crashes in between; messages
 // are then delivered again, never lost.
 #include <algorithm>
-#include <cassert>
 #include <memory>
 
 #include "actors/amqp/session.hpp"
-#include "model/record_batch.hpp"
 
 namespace braid::amqp {
-
-namespace {
-
-/// All messages of a batch that was gathered in a transaction arrive together. Nobody else has it yet.
-void set_arrival(Bytes& batch, Timestamp now) {
-  auto header = read_batch_header(batch);
-  assert(header && header->base_timestamp == header->max_timestamp);
-  header->base_timestamp = header->max_timestamp = now;
-  write_batch_header(batch.stamp(), *header);
-}
-
-}  // namespace
 
 void Session::handle(Channel& channel, const TxSelect&) {
   if (channel.confirming)
@@ -44,7 +30,7 @@ void Session::handle(Channel& channel, const TxCommit&) {
   // Times to live and delays begin now.
   const Timestamp now = loop().wall_clock();
   for (SealedBatch& sealed : transaction.batches.take()) {
-    set_arrival(sealed.batch, now);
+    sealed.set_arrival(now);
     send_batch(std::move(sealed));
   }
   after_publishes(channel, [this](Channel& there) {

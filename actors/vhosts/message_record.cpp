@@ -56,11 +56,12 @@ void append_own_header(std::string& to, const MessageRecordEncoder::Publish& pub
 bool MessageRecordEncoder::add(BatchBuilder& batch, Timestamp arrived, const Publish& publish) {
   own_.clear();
   append_own_header(own_, publish);
-  std::array<HeaderView, 3> headers;
+  std::array<HeaderView, 4> headers;
   std::size_t count = 0;
   headers[count++] = {header::amqp, own_};
   if (!publish.expiration.empty()) headers[count++] = {header::expiration, publish.expiration};
   if (!publish.bcc.empty()) headers[count++] = {header::bcc, publish.bcc.encoded()};
+  if (!publish.envelope.empty()) headers[count++] = {header::amqp10, publish.envelope};
   return batch.add_pieces(arrived, publish.routing_key, publish.body, std::span(headers).first(count));
 }
 
@@ -81,6 +82,8 @@ void MessageRecordReader::read(const RecordView& record, MessageRecord& message)
       message.properties = value.substr(2 + exchange_bytes);
       own = true;
       topic_name = static_cast<std::uint8_t>(value[0]) & in_topic_bit;
+    } else if (one.key == header::amqp10) {
+      message.envelope = value;
     } else if (one.key == header::bcc) {
       message.bcc = Array(value);
     }

@@ -7,6 +7,7 @@
 //   braid.amqp        u8 flags, u8 length of the exchange's name, the name, property flags and properties as they came
 //   braid.expiration  milliseconds, decimal; only when the message has an expiration
 //   braid.bcc         the fields of the "BCC" array, which readers must not see; only when there was one
+//   braid.amqp10      of a message that came by AMQP 1.0, its envelope (codecs/amqp10/message.hpp)
 //
 // so a message costs no conversion on its way through a queue. A record that another protocol wrote has no such header:
 // it is read as its own headers say (docs/protocol-mapping.md).
@@ -36,6 +37,7 @@ class MessageRecordEncoder {
     Array bcc = {};                               ///< the header that was taken out of `properties`
     bool dead_lettered = false;                   ///< the x-death header in `properties` is the broker's own
     bool in_topic = false;                        ///< `routing_key` is an MQTT topic name
+    std::string_view envelope = {};               ///< of AMQP 1.0
   };
   /// False when the batch is full (BatchBuilder::add). The one copy of the body.
   bool add(BatchBuilder& batch, Timestamp arrived, const Publish& publish);
@@ -49,6 +51,7 @@ struct MessageRecord {
   std::string_view exchange, routing_key;
   std::string_view properties;  ///< flags and properties: what encode_content takes
   std::string_view body;        ///< RunWalker::share makes a slice of it
+  std::string_view envelope;    ///< of AMQP 1.0; whoever passes the message on, passes this on
   Array bcc;
   bool dead_lettered = false;
 };

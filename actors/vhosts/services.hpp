@@ -5,7 +5,6 @@
 
 #include "actors/routing/services.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
-#include "actors/vhosts/delays/interface.hpp"
 
 namespace braid {
 
@@ -16,7 +15,6 @@ struct VhostServices : virtual RoutingServices {
 
   amqp::VhostDirectory amqp{loop.random()};  ///< kept by the actor below and its replica on this loop
   amqp::DefinitionsActor amqp_definitions;
-  amqp::DelayActor amqp_delays;  ///< this loop's
 };
 
 }  // namespace braid

@@ -45,6 +45,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     return {
         [this](const GrantCredit& grant) {
           credit_ += grant.messages;
+          is_draining_ |= grant.drain;
           pump();
         },
         [this](const StopStream&) { quit(); },
@@ -116,7 +117,11 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
         take(source, out);
       }
     }
-    if (out.messages > 0) send(consumer_.session, std::move(out));
+    const auto is_at_end = [](const Source& source) { return source.parked || source.failed; };
+    if (is_draining_ && std::all_of(sources_.begin(), sources_.end(), is_at_end))
+      out.unused = std::exchange(credit_, 0);
+    is_draining_ &= credit_ > 0;
+    if (out.messages > 0 || out.unused > 0) send(consumer_.session, std::move(out));
     count_kept();
     for (std::size_t i = 0; i < sources_.size(); ++i) pump_source(i);
   }
@@ -220,7 +225,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       if (records && header.compression() != Compression::none) here_bytes -= records->size();
       add(source, from, header, std::move(records));
     }
-    if (!source.parked) pump();
+    if (!source.parked || is_draining_) pump();
   }
 
   void add(Source& source, Offset from, const BatchHeader& header, Result<Bytes, BatchError> records) {
@@ -250,6 +255,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   LogServices& services_;
   StreamConsumer consumer_;
   std::uint32_t credit_;
+  bool is_draining_ = false;
   std::vector<Source> sources_;
   std::vector<Timer> retries_;
   KeptMemory kept_;

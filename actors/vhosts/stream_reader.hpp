@@ -36,7 +36,7 @@ struct StreamConsumer {
 /// The session's consumer is no more.
 struct StopStream {};
 
-/// GrantCredit: messages that were acknowledged.
+/// GrantCredit: messages that it may send, and whether to give back credit that finds none.
 using StreamReader = Interface<Takes<GrantCredit>, Takes<StopStream>, Takes<Wake>>;
 
 StreamReader spawn_stream_reader(LogServices& services, StreamConsumer consumer);

@@ -225,6 +225,7 @@ class Mosquitto(Broker):
 class RabbitMQ(Broker):
     name = "rabbitmq"
     epmd_port = None
+    plugins = ""
 
     def prepare(self):
         debian("rabbitmq-server", "rabbitmq-server")
@@ -238,7 +239,7 @@ class RabbitMQ(Broker):
         config = directory / "rabbitmq.conf"
         config.write_text(f"listeners.tcp.default = 127.0.0.1:{port}\nlog.console.level = warning\n"
                           "disk_free_limit.absolute = 50MB\n")
-        (directory / "enabled_plugins").write_text("[].\n")
+        (directory / "enabled_plugins").write_text(f"[{self.plugins}].\n")
         self.epmd_port = port + 2000
         # Erlang's nodes find each other through epmd: one of its own, on a port of its own, ended with the broker.
         environment = {

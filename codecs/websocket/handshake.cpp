@@ -140,15 +140,25 @@ struct Refusal {
   std::string_view header = {};
 };
 
+/// The one of those offered that is spoken; empty: none. The second names are those of Azure's clients and of MQTT 3.1
+/// clients of old, who want them back.
+std::string_view subprotocol(const Request& request, const Policy& policy) {
+  using Names = std::array<std::string_view, 2>;
+  for (const auto name : policy.carries_amqp ? Names{"amqp", "AMQPWSB10"} : Names{"mqtt", "mqttv3.1"})
+    if (has_item(request.protocols, name)) return name;
+  return {};
+}
+
 Refusal check(const Request& request, const Policy& policy) {
   if (request.version != "HTTP/1.1") return {"505 HTTP Version Not Supported", "a WebSocket is opened by HTTP/1.1"};
   const auto asked = request.target.substr(0, request.target.find('?'));
-  if (asked != path && !(policy.root_path && asked == "/")) return {"404 Not Found", "MQTT is at /mqtt"};
+  if (!policy.carries_amqp && asked != path && !(policy.root_path && asked == "/"))
+    return {"404 Not Found", "MQTT is at /mqtt"};
   if (request.method != "GET") return {"405 Method Not Allowed", "a WebSocket is opened by GET", "Allow: GET\r\n"};
   if (request.has_body) return {"400 Bad Request", "the request that opens a WebSocket has no body"};
   if (!request.host) return {"400 Bad Request", "the request has no Host"};
   if (!has_item(request.upgrade, "websocket") || !has_item(request.connection, "Upgrade"))
-    return {"426 Upgrade Required", "this is MQTT over WebSocket: the request has to ask for an upgrade",
+    return {"426 Upgrade Required", "this is a WebSocket's port: the request has to ask for an upgrade",
             "Upgrade: websocket\r\n"};
   if (!request.websocket_version || *request.websocket_version != "13")
     return {"426 Upgrade Required", "the version of WebSocket is 13",
@@ -156,8 +166,9 @@ Refusal check(const Request& request, const Policy& policy) {
   if (!request.key || !is_key(*request.key)) return {"400 Bad Request", "Sec-WebSocket-Key is not 16 bytes in base64"};
   if (request.origin && !origin_allowed(*request.origin, *request.host, policy))
     return {"403 Forbidden", "a page of another site: mqtt.websocket_origins may allow it"};
-  if (!has_item(request.protocols, "mqtt") && !has_item(request.protocols, "mqttv3.1"))
-    return {"400 Bad Request", "the client has to offer the subprotocol mqtt [MQTT-6.0.0-3]"};
+  if (subprotocol(request, policy).empty())
+    return {"400 Bad Request", policy.carries_amqp ? "the client has to offer the subprotocol amqp"
+                                                   : "the client has to offer the subprotocol mqtt [MQTT-6.0.0-3]"};
   return {};
 }
 
@@ -218,9 +229,7 @@ Handshake shake_hands(std::string_view received, const Policy& policy) {
   result.bytes = end + 4;
   result.response.append("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n");
   result.response.append("Sec-WebSocket-Accept: ").append(accept_key(*request.key));
-  // [MQTT-6.0.0-4]; the other name is what MQTT 3.1 clients of old offer, and they want it back.
-  result.response.append("\r\nSec-WebSocket-Protocol: ")
-      .append(has_item(request.protocols, "mqtt") ? "mqtt" : "mqttv3.1");
+  result.response.append("\r\nSec-WebSocket-Protocol: ").append(subprotocol(request, policy));  // [MQTT-6.0.0-4]
   result.response.append("\r\n\r\n");
   return result;
 }

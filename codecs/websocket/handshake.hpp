@@ -20,6 +20,7 @@ struct Policy {
   bool local_hosts = false;       ///< pages come from an address or from localhost
   std::string_view origins = {};  ///< comma between them; "*" for all
   std::size_t max_bytes = 8192;   ///< of the request
+  bool carries_amqp = false;      ///< AMQP 1.0 (its WebSocket Binding, 2.1), at any path, instead of MQTT
 };
 
 struct Handshake {

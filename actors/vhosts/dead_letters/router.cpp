@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <vector>
 
+#include "actors/queues/delays.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/dead_letters/history.hpp"
 #include "actors/vhosts/dead_letters/part_arrivals.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
-#include "actors/vhosts/delays/interface.hpp"
 #include "actors/vhosts/message_record.hpp"
 #include "config/check.hpp"
 #include "model/batch_builder.hpp"
@@ -161,6 +161,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.properties = history_.encoded();
       publish.body = std::span(&message.body, 1);
       if (!death.new_routing_key) publish.bcc = message.bcc;
+      publish.envelope = message.envelope;
       publish.dead_lettered = true;
       std::vector<Target> targets;
       Vhost& topology = vhost->topology();
@@ -184,8 +185,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   /// As if it were published now: its time to live begins, and "x-delay" says by its sign that it has waited.
   void go_on(const DeadLetters& letters, const DelayQueue& waited, const std::shared_ptr<Routing>& routing) {
-    const auto vhost = services_.amqp.find(waited.vhost);
-    const auto exchange = vhost ? vhost->topology().find_exchange(waited.exchange) : std::nullopt;
+    const auto vhost = services_.amqp.find(waited.space);
+    const auto exchange = vhost ? vhost->topology().find_exchange(waited.destination) : std::nullopt;
     if (!exchange) return;
     for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
       BasicProperties before, now;
@@ -200,6 +201,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       if (now.has(PropertyFlag::expiration) && parse_expiration(now.expiration)) publish.expiration = now.expiration;
       publish.body = std::span(&message.body, 1);
       publish.bcc = message.bcc;
+      publish.envelope = message.envelope;
       publish.dead_lettered = message.dead_lettered;
       std::vector<Target> targets;
       with_bcc(now, message.bcc, [&](const BasicProperties& properties) {

@@ -5,7 +5,6 @@
 
 #include "actors/vhosts/dead_letters/router.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
-#include "actors/vhosts/delays/interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "cluster/catalog_service.hpp"
 #include "runtime/log.hpp"
@@ -57,10 +56,7 @@ DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, 
   }
   auto definitions = spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas),
                                                  std::move(listeners), std::move(bridge), std::move(stored));
-  for (VhostServices* each : services) {
-    each->amqp_definitions = definitions;
-    each->amqp_delays = spawn_delays(*each);
-  }
+  for (VhostServices* each : services) each->amqp_definitions = definitions;
   return definitions;
 }
 

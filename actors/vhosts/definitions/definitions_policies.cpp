@@ -4,9 +4,9 @@
 // an exchange is declared, and all of them when a policy has changed. What applies to a name is a change like any
 // other, which every loop gets. The rules of a queue are kept by its host as well, which is told when they are others
 // now.
+#include "actors/queues/delays.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
-#include "actors/vhosts/delays/interface.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {

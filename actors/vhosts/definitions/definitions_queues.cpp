@@ -201,7 +201,7 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
       send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});
   }
   if (owns_topic) own_topics_.insert(stream_topic(request.vhost, request.name));
-  QueueDefined reply{{}, request.name, answer.queue, 0, 0};
+  QueueDefined reply{{}, request.name, answer.queue, 0, 0, answer.definition};
   if (type != QueueType::stream) {  // there the messages are in the topic, and who consumes is the bridge
     reply.messages = answer.ready;
     reply.consumers = answer.consumers;
@@ -223,9 +223,11 @@ void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, 
       [this, held, name = request.name, stream = place.type == QueueType::stream,
        missing = view.no_queue(request.name)](const QueueDeclared& queue) {
         if (queue.error != QueueErrc::none) return held->deliver({missing, {}, {}, 0, 0});
-        answer_later(std::move(*held),
-                     QueueDefined{{}, name, queue.queue, stream ? 0 : queue.ready, stream ? 0 : queue.consumers},
-                     Bytes());
+        answer_later(
+            std::move(*held),
+            QueueDefined{
+                {}, name, queue.queue, stream ? 0 : queue.ready, stream ? 0 : queue.consumers, queue.definition},
+            Bytes());
       },
       [held](const caf::error&) {
         held->deliver({host_is_gone(), {}, {}, 0, 0});

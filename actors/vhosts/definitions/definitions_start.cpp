@@ -4,9 +4,9 @@
 // them, then what connects them. Requests wait until all of it is in force on every loop.
 #include <unordered_set>
 
+#include "actors/queues/delays.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
-#include "actors/vhosts/delays/interface.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {

@@ -230,6 +230,7 @@ struct QueueDefined {
   std::string name;
   QueueId queue;
   std::uint64_t messages = 0, consumers = 0;
+  Bytes definition = {};  ///< a QueueDefinition
 };
 /// A queue that is not there counts as deleted. Consumers get ConsumerCancelled from its host.
 struct DropQueue {

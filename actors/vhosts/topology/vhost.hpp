@@ -146,6 +146,14 @@ class Vhost {
     std::uint32_t at = exchange(source).as_source.first;
     for (; at != Binding::none; at = bindings_[at].next_of_source) each(bindings_[at]);
   }
+  /// Those that lead to a queue or an exchange, oldest first, while `more(const Binding&)` says so.
+  template <class More>
+  void each_binding_to(Destination destination, More&& more) const {
+    std::uint32_t at = destination.is_exchange()
+                           ? exchange(destination.exchange()).as_destination.first
+                           : queues_[static_cast<std::uint32_t>(destination.queue())].as_destination.first;
+    while (at != Binding::none && more(bindings_[at])) at = bindings_[at].next_of_destination;
+  }
   /// All bindings in parts: BindingTable::each_of.
   template <class Each>
   bool each_binding_of(std::uint32_t& next, std::uint32_t most, Each&& each) const {

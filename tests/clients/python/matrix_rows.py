@@ -13,8 +13,8 @@ from typing import Callable, Optional
 BINARY = bytes(range(256))
 MIB = bytes(i % 251 for i in range(1 << 20))
 PAST_MS = 60_000
-LOG_READERS = ["Kafka", "AMQP stream"]  # they read the topic from its beginning, whenever they come
-AMQP_READERS = ["AMQP stream", "AMQP queue"]
+LOG_READERS = ["Kafka", "AMQP stream", "AMQP 1.0"]  # they read the topic from its beginning, whenever they come
+AMQP_READERS = ["AMQP stream", "AMQP queue", "AMQP 1.0"]
 
 
 @dataclass
@@ -59,6 +59,11 @@ class Row:
     tell: Callable[[list, list], str]
     late: bool = False  # told of a subscriber that comes when all is written; Kafka's consumers always do
 
+    @property
+    def amqp10(self):
+        """What AMQP 0-9-1 writes, where 1.0 has the like."""
+        return None if self.label.endswith(("decimal", ": array", "table", "application id")) else self.amqp
+
 
 def nothing_or(tell):
     """Most rows are about the first message a reader got."""
@@ -100,7 +105,8 @@ def field(written, seen):
     if "a" not in values:
         return "-" if seen.reader == "MQTT 3.1.1" else "left out"
     if seen.reader in AMQP_READERS:
-        return "the same" if values["a"] == dict(written.headers)["a"] else repr(values["a"])
+        return "the same" if values["a"] == dict(written.headers)["a"] else "a double" if getattr(
+            values["a"], "kind", None) == b"d" else repr(values["a"])
     return f"`{values['a'].decode()}`"
 
 
@@ -108,6 +114,8 @@ def pairs(written, seen):
     if seen.reader == "MQTT 3.1.1":
         return "-"
     wanted, came = [(name, plain(value)) for name, value in written.headers], own(seen.headers)
+    if seen.reader == "AMQP 1.0" and len(came) < len(wanted) and came == wanted[:len(came)]:
+        return "the first of a name"
     if seen.reader in AMQP_READERS:
         wanted = list(dict(wanted).items())  # pika keeps the last of each name
     if came == wanted:
@@ -153,6 +161,8 @@ def in_order(written, seen):
 
 
 def only_amqp(written, seen):
+    if seen.reader == "AMQP 1.0":
+        return ", ".join(name.replace("_", " ") for name, value in written.properties.items() if seen.properties.get(name) == value)
     if seen.reader in AMQP_READERS:
         return "the properties" if all(seen.properties.get(name) == value
                                        for name, value in written.properties.items()) else "left out"

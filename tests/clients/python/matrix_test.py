@@ -2,7 +2,7 @@
 #
 # What becomes of a message between the protocols: every row of matrix_rows.py is written over MQTT 5, Kafka and AMQP
 # (amq.topic) and read over Kafka, MQTT 5, MQTT 3.1.1 and AMQP, where a topic is a stream, and its messages reach queues that
-# are bound to amq.topic; by clients that know nothing of each other (Eclipse Paho, librdkafka and pika). The matrix is
+# are bound to amq.topic; by clients that know nothing of each other (Eclipse Paho, librdkafka, pika, Proton). The matrix is
 # printed, a table for each writer, and must be the one that docs/protocol-mapping.md shows; with BRAID_WRITE_DOCS=1 it is
 # written there.
 import os
@@ -17,14 +17,16 @@ from confluent_kafka import Consumer, Producer, TIMESTAMP_NOT_AVAILABLE, TopicPa
 from confluent_kafka.admin import AdminClient, NewTopic
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
+from proton.utils import BlockingConnection
 
 from broker import AMQP, BOOTSTRAP, HOST, MQTT, eventually, unique
+from matrix_amqp10 import read_amqp10, write_amqp10
 from matrix_rows import Seen, Typed, plain, rows
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/protocol-mapping.md"
 BEGIN, END = "<!-- matrix: written by tests/clients/python/matrix_test.py -->\n", "<!-- matrix: end -->\n"
-READERS = ["Kafka", "MQTT 5.0", "MQTT 3.1.1", "AMQP stream", "AMQP queue"]
-WRITERS = {"MQTT": "MQTT 5.0", "Kafka": "Kafka", "AMQP": "AMQP"}
+READERS = ["Kafka", "MQTT 5.0", "MQTT 3.1.1", "AMQP stream", "AMQP queue", "AMQP 1.0"]
+WRITERS = {"MQTT": "MQTT 5.0", "Kafka": "Kafka", "AMQP": "AMQP", "amqp10": "AMQP 1.0"}
 # As the properties of Paho are called, and how they are turned into what the rows compare.
 PROPERTIES = {
     "content_type": ("ContentType", str, str.encode),
@@ -212,9 +214,12 @@ class Matrix(unittest.TestCase):
         channel.confirm_delivery()
         queue = channel.queue_declare("", exclusive=True).method.queue
         channel.queue_bind(queue, "amq.topic", "#")
+        proton = BlockingConnection(f"{HOST}:{AMQP}")
+        sender = proton.create_sender(None)
         write = {"MQTT": lambda topic, one: write_mqtt(writer, topic, one),
                  "Kafka": lambda topic, one: write_kafka(producer, topic, one),
-                 "AMQP": lambda topic, one: write_amqp(channel, topic, one)}
+                 "AMQP": lambda topic, one: write_amqp(channel, topic, one),
+                 "amqp10": lambda topic, one: write_amqp10(sender, topic, one)}
         for topic, _, protocol, written in plan:
             for one in written:
                 write[protocol](topic, one)
@@ -233,7 +238,8 @@ class Matrix(unittest.TestCase):
         records, counts = read_kafka(topics)
         lasting = {topic: len(written) for topic, row, _, written in plan if row.label != "expiry: over"}
         seen = {"Kafka": records, "AMQP stream": read_streams(connection.channel(), counts),
-                "AMQP queue": read_queue(connection.channel(), queue, lasting)}
+                "AMQP queue": read_queue(connection.channel(), queue, lasting), "AMQP 1.0": read_amqp10(proton, topics)}
+        proton.close()
         connection.close()
         for early, after in zip(live, late):
             seen[early.reader] = early.seen

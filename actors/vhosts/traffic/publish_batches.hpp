@@ -21,7 +21,7 @@
 
 namespace braid::amqp {
 
-/// Messages of one channel whose sequence numbers and places in a batch count up together.
+/// Messages of one channel (AMQP 1.0: of one link) whose sequence numbers and places in a batch count up together.
 struct Receipt {
   ChannelNumber channel = 0;
   std::uint64_t serial = 0;  ///< of the channel: its number may be another channel's by now
@@ -43,6 +43,9 @@ struct SealedBatch {
   std::vector<Receipt> receipts;
   std::int64_t delay_ms = 0;  ///< not 0: it waits at an exchange, and `targets` is one that says nothing
   std::string delayed_at = {};
+
+  /// All messages of a batch that was gathered in a transaction arrive together. Nobody else has it yet.
+  void set_arrival(Timestamp now);
 };
 
 class PublishBatches {
@@ -57,7 +60,7 @@ class PublishBatches {
   /// wants to know what becomes of it. False: the message is too large for a batch.
   bool add(const VhostView& vhost, std::span<const QueueNumber> queues, const Message& message, Timestamp arrived,
            const Receipt* receipt);
-  /// One that waits before the exchange routes it (actors/vhosts/delays).
+  /// One that waits before the exchange routes it (actors/queues/delays.hpp).
   bool add_delayed(std::string_view exchange, std::int64_t delay_ms, const Message& message, Timestamp arrived,
                    const Receipt* receipt);
   /// Closes all and gives them away.

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/amqp/unacknowledged.hpp"
 #include "actors/queues/interface.hpp"
+#include "actors/vhosts/traffic/unacknowledged.hpp"
 
 namespace braid::amqp {
 

@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/mqtt/websocket_stream.hpp"
+#include "actors/core/websocket_stream.hpp"
 
 #include <optional>
 #include <utility>
@@ -9,7 +9,7 @@
 #include "runtime/log.hpp"
 #include "runtime/memory_budget.hpp"
 
-namespace braid::mqtt {
+namespace braid {
 
 namespace {
 
@@ -145,14 +145,15 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     if (!kept_) return;
     kept_->set(loop_, head_.size() + (payload_.empty() ? 0 : payload_.memory_bytes()), [this] {
       if (!tcp_ || phase_ == Phase::ended) return;
-      BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}",
+      BRAID_LOG_LIMITED(warning, policy_.carries_amqp ? "amqp" : "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}",
                         CloseReason{CloseReason::Kind::over_budget, 0}.text());
       abort();
     });
   }
 
   void refuse(std::string_view reason) {
-    BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}", reason);
+    BRAID_LOG_LIMITED(warning, policy_.carries_amqp ? "amqp" : "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}",
+                      reason);
     end();
   }
   void end() {
@@ -217,6 +218,7 @@ class WebSocketStream final : public Stream {
   const Address& peer() const override { return peer_; }
   const Address& local_address() const override { return local_; }
   const TlsFacts* tls() const override { return tcp().tls(); }
+  bool is_relayed() const override { return tcp().is_relayed(); }
 
  private:
   Stream& tcp() const { return *socket_->tcp(); }
@@ -230,4 +232,4 @@ std::unique_ptr<Stream> open_websocket(Loop& loop, std::unique_ptr<Stream> tcp, 
   return std::make_unique<WebSocketStream>(std::make_shared<WebSocket>(loop, std::move(tcp), policy));
 }
 
-}  // namespace braid::mqtt
+}  // namespace braid

@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/amqp/unacknowledged.hpp"
+#include "actors/vhosts/traffic/unacknowledged.hpp"
 
 #include <utility>
 

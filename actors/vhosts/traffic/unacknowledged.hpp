@@ -5,6 +5,7 @@
 // entry, and an acknowledgement of all of them is one range for the queue.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -57,6 +58,21 @@ class Unacknowledged {
       each(take_one(at, tag));
     }
     return true;
+  }
+  /// Those that are there of the tags from `first` to `last`.
+  template <class Each>
+  void take_between(std::uint64_t first, std::uint64_t last, Each&& each) {
+    for (auto at = runs_.lower_bound(first); at != runs_.end() && at->second.first_tag <= last;
+         at = runs_.lower_bound(first)) {
+      if (at->second.first_tag < first)
+        put_back(take_front(at, static_cast<std::uint32_t>(first - at->second.first_tag)));
+      each(take_front(at, static_cast<std::uint32_t>(std::min(last, at->first) - at->second.first_tag + 1)));
+    }
+  }
+  template <class Each>
+  void take_of(std::uint64_t consumer, Each&& each) {
+    for (auto at = runs_.begin(); at != runs_.end();)
+      if (const auto run = at++; run->second.consumer == consumer) each(erase(run));
   }
   template <class Each>
   void take_all(Each&& each) {

@@ -1,7 +1,10 @@
 // Braid, Apache-2.0.
-#include "actors/amqp/publish_batches.hpp"
+#include "actors/vhosts/traffic/publish_batches.hpp"
 
 #include <algorithm>
+#include <cassert>
+
+#include "model/record_batch.hpp"
 
 namespace braid::amqp {
 
@@ -16,6 +19,13 @@ bool overlap(const std::vector<std::uint32_t>& a, const std::vector<std::uint32_
 }
 
 }  // namespace
+
+void SealedBatch::set_arrival(Timestamp now) {
+  auto header = read_batch_header(batch);
+  assert(header && header->base_timestamp == header->max_timestamp);
+  header->base_timestamp = header->max_timestamp = now;
+  write_batch_header(batch.stamp(), *header);
+}
 
 bool PublishBatches::add(const VhostView& vhost, std::span<const QueueNumber> queues, const Message& message,
                          Timestamp arrived, const Receipt* receipt) {

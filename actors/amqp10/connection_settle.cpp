@@ -1,0 +1,215 @@
+// Braid, Apache-2.0.
+//
+// What the client says of its deliveries (3.4), and transactions (part 4).
+//
+// A receiver that settles second is answered when its outcome is on the disk: what the broker has settled does not come
+// again. A commit sends the publishes, waits until they are as durable as their queues promise, and then does the same
+// with the outcomes. It is not atomic over a crash in between: messages are then delivered again, never lost.
+#include <fmt/format.h>
+
+#include "actors/amqp10/connection.hpp"
+#include "actors/core/spans.hpp"
+
+namespace braid::amqp10 {
+
+namespace {
+constexpr std::size_t kMostTransactions = 2048;
+}  // namespace
+
+Settlement settlement_of(const State& state) {
+  if (state.outcome == Descriptor::accepted) return Settlement::acknowledge;
+  if (state.outcome == Descriptor::rejected || state.undeliverable_here) return Settlement::reject;
+  return state.delivery_failed ? Settlement::requeue : Settlement::requeue_uncounted;
+}
+
+void Connection::take_disposition(Session& session, const Disposition& disposition) {
+  if (!disposition.is_receiver)  // of what the broker has decided
+    return disposition.settled ? forget_remembered(session, disposition.first, disposition.last) : void();
+  const State& state = disposition.state;
+  const bool has_outcome = state.outcome != Descriptor::none;
+  if (!has_outcome && !disposition.settled) return;
+  Transaction* transaction = state.transaction ? find_transaction(*state.transaction) : nullptr;
+  if (state.transaction && !transaction) return fail(session, {condition::unknown_transaction, "no such transaction"});
+  // The last delivery that had this id.
+  const std::uint32_t ago = static_cast<std::uint32_t>(session.next_delivery) - disposition.first;
+  const std::uint64_t first = session.next_delivery - ago, last = first + (disposition.last - disposition.first);
+  session.unsettled.take_between(first, last, [&](const amqp::Held& held) {
+    Link& link = *find(held.consumer);
+    link.out.unsettled -= held.count;
+    touch(link);
+    const Settlement settlement = has_outcome ? settlement_of(state) : link.out.default_outcome;
+    if (services_.spans) [[unlikely]]
+      services_.spans->note_acknowledged({id(), session.channel, held.first_tag}, held.count,
+                                         settlement == Settlement::acknowledge ? "accepted"
+                                         : settlement == Settlement::reject    ? "rejected"
+                                                                               : "requeued");
+    if (!transaction) settle(held, settlement);
+    // The host will say so too, but perhaps behind a drain.
+    if (link.out.reads == Outbound::Reads::selection)
+      link.out.scan.has_returns |= settlement == Settlement::requeue || settlement == Settlement::requeue_uncounted;
+    if (!transaction && disposition.settled) return;
+    Transaction::Retirement retirement{session.channel, session.serial, held, settlement, disposition};
+    retirement.disposition.state.transaction.reset();
+    if (transaction) transaction->retired += held.count;
+    (transaction ? transaction->retirements : unconfirmed_).push_back(retirement);
+  });
+}
+
+void Connection::settle(const amqp::Held& held, Settlement settlement) {
+  if (held.loop == amqp::stream_loop) return;
+  if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
+  settlements_.add(held, settlement);
+}
+
+/// `then(bool)`: whether these are on the disk.
+void Connection::sync_settlements(const std::vector<Transaction::Retirement>& retirements,
+                                  std::function<void(bool)> then) {
+  send_what_waits();
+  std::vector<std::uint32_t> hosts;
+  for (const Transaction::Retirement& each : retirements)
+    if (each.held.loop != amqp::stream_loop && std::find(hosts.begin(), hosts.end(), each.held.loop) == hosts.end())
+      hosts.push_back(each.held.loop);
+  if (hosts.empty()) return then(true);
+  const auto all = std::make_shared<Inbound::Parts>(Inbound::Parts{hosts.size()});
+  for (const std::uint32_t host : hosts)
+    inquire<SettlementsSynced>(access_.queue_host(host), SyncSettlements{},
+                               [all, then](const SettlementsSynced& reply) {
+                                 all->good &= reply.error == QueueErrc::none;
+                                 if (--all->left == 0) then(all->good);
+                               });
+}
+
+void Connection::confirm_settlements() {
+  const auto retirements = std::make_shared<std::vector<Transaction::Retirement>>(std::exchange(unconfirmed_, {}));
+  sync_settlements(*retirements, [this, retirements](bool are_stored) {
+    if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
+    for (const Transaction::Retirement& each : *retirements) confirm(each);
+  });
+}
+
+void Connection::confirm(const Transaction::Retirement& retirement) {
+  const auto found = sessions_.find(retirement.channel);
+  if (retirement.disposition.settled || found == sessions_.end() || found->second->serial != retirement.session ||
+      found->second->is_ending)
+    return;
+  write(retirement.channel,
+        Disposition{false, static_cast<std::uint32_t>(retirement.held.first_tag),
+                    static_cast<std::uint32_t>(retirement.held.last_tag()), true, retirement.disposition.state});
+}
+
+/// The oldest deliveries are looked at; one with a shorter time-out behind very many others is found when these have
+/// gone.
+void Connection::check_timeouts(Session& session) {
+  std::optional<amqp::Held> late;
+  int left = 256;
+  session.unsettled.each_from_oldest([&](const amqp::Held& held) {
+    const std::int64_t age_ms = loop().now_ms() - held.delivered_ms - amqp::Unacknowledged::join_within_ms;
+    if (held.timeout_ms > 0 && age_ms > held.timeout_ms) late = held;
+    return !late && --left > 0;
+  });
+  if (late)
+    fail(*find(late->consumer),
+         {condition::precondition_failed, fmt::format("a delivery was not settled within {} ms", late->timeout_ms)});
+}
+
+// -- transactions -----------------------------------------------------------------------------------------------------
+
+Transaction* Connection::find_transaction(std::string_view id) {
+  const auto found = transactions_.find(id);
+  return found == transactions_.end() ? nullptr : &found->second;
+}
+
+void Connection::coordinate(Link& link, const Arrival& arrival, const Message& request) {
+  const Value body = request.body_value();
+  Fields fields(body);
+  if (arrival.settled) return fail(link, {condition::illegal_state, "a coordinator answers by outcomes: not settled"});
+  if (body.descriptor() == Descriptor::declare) {
+    if (!fields.any().is_null()) return reject(link, arrival, {condition::not_implemented, "transactions are local"});
+    if (transactions_.size() >= kMostTransactions)
+      return reject(link, arrival, {condition::resource_limit_exceeded, "too many open transactions"});
+    const std::string name = std::to_string(next_number_++);
+    transactions_[name].coordinator = link.number;
+    return answer(link, arrival, {.outcome = Descriptor::declared, .transaction = name});
+  }
+  const auto found = transactions_.find(fields.typed(Type::binary).bytes());
+  const bool fails = fields.flag();
+  if (body.descriptor() != Descriptor::discharge || fields.failed())
+    return reject(link, arrival, {condition::decode_error, "neither declare nor discharge"});
+  if (found == transactions_.end())
+    return reject(link, arrival, {condition::unknown_transaction, "no such transaction"});
+  Transaction transaction = std::move(transactions_.extract(found).mapped());
+  if (!fails && !transaction.is_doomed && transaction.partial == 0)
+    return commit(link, arrival, std::move(transaction));
+  roll_back(transaction);
+  if (fails) return answer(link, arrival, {Descriptor::accepted});
+  reject(link, arrival,
+         {condition::transaction_rollback, "a message of the transaction was rejected, or is not whole"});
+}
+
+void Connection::commit(Link& link, const Arrival& arrival, Transaction transaction) {
+  send_what_waits();  // what was published outside of it goes first
+  commit_failed_ = false;
+  for (amqp::SealedBatch& sealed : transaction.batches.take()) {
+    sealed.set_arrival(loop().wall_clock());
+    send_batch(std::move(sealed));
+  }
+  const auto rest = std::make_shared<Transaction>(std::move(transaction));
+  after_publishes([this, &link, arrival, rest] {
+    if (commit_failed_) {
+      roll_back(*rest);
+      return reject(link, arrival,
+                    {condition::resource_limit_exceeded,
+                     "a queue did not take a message; others may be stored, and no outcome is applied"});
+    }
+    for (const Transaction::Retirement& each : rest->retirements) settle(each.held, each.settlement);
+    ++waits_;
+    sync_settlements(rest->retirements, [this, &link, arrival, rest](bool are_stored) {
+      --waits_;
+      if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
+      for (const Transaction::Retirement& each : rest->retirements) confirm(each);
+      answer(link, arrival, {Descriptor::accepted});
+    });
+  });
+}
+
+/// What the client has not settled is still its own (4.4.2); the rest has failed once more.
+void Connection::roll_back(Transaction& transaction) {
+  for (const Transaction::Retirement& each : transaction.retirements) {
+    Link* link = find(each.held.consumer);
+    if (each.disposition.settled || !link || link->kind == Link::Kind::nothing) {
+      settle(each.held, Settlement::requeue);
+      continue;
+    }
+    link->session.unsettled.put_back(each.held);
+    link->out.unsettled += each.held.count;
+    touch(*link);
+  }
+  for (const amqp::Held& each : transaction.acquired) give_back_acquired(each);
+}
+
+/// The acquisition is undone (4.4.3), and the receiver is told that the deliveries are no more.
+void Connection::give_back_acquired(const amqp::Held& acquired) {
+  Link* link = find(acquired.consumer);
+  if (!link || link->kind == Link::Kind::nothing) return;
+  link->session.unsettled.take_between(acquired.first_tag, acquired.last_tag(), [&](const amqp::Held& held) {
+    link->out.unsettled -= held.count;
+    settle(held, Settlement::requeue);
+    confirm(
+        {link->session.channel, link->session.serial, held, Settlement::requeue, {.state = {Descriptor::released}}});
+  });
+  link->out.scan.has_returns |= link->out.reads == Outbound::Reads::selection;
+  touch(*link);
+}
+
+void Connection::doom_transaction_of(const Frame& frame) {
+  const Descriptor kind = frame.performative.descriptor();
+  Transfer transfer;
+  Disposition said;
+  const bool has_state = kind == Descriptor::transfer
+                             ? decode(frame.performative, transfer) && decode(transfer.state, said.state)
+                             : kind == Descriptor::disposition && decode(frame.performative, said);
+  if (!has_state || !said.state.transaction) return;
+  if (Transaction* transaction = find_transaction(*said.state.transaction)) transaction->is_doomed = true;
+}
+
+}  // namespace braid::amqp10

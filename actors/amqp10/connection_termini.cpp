@@ -1,0 +1,281 @@
+// Braid, Apache-2.0.
+//
+// What a link is attached to (3.5): a queue, an exchange, a stream, a node that is made for it, a subscription, or one
+// of the broker's services. Each way ends in `accept_attach` or `refuse_attach`; no frame is taken until then.
+//
+// A subscription is a queue that is bound to the exchange which the source names: the link's own, or for a durable or
+// shared one (AMQP JMS Mapping, 5.3) one that is named after the client and the link.
+#include <fmt/format.h>
+
+#include "actors/amqp10/connection.hpp"
+#include "actors/vhosts/traffic/settle_timeout.hpp"
+
+namespace braid::amqp10 {
+
+namespace {
+
+bool is_topic(const Terminus& terminus) {
+  return terminus.capabilities.has_text("topic") || terminus.capabilities.has_text("temporary-topic");
+}
+
+std::optional<amqp::StreamOffset> stream_offset_of(const Value& said, Timestamp now) {
+  if (said.is_null()) return amqp::StreamOffset{};
+  if (said.type() == Type::timestamp)
+    return amqp::StreamOffset{amqp::StreamOffset::From::timestamp, std::max<std::int64_t>(said.as_integer(), 0)};
+  return parse_stream_offset(
+      said.is_integer() ? amqp::FieldValue::integer(said.as_integer()) : amqp::FieldValue::text(said.text()), now);
+}
+
+}  // namespace
+
+void Connection::attach_terminus() {
+  auto& [link, frame, attach, terminus, address, filters, is_alone] = *attaching_;
+  const Value& own = link.is_outbound ? attach.source : attach.target;
+  if (own.is_null() && link.is_outbound) return find_subscription();
+  if (!link.is_outbound && own.descriptor() == Descriptor::coordinator) return accept_attach(Link::Kind::coordinator);
+  if (own.descriptor() != (link.is_outbound ? Descriptor::source : Descriptor::target) || !decode(own, terminus))
+    return refuse_attach({condition::invalid_field, "the broker's end of the link is no source or target"});
+  if (terminus.address == "/management") return accept_attach(Link::Kind::management);
+  if (terminus.address == "$cbs") return accept_attach(Link::Kind::tokens);
+  auto parsed = parse_filters(terminus.filters);
+  if (!parsed) return refuse_attach(parsed.error());
+  filters = *std::move(parsed);
+  if (terminus.is_dynamic) return attach_dynamic();
+  if (!link.is_outbound && terminus.address.value_or("").empty()) return resume_sender();
+  const auto node = node_at(terminus.address.value_or(""), is_topic(terminus));
+  if (!node) return refuse_attach(node.error());
+  const auto attach_node = [this, node = *node](const amqp::QueueDefined& declared) {
+    if (declared.refusal) return refuse_attach(error_of(*declared.refusal));
+    attaching_->link.is_outbound ? attach_source(node) : attach_target(node);
+  };
+  if (!is_missing_bare_queue(*node) || (link.is_outbound && access_.find_stream(node->key))) return attach_node({});
+  define<amqp::QueueDefined>(queue_request(node->key), attach_node);
+}
+
+Result<Node, Error> Connection::node_at(std::string_view address, bool as_topic) const {
+  auto node = parse_address(address, as_topic);
+  if (node && (!node->is_bare || settings().bare_addresses)) return *std::move(node);
+  return Unexpected{Error{condition::invalid_field,
+                          fmt::format("'{}' is not /queues/QUEUE or /exchanges/EXCHANGE/KEY{}", address.substr(0, 100),
+                                      node ? "; amqp.bare_addresses would allow it" : "")}};
+}
+
+bool Connection::is_missing_bare_queue(const Node& node) const {
+  return node.is_bare && node.is_queue() && !vhost_->find_queue(node.key);
+}
+
+/// A durable one; without a name, one of this connection's own.
+amqp::DefineQueue Connection::queue_request(std::string name) {
+  const bool is_own = name.empty();
+  return {.vhost = vhost_->name(),
+          .name = std::move(name),
+          .durable = !is_own,
+          .exclusive = is_own,
+          .session = as_consumer()};
+}
+
+void Connection::attach_target(Node node) {
+  if (!access_.allow_exchange(node.exchange, node.key, {})) return refuse_attach(error_of(access_.refusal()));
+  const auto exchange = vhost_->topology().publishable(node.exchange);
+  if (!exchange) return refuse_attach(error_of(exchange.error()));
+  if (node.is_queue() && !vhost_->find_queue(node.key)) return refuse_attach(error_of(vhost_->no_queue(node.key)));
+  attaching_->link.in.node = std::move(node);
+  resume_sender();
+}
+
+void Connection::attach_source(const Node& node) {
+  if (!node.is_queue()) return subscribe(node);
+  Outbound& out = attaching_->link.out;
+  if (!attaching_->filters.condition.empty()) out.reads = Outbound::Reads::selection;
+  if (attaching_->terminus.copies) out.reads = Outbound::Reads::copies;
+  consume(node.key);
+}
+
+void Connection::attach_dynamic() {
+  const auto made = [this](const Node& node) {
+    attaching_->terminus.address = attaching_->address = node.is_bare ? node.key : address_of(node);
+    if (attaching_->link.is_outbound) return attach_source(node);
+    // The right to send to it is asked for with each message: who makes it often only wants to be answered there.
+    attaching_->link.in.node = node;
+    accept_attach(Link::Kind::messages);
+  };
+  if (is_topic(attaching_->terminus))
+    return made({"amq.topic", fmt::format("temporary-{:016x}{:016x}", loop().random(), loop().random()),
+                 settings().bare_addresses});
+  define<amqp::QueueDefined>(queue_request({}), [this, made](const amqp::QueueDefined& declared) {
+    if (declared.refusal) return refuse_attach(error_of(*declared.refusal));
+    attaching_->link.own_queue = declared.name;
+    made({{}, declared.name});
+  });
+}
+
+// -- subscriptions ----------------------------------------------------------------------------------------------------
+
+std::string Connection::subscription_name(bool is_global, bool is_durable) const {
+  // Behind the bar a JMS client tells its links of one subscription apart.
+  const std::string& name = attaching_->link.name;
+  return fmt::format("{}:{}:{}", is_durable ? "subscription" : "shared", is_global ? "" : percent_encoded(container_),
+                     percent_encoded(name.substr(0, name.find('|'))));
+}
+
+std::vector<Node> Connection::bindings_of(std::string_view queue) const {
+  std::vector<Node> bindings;
+  const amqp::Vhost& topology = vhost_->topology();
+  if (const auto number = topology.find_queue(queue))
+    topology.each_binding_to(*number, [&](const amqp::Binding& binding) {
+      bindings.push_back({std::string(topology.exchange_name(binding.source)), binding.key});
+      return bindings.size() < 2;
+    });
+  return bindings;
+}
+
+void Connection::subscribe(const Node& topic) {
+  const Terminus& terminus = attaching_->terminus;
+  const bool is_shared = terminus.capabilities.has_text("shared");
+  amqp::DefineQueue request = queue_request({});
+  if (terminus.is_durable || is_shared) {
+    request = queue_request(subscription_name(terminus.capabilities.has_text("global"), terminus.is_durable));
+    request.durable = terminus.is_durable;
+    request.auto_delete = !terminus.is_durable;
+    attaching_->is_alone = !is_shared;
+  }
+  const auto declare = [this, topic, request](const amqp::QueueDropped& dropped) {
+    if (dropped.refusal) return refuse_attach(error_of(*dropped.refusal));
+    define<amqp::QueueDefined>(request, [this, topic, request](const amqp::QueueDefined& declared) {
+      if (declared.refusal) return refuse_attach(error_of(*declared.refusal));
+      if (!request.auto_delete) attaching_->link.own_queue = declared.name;
+      attaching_->link.own_queue_lasts = request.durable;
+      bind_subscription(topic, declared.name);
+    });
+  };
+  // The same name for another topic is a new subscription.
+  const std::vector<Node> before = bindings_of(request.name);
+  if (before.size() != 1 || (before[0].exchange == topic.exchange && before[0].key == topic.key)) return declare({});
+  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true}, declare);
+}
+
+void Connection::bind_subscription(const Node& topic, const std::string& queue) {
+  define<amqp::Defined>(
+      amqp::DefineBinding{vhost_->name(), false, topic.exchange, queue, topic.key, {}, amqp::connection_number(id())},
+      [this, queue](const amqp::Defined& bound) {
+        bound.refusal ? refuse_attach(error_of(*bound.refusal)) : consume(queue);
+      });
+}
+
+/// A receiver without a source asks for what its name stands for; JMS clients do, in order to close it.
+void Connection::find_subscription() {
+  const std::string queue = subscription_name(attaching_->attach.desired_capabilities.has_text("global"), true);
+  if (!access_.consume(queue)) return refuse_attach(error_of(access_.refusal()));
+  const std::vector<Node> bindings = bindings_of(queue);
+  if (bindings.empty()) return refuse_attach({condition::not_found, "there is no durable subscription of this name"});
+  attaching_->terminus.address = attaching_->address = address_of(bindings.front());
+  attaching_->terminus.is_durable = attaching_->link.own_queue_lasts = true;
+  attaching_->link.own_queue = queue;
+  consume(queue);
+}
+
+// -- consumers --------------------------------------------------------------------------------------------------------
+
+void Connection::consume(const std::string& queue) {
+  const auto hosts = access_.consume(queue);
+  if (!hosts) return refuse_attach(error_of(hosts.error()));
+  hosts_ = *hosts;
+  Link& link = attaching_->link;
+  Outbound& out = link.out;
+  out.queue_name = queue;
+  const amqp::QueuePlace* place = vhost_->find_queue(queue);
+  if (!place || place->type == amqp::QueueType::stream) return consume_stream(queue);
+  if (const auto refused = vhost_->check_access(queue, *place, amqp::connection_number(id())))
+    return refuse_attach(error_of(*refused));
+  if (!attaching_->filters.stream_offset.is_null())
+    return refuse_attach({condition::invalid_field, fmt::format("queue '{}' is no stream, and has no offsets", queue)});
+  out.queue = place->queue;
+  out.loop = place->loop;
+  if (out.scans()) out.scan.next.resize(place->max_priority + std::size_t{1}, Offset(0));
+  if (out.reads == Outbound::Reads::copies) return accept_attach(Link::Kind::messages);
+  out.timeout_ms = settle_timeout_ms(*place, settings());
+  StartConsuming request{.queue = out.queue, .session = as_consumer(), .consumer = link.number, .granted = true};
+  request.exclusive = attaching_->is_alone;
+  request.selects = out.reads == Outbound::Reads::selection;
+  request.window_bytes = settings().delivery_window_bytes;
+  if (const Value priority = attaching_->attach.properties.find("rabbitmq:priority"); priority.is_integer())
+    request.priority = static_cast<std::int32_t>(std::clamp<std::int64_t>(priority.as_integer(), INT32_MIN, INT32_MAX));
+  await<ConsumeStarted>((*hosts_)[out.loop], std::move(request), [this, queue](const ConsumeStarted& started) {
+    if (started.error == QueueErrc::none) return resume_receiver();
+    if (started.error == QueueErrc::unknown_queue) return refuse_attach(error_of(vhost_->no_queue(queue)));
+    refuse_attach({started.error == QueueErrc::in_use ? condition::resource_locked : condition::resource_limit_exceeded,
+                   fmt::format("queue '{}' takes no more consumers", queue)});
+  });
+}
+
+void Connection::consume_stream(const std::string& queue) {
+  if (!access_.find_stream(queue)) return refuse_attach(error_of(vhost_->no_queue(queue)));
+  const auto begin = stream_offset_of(attaching_->filters.stream_offset, loop().wall_clock());
+  if (!begin)
+    return refuse_attach({condition::invalid_field, "an offset is first, last, next, a number, a time or an interval"});
+  Link& link = attaching_->link;
+  link.out.reads = Outbound::Reads::stream;
+  link.out.stream = access_.read_stream(queue, {nullptr, *begin, as_consumer(), link.number, 0});
+  if (!link.out.stream) return refuse_attach(error_of(access_.refusal()));
+  attaching_->terminus.copies = true;
+  accept_attach(Link::Kind::messages);
+}
+
+// -- the answer -------------------------------------------------------------------------------------------------------
+
+void Connection::accept_attach(Link::Kind kind) {
+  const std::unique_ptr<Attaching> answered = std::move(attaching_);
+  auto& [link, frame, attach, terminus, address, filters, is_alone] = *answered;
+  link.kind = kind;
+  link.in.settles_second = attach.receiver_settles_second;
+  link.out.max_message_bytes = attach.max_message_bytes;
+  link.out.sends_settled = attach.sender_settles == SenderSettles::settled || kind != Link::Kind::messages;
+  if (State outcome; decode(terminus.default_outcome, outcome) && outcome.outcome != Descriptor::none)
+    link.out.default_outcome = settlement_of(outcome);
+  link.out.filter = std::move(filters.condition);
+  link.fixed_bytes += link.out.filter.memory_bytes() + link.out.scan.next.size() * sizeof(Offset);
+  if (link.is_outbound && kind == Link::Kind::messages) {
+    has_consumed_ = true;
+    ++consumers_;
+    ++services_.metrics.amqp_consumers;
+    if (link.out.timeout_ms > 0 && !std::exchange(has_timeouts_, true)) watch();
+  }
+  touch(link);
+
+  ByteWriter own;
+  Writer to(own);
+  terminus.filters = filters.in_force.empty() ? Value() : Value::of(filters.in_force);
+  if (kind == Link::Kind::coordinator) {
+    constexpr std::string_view can[] = {"amqp:local-transactions", "amqp:multi-txns-per-ssn",
+                                        "amqp:multi-ssns-per-txn"};
+    const auto list = to.open_list(Descriptor::coordinator);
+    to.symbols(can).close(list);
+  } else {
+    encode(to, link.is_outbound ? Descriptor::source : Descriptor::target, terminus);
+  }
+  (link.is_outbound ? attach.source : attach.target) = Value::of(own.view());
+  attach.is_receiver = !link.is_outbound;
+  attach.initial_delivery_count = 0;
+  attach.max_message_bytes = link.is_outbound ? 0 : settings().max_message_bytes;
+  attach.offered_capabilities = {};
+  if (kind != Link::Kind::management) attach.properties = {};  // there they say that the links are a pair
+  ByteWriter unsettled;
+  tell_unsettled(link, attach, unsettled);
+  write(link.session.channel, attach);
+}
+
+/// An attach without the broker's terminus, and a detach with the reason (2.6.3).
+void Connection::refuse_attach(const Error& error) {
+  const std::unique_ptr<Attaching> answered = std::move(attaching_);
+  Link& link = answered->link;
+  Attach attach;
+  attach.name = link.name;
+  attach.handle = link.handle;
+  attach.is_receiver = !link.is_outbound;
+  attach.sender_settles = answered->attach.sender_settles;
+  link.is_outbound ? attach.target = answered->attach.target : attach.source = answered->attach.source;
+  write(link.session.channel, attach);
+  fail(link, error);
+}
+
+}  // namespace braid::amqp10

@@ -1,0 +1,21 @@
+// Braid, Apache-2.0.
+//
+// The filter set of a source (3.5.8) as one condition, and where a stream is to begin. The answer to an attach names
+// the filters that are in force; one that is not known here is left out of it, which is how a peer learns that.
+#pragma once
+
+#include "codecs/amqp10/expression.hpp"
+#include "model/result.hpp"
+
+namespace braid::amqp10 {
+
+struct Filters {
+  Expression condition;
+  Value stream_offset;   ///< shows the filter set; null: none
+  std::string in_force;  ///< a map, encoded; empty: none
+};
+
+/// `set` is a well-formed map, or null.
+Result<Filters, Error> parse_filters(const Value& set);
+
+}  // namespace braid::amqp10
