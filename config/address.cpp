@@ -40,6 +40,14 @@ bool is_ip_address(std::string_view text) {
   return parse_ipv4(text) || parse_ipv6(text);
 }
 
+bool is_address_range(std::string_view text) {
+  const std::size_t slash = text.find('/');
+  if (!is_ip_address(text.substr(0, slash))) return false;
+  if (slash == std::string_view::npos) return true;
+  const auto bits = parse_integer(text.substr(slash + 1));
+  return bits && *bits >= 0 && *bits <= (text.find(':') == std::string_view::npos ? 32 : 128);
+}
+
 bool is_loopback(std::string_view address) {
   if (const auto ipv4 = parse_ipv4(address)) return (*ipv4 >> 24) == 127;
   const auto ipv6 = parse_ipv6(address);

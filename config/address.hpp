@@ -14,6 +14,9 @@ namespace braid {
 /// An IPv4 or IPv6 address in its usual form, without brackets.
 bool is_ip_address(std::string_view text);
 
+/// Such an address, or a range of them: "10.0.0.0/8".
+bool is_address_range(std::string_view text);
+
 /// Reached from this machine only: 127.0.0.0/8 and ::1.
 bool is_loopback(std::string_view address);
 

@@ -5,22 +5,22 @@
 #include <set>
 
 #include "config/address.hpp"
+#include "config/check_mqtt.hpp"
 #include "config/config_list.hpp"
 #include "config/log_components.hpp"
 #include "config/ports.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
-#include "model/utf8.hpp"
 
 namespace braid {
 namespace {
 
-struct NamedListener {
+struct OwnListener {
   std::string_view name;
   const ListenerSettings& listener;
 };
 
-std::array<NamedListener, 5> listeners_of(const Settings& settings) {
+std::array<OwnListener, 5> listeners_of(const Settings& settings) {
   return {{{"mqtt", settings.mqtt},
            {"mqtt_websocket", settings.mqtt_websocket},
            {"kafka", settings.kafka},
@@ -74,22 +74,53 @@ void check_ports(const Settings& settings, std::vector<SettingsConflict>& confli
   std::vector<Taken> taken;
   if (const MemberSettings& cluster = settings.cluster; cluster.seeks_cluster())
     taken.push_back({"listeners.cluster.port", cluster.bind.empty() ? "0.0.0.0" : cluster.bind, cluster.port});
+  const auto take = [&](const Taken& wanted) {
+    for (const Taken& earlier : taken) {
+      if (wanted.number == 0 || wanted.number != earlier.number) continue;
+      if (wanted.bind != earlier.bind && !is_wildcard(wanted.bind) && !is_wildcard(earlier.bind)) continue;
+      conflicts.push_back(
+          {wanted.setting, "port " + std::to_string(wanted.number) + " is taken by " + earlier.setting});
+    }
+    taken.push_back(wanted);
+  };
   for (const auto& [name, listener] : listeners_of(settings)) {
     const auto ports = ports_of(listener, settings.tls);
     if (listener.enabled && ports.empty())
       conflicts.push_back({setting_name(name, "port"),
                            "the listener has no TLS port either; give it one, with tls.certificate, or set " +
                                setting_name(name, "enabled") + " to false"});
-    for (const ListenerPort port : ports) {
-      const auto setting = setting_name(name, port.encrypted ? "tls_port" : "port");
-      for (const Taken& earlier : taken) {
-        if (port.number == 0 || port.number != earlier.number) continue;
-        if (listener.bind != earlier.bind && !is_wildcard(listener.bind) && !is_wildcard(earlier.bind)) continue;
-        conflicts.push_back({setting, "port " + std::to_string(port.number) + " is taken by " + earlier.setting});
-      }
-      taken.push_back({setting, listener.bind, port.number});
-    }
+    for (const ListenerPort port : ports)
+      take({setting_name(name, port.encrypted ? "tls_port" : "port"), listener.bind, port.number});
   }
+  for (const NamedListener& more : settings.more_listeners)
+    if (more.port != kPortOff) take({"listeners.more", more.bind, static_cast<std::uint16_t>(more.port)});
+}
+
+void check_more_listeners(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
+  constexpr std::size_t longest_socket_path = 107;
+  const NamedListener usual;
+  std::set<std::string> names;
+  for (const std::string_view own : kListenerProtocols) names.insert({std::string(own), std::string(own) + "_tls"});
+  for (const NamedListener& it : settings.more_listeners) {
+    const auto refuse = [&](bool is_wrong, const std::string& text) {
+      if (is_wrong) conflicts.push_back({"listeners.more", "'" + it.name + "' " + text});
+    };
+    refuse(!is_plain_name(it.name), "is no name of 1 to 64 letters, digits, '.', '-' and '_'");
+    refuse(!names.insert(it.name).second, "is the name of another listener");
+    refuse(it.path.empty() == (it.port == kPortOff), "needs either a port or a path");
+    refuse(it.tls && !settings.tls.is_set(), "needs tls.certificate");
+    refuse(!is_mqtt(it.protocol) && (it.max_qos != usual.max_qos || !it.retain_available || !it.redirect.empty()),
+           "has settings that only listeners for MQTT have");
+    refuse(!is_mqtt_text(it.redirect), "has a redirect that is no UTF-8 of 65535 bytes at most");
+    refuse(it.path.empty() && it.path_users != usual.path_users, "has path_users without a path");
+    if (it.path.empty()) continue;
+    refuse(!it.path.starts_with('/') || it.path.size() > longest_socket_path,
+           "needs a whole path of 107 bytes at most");
+    refuse(it.bind != usual.bind, "has a path, and so no address to bind");
+    refuse(it.protocol == ListenerProtocol::kafka, "needs a port: Kafka's clients are told addresses");
+  }
+  for (const std::string& range : split_config_list(settings.proxies))
+    if (!is_address_range(range)) conflicts.push_back({"listeners.proxies", "'" + range + "' is no address or range"});
 }
 
 /// Half of TLS must not look like all of it to whoever has set it.
@@ -175,12 +206,6 @@ void check_sizes(const Settings& settings, std::vector<SettingsConflict>& confli
           settings.limits.max_inflight_bytes);
 }
 
-void check_response_information(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
-  const auto& text = settings.mqtt_protocol.response_information;
-  if (text.size() > 65535 || !is_mqtt_utf8(text))
-    conflicts.push_back({"mqtt.response_information", "expected at most 65535 bytes of UTF-8"});
-}
-
 void check_routes(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
   std::set<std::string_view> filters;
   for (const auto& route : settings.routes) {
@@ -213,9 +238,11 @@ std::string_view topic_filter_problem(std::string_view filter) {
 bool needs_login(const Settings& settings) {
   if (settings.security.authentication != Authentication::automatic)
     return settings.security.authentication == Authentication::required;
+  // A proxy on this machine is there for others.
+  const auto is_reached_from_elsewhere = [](const auto& it) { return !is_loopback(it.bind) || it.proxy_protocol; };
   for (const auto& [name, listener] : listeners_of(settings))
-    if (listener.enabled && !is_loopback(listener.bind)) return true;
-  return false;
+    if (listener.enabled && is_reached_from_elsewhere(listener)) return true;
+  return std::ranges::any_of(settings.more_listeners, is_reached_from_elsewhere);
 }
 
 bool trusts_any_node(const Settings& settings) {
@@ -233,10 +260,11 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   std::vector<SettingsConflict> conflicts;
   check_security(settings.security, conflicts);
   check_ports(settings, conflicts);
+  check_more_listeners(settings, conflicts);
   check_tls(settings, conflicts);
   check_cluster(settings, conflicts);
   check_sizes(settings, conflicts);
-  check_response_information(settings, conflicts);
+  check_mqtt(settings.mqtt_protocol, conflicts);
   check_routes(settings, conflicts);
   check_log_and_traces(settings, conflicts);
   return conflicts;

@@ -126,7 +126,7 @@ class Loader {
   }
 
   void read_value(const Setting& setting, const YamlNode& value) {
-    if (setting.kind == SettingKind::routes) return read_routes(setting, value, in_file(value), true);
+    if (setting.kind == SettingKind::list) return read_list(setting, value, in_file(value), true);
     if (value.kind != YamlNode::Kind::scalar)
       return mistake(in_file(value),
                      std::string(setting.name) + ": expected " + expectation(setting) + ", not " + describe(value));
@@ -134,40 +134,61 @@ class Loader {
   }
 
   /// From the file, where each part has a place of its own, or from a text, where `origin` stands for all of it.
-  void read_routes(const Setting& setting, const YamlNode& list, const SettingOrigin& origin, bool from_file) {
-    auto place = [&](const YamlNode& node) { return from_file ? in_file(node) : origin; };
+  void read_list(const Setting& setting, const YamlNode& list, SettingOrigin origin, bool from_file) {
+    const Place place = [&](const YamlNode& node) { return from_file ? in_file(node) : origin; };
     const std::string name(setting.name);
     if (list.kind != YamlNode::Kind::sequence)
       return mistake(place(list), name + ": expected " + expectation(setting) + ", not " + describe(list));
-    std::vector<RouteSetting> routes;
+    if (std::ssize(list.items) > setting.maximum)
+      return mistake(place(list), name + ": expected " + std::to_string(setting.maximum) + " items at most");
+    SettingList items;
     for (const auto& item : list.items) {
-      if (item.kind != YamlNode::Kind::mapping) {
-        mistake(place(item), name + ": expected {filter: ..., topic: ...}, not " + describe(item));
-        continue;
-      }
-      RouteSetting route;
-      std::set<std::string> given;
-      for (std::size_t i = 0; i < item.keys.size(); ++i) {
-        const auto& key = item.keys[i];
-        const auto& value = item.values[i];
-        if (key.text != "filter" && key.text != "topic") {
-          const auto near = nearest_name(key.text, {"filter", "topic"});
-          mistake(place(key), "unknown key '" + name + "." + key.text + "'" +
-                                  (near.empty() ? "" : ", did you mean '" + std::string(near) + "'?"));
-        } else if (!given.insert(key.text).second) {
-          mistake(place(key), "duplicate key '" + name + "." + key.text + "'");
-        } else if (value.kind != YamlNode::Kind::scalar) {
-          mistake(place(value), name + "." + key.text + ": expected a text, not " + describe(value));
-        } else {
-          (key.text == "filter" ? route.filter : route.topic) = value.text;
-        }
-      }
-      for (const auto* needed : {"filter", "topic"})
-        if (!given.contains(needed)) mistake(place(item), name + ": a route needs '" + std::string(needed) + "'");
-      routes.push_back(std::move(route));
+      if (item.kind == YamlNode::Kind::mapping)
+        items.push_back(read_item(setting, item, place));
+      else
+        mistake(place(item), name + ": expected " + item_expectation(setting) + ", not " + describe(item));
     }
-    setting.set(loaded_.settings, SettingValue(std::move(routes)));
-    loaded_.origins.insert_or_assign(name, origin);
+    setting.set(loaded_.settings, SettingValue(std::move(items)));
+    if (setting.is_secret) origin.reference = "(secret)";
+    loaded_.origins.insert_or_assign(name, std::move(origin));
+  }
+
+  using Place = std::function<SettingOrigin(const YamlNode&)>;
+
+  SettingItem read_item(const Setting& list, const YamlNode& mapping, const Place& place) {
+    std::vector<std::string_view> names;
+    for (const Setting& field : list.fields) names.push_back(field.name);
+    SettingItem item;
+    std::set<std::string_view> given;
+    for (std::size_t i = 0; i < mapping.keys.size(); ++i) {
+      const YamlNode& key = mapping.keys[i];
+      const std::string name = std::string(list.name) + "." + key.text;
+      const auto field = std::ranges::find(list.fields, key.text, &Setting::name);
+      if (field == list.fields.end()) {
+        const std::string near(nearest_name(key.text, names));
+        mistake(place(key), "unknown key '" + name + "'" + (near.empty() ? "" : ", did you mean '" + near + "'?"));
+      } else if (!given.insert(field->name).second) {
+        mistake(place(key), "duplicate key '" + name + "'");
+      } else if (auto text = read_field(*field, mapping.values[i]); !text) {
+        mistake(place(mapping.values[i]), name + ": " + text.error());
+      } else {
+        item.emplace(key.text, std::move(*text));
+      }
+    }
+    for (const Setting& field : list.fields)
+      if (field.is_needed && !given.contains(field.name))
+        mistake(place(mapping),
+                std::string(list.name) + ": " + std::string(list.item) + " needs '" + std::string(field.name) + "'");
+    return item;
+  }
+
+  /// Only a secret may be a reference: in other fields "${" has a meaning of its own.
+  Result<std::string, std::string> read_field(const Setting& field, const YamlNode& value) const {
+    if (value.kind != YamlNode::Kind::scalar)
+      return Unexpected{"expected " + expectation(field) + ", not " + describe(value)};
+    if (field.is_secret && value.text.starts_with("${")) return resolve(value.text);
+    if (const auto parsed = parse_setting(field, value.text); !parsed) return Unexpected{parsed.error()};
+    return value.text;
   }
 
   // --- environment and flags ---
@@ -238,12 +259,12 @@ class Loader {
     store_text(*setting, flag.substr(equals + 1), origin);
   }
 
-  /// A value that comes as one text: routes are YAML in it, everything else is taken as it is.
+  /// A value that comes as one text: lists are YAML in it, everything else is taken as it is.
   void store_text(const Setting& setting, const std::string& text, const SettingOrigin& origin) {
-    if (setting.kind != SettingKind::routes) return store(setting, text, origin);
+    if (setting.kind != SettingKind::list) return store(setting, text, origin);
     auto list = parse_yaml(text);
     if (!list) return mistake(origin, std::string(setting.name) + ": " + list.error().text);
-    read_routes(setting, *list, origin, false);
+    read_list(setting, *list, origin, false);
   }
 
   // --- one value ---

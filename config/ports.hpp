@@ -3,12 +3,25 @@
 // Which ports a listener opens follows from four settings; who checks, binds or describes them asks here.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "config/settings.hpp"
 
 namespace braid {
+
+/// In the order of ListenerProtocol.
+inline constexpr std::array<std::string_view, 5> kListenerProtocols{"mqtt", "mqtt_websocket", "kafka", "amqp", "http"};
+
+constexpr std::string_view to_string(ListenerProtocol protocol) {
+  return kListenerProtocols[static_cast<std::size_t>(protocol)];
+}
+
+constexpr bool is_mqtt(ListenerProtocol protocol) {
+  return protocol == ListenerProtocol::mqtt || protocol == ListenerProtocol::mqtt_websocket;
+}
 
 struct ListenerPort {
   std::uint16_t number = 0;  ///< 0: any free one
@@ -22,6 +35,23 @@ inline std::vector<ListenerPort> ports_of(const ListenerSettings& listener, cons
   if (listener.tls_port != kPortOff && tls.is_set())
     ports.push_back({static_cast<std::uint16_t>(listener.tls_port), true});
   return ports;
+}
+
+/// All ports and sockets that the settings ask for. A protocol's own are called "mqtt" and "mqtt_tls", and so on.
+inline std::vector<NamedListener> all_listeners(const Settings& settings) {
+  const ListenerSettings* const own[] = {&settings.mqtt, &settings.mqtt_websocket, &settings.kafka, &settings.amqp,
+                                         &settings.http};
+  std::vector<NamedListener> all;
+  for (std::size_t i = 0; i < kListenerProtocols.size(); ++i)
+    for (const ListenerPort port : ports_of(*own[i], settings.tls))
+      all.push_back({.name = std::string(kListenerProtocols[i]) + (port.encrypted ? "_tls" : ""),
+                     .protocol = static_cast<ListenerProtocol>(i),
+                     .bind = own[i]->bind,
+                     .port = port.number,
+                     .tls = port.encrypted,
+                     .proxy_protocol = own[i]->proxy_protocol});
+  all.insert(all.end(), settings.more_listeners.begin(), settings.more_listeners.end());
+  return all;
 }
 
 }  // namespace braid

@@ -58,6 +58,14 @@ std::string default_of(const Setting& setting) {
   return "`" + format_setting(setting, setting.get(Settings{})) + "`";
 }
 
+std::string row_of_field(const Setting& field) {
+  const std::string usual = field.is_needed              ? "needed"
+                            : field.default_text.empty() ? "none"
+                                                         : "`" + std::string(field.default_text) + "`";
+  return "| &emsp;`" + std::string(field.name) + "` | " + usual + " | " + limits_of(field) + " | " +
+         std::string(field.text) + " |\n";
+}
+
 }  // namespace
 
 std::string settings_reference() {
@@ -71,6 +79,7 @@ std::string settings_reference() {
     }
     page += "| `" + std::string(setting.name) + "` | " + default_of(setting) + " | " + limits_of(setting) + " | " +
             (setting.is_shared ? "**Shared.** " : "") + std::string(setting.text) + " |\n";
+    for (const Setting& field : setting.fields) page += row_of_field(field);
   }
   page +=
       "\n## Settings of a topic\n\nGiven when a topic is created (`braid topic create NAME --config "

@@ -19,6 +19,27 @@ struct ListenerSettings {
   std::int32_t port = 0;      ///< 0: any free port; or kPortOff
   std::int32_t tls_port = 0;  ///< likewise; open only with a certificate
   bool enabled = true;
+  bool proxy_protocol = false;
+};
+
+enum class ListenerProtocol : std::uint8_t { mqtt, mqtt_websocket, kafka, amqp, http };
+/// Who may open a Unix socket.
+enum class SocketUsers : std::uint8_t { owner, group, all };
+
+/// One port or Unix socket beside those that each protocol has.
+struct NamedListener {
+  std::string name;
+  ListenerProtocol protocol = ListenerProtocol::mqtt;
+  std::string bind = "127.0.0.1";
+  std::int32_t port = kPortOff;
+  std::string path = {};  ///< of a Unix socket, in place of address and port
+  SocketUsers path_users = SocketUsers::owner;
+  bool tls = false;
+  bool proxy_protocol = false;
+  std::uint32_t max_connections = 0;  ///< 0: no limit of its own
+  std::uint8_t max_qos = 2;           ///< these three of MQTT
+  bool retain_available = true;
+  std::string redirect = {};
 };
 
 /// Durability for what has to outlive the process in any case.
@@ -57,6 +78,84 @@ struct KafkaSettings {
   std::uint32_t fetch_session_slots = 1000;            ///< Kafka's max.incremental.fetch.session.cache.slots
   std::uint32_t fetch_session_partitions = 1000000;    ///< of all fetch sessions together
   std::int64_t fetch_session_idle_ms = 120000;         ///< after which a session may lose its slot to another
+
+  std::string delayed_topics;  ///< where the header `braid.delay` counts, comma between them; "*": all
+};
+
+enum class SharedStrategy : std::uint8_t { round_robin, random, sticky, hash_client, hash_topic, local_first };
+
+struct SharedGroupSetting {
+  std::string group;
+  SharedStrategy strategy = SharedStrategy::round_robin;
+};
+
+struct AutoSubscription {
+  std::string filter;  ///< with ${clientid} and ${username}
+  std::uint8_t qos = 0;
+  bool no_local = false;
+};
+
+enum class Rewritten : std::uint8_t { both, publish, subscribe };
+
+struct RewriteSetting {
+  std::string filter;
+  std::string pattern;
+  std::string to;  ///< with $1 to $9, ${clientid} and ${username}
+  Rewritten on = Rewritten::both;
+};
+
+/// Meets the clients of whom all is true that it says.
+struct BanSetting {
+  std::string client;
+  std::string user;
+  std::string address;
+  std::string client_pattern;
+  std::string user_pattern;
+  std::string until;  ///< parse_moment_ms; empty: for ever
+  std::string reason;
+  friend bool operator==(const BanSetting&, const BanSetting&) = default;
+};
+
+enum class RatePer : std::uint8_t { client, user, listener };
+
+/// In a second; 0: no limit.
+struct RateSetting {
+  RatePer per = RatePer::client;
+  std::string name;  ///< empty: each that has no rate of its own
+  std::uint32_t connections = 0;
+  std::uint32_t messages = 0;
+  std::uint64_t bytes = 0;
+};
+
+struct CountedFilter {
+  std::string filter;
+};
+
+enum class BridgeVersion : std::uint8_t { v5, v3_1_1, v3_1 };
+
+struct BridgeSetting {
+  std::string name;
+  std::string address;  ///< "host:port", comma between those that are tried in turn
+  BridgeVersion version = BridgeVersion::v5;
+  bool try_private = true;
+  std::string client_id;  ///< empty: "braid." and its name
+  std::string user;
+  std::string password;
+  std::uint16_t keep_alive_s = 60;
+  std::string ca;  ///< these three are files; empty: no TLS
+  std::string certificate;
+  std::string key;
+};
+
+enum class BridgeDirection : std::uint8_t { out, in, both };
+
+struct BridgeTopic {
+  std::string bridge;
+  std::string filter;  ///< behind the prefixes
+  BridgeDirection direction = BridgeDirection::out;
+  std::uint8_t qos = 1;
+  std::string local_prefix;
+  std::string remote_prefix;
 };
 
 struct MqttSettings {
@@ -79,6 +178,34 @@ struct MqttSettings {
   std::string response_information;      ///< what CONNACK answers to Request Response Information; empty: nothing
   std::string websocket_origins;         ///< of pages that may connect, comma between them; "*": all
   std::int64_t sys_interval_ms = 10000;  ///< between the values under $SYS; 0: none are published
+
+  // Beyond the specification.
+  std::uint8_t max_qos = 2;
+  bool retain_available = true;
+  std::uint64_t max_retained_messages = 0;  ///< these three: 0 is no limit
+  std::uint32_t max_retained_payload_bytes = 0;
+  std::int64_t retained_expiry_ms = 0;
+  bool delayed_publishes = true;
+  bool queue_subscriptions = true;
+  bool exclusive_subscriptions = true;
+  SharedStrategy shared_strategy = SharedStrategy::round_robin;
+  std::vector<SharedGroupSetting> shared_groups;
+  std::vector<AutoSubscription> auto_subscriptions;
+  std::vector<RewriteSetting> rewrites;
+  bool client_events = false;
+  bool session_events = false;
+  bool message_events = false;
+  std::vector<CountedFilter> topic_metrics;
+  std::int64_t slow_after_ms = 0;  ///< 0: nobody is watched
+  std::vector<BanSetting> bans;
+  std::uint32_t flapping_connects = 0;  ///< 0: they are not counted
+  std::int64_t flapping_window_ms = 60000;
+  std::int64_t flapping_ban_ms = 300000;
+  std::vector<RateSetting> rates;
+  std::string redirect;  ///< a Server Reference; empty: clients are served here
+  bool redirect_is_permanent = false;
+  std::vector<BridgeSetting> bridges;
+  std::vector<BridgeTopic> bridge_topics;
 };
 
 struct AmqpSettings {
@@ -94,6 +221,7 @@ struct AmqpSettings {
   std::uint32_t max_queues = 1000000;                ///< likewise
   std::uint32_t max_bindings = 10000000;             ///< likewise
   std::int64_t consumer_timeout_ms = 0;              ///< a delivery that is not settled for so long; 0: none
+  bool bare_addresses = false;                       ///< of AMQP 1.0
 };
 
 struct LimitSettings {
@@ -106,6 +234,9 @@ struct LimitSettings {
   std::int64_t send_timeout_ms = 300000;              ///< until a client that takes nothing is closed
   std::uint64_t memory_budget_bytes = 0;              ///< all clients together; 0: half of the machine's memory
   std::uint64_t disk_free_bytes = 50ull << 20;        ///< with less left publishers wait; 0: not looked at
+
+  std::int64_t max_delay_ms = 3650ll * 24 * 3600 * 1000;  ///< these two of MQTT's and Kafka's delayed messages
+  std::uint64_t max_delayed_bytes = 1ull << 30;           ///< that wait with one delay
 };
 
 enum class Authentication : std::uint8_t { automatic, required, off };
@@ -233,6 +364,8 @@ struct Settings {
   ListenerSettings kafka{.port = 9092, .tls_port = 9093};
   ListenerSettings amqp{.port = 5672, .tls_port = 5671};
   ListenerSettings http{.port = 8080, .tls_port = 8443};
+  std::vector<NamedListener> more_listeners;
+  std::string proxies = "127.0.0.0/8,::1";  ///< whose PROXY headers are believed
   MemberSettings cluster;
   KafkaSettings kafka_protocol;
   MqttSettings mqtt_protocol;

@@ -11,7 +11,7 @@ Result<SettingValue, std::string> parse_shared_setting(std::string_view name, st
   if (!setting) return Unexpected{unknown_setting(std::string(name.substr(0, 100)))};
   if (!setting->is_shared)
     return Unexpected{std::string(name) + " is each node's own: change it in its file, and restart it"};
-  if (setting->kind == SettingKind::routes) {
+  if (setting->kind == SettingKind::list) {
     const auto loaded = load_settings({{}, {}, {std::string(name) + "=" + std::string(text)}, {}});
     if (!loaded) return Unexpected{loaded.error().front().text};
     return setting->get(loaded->settings);

@@ -6,100 +6,15 @@
 #include <type_traits>
 #include <utility>
 
+#include "config/table_lists.hpp"
+#include "config/table_rows.hpp"
 #include "model/max_loops.hpp"
 
-namespace braid {
+namespace braid::rows {
 namespace {
 
-constexpr std::int64_t kib = 1ll << 10;
-constexpr std::int64_t mib = 1ll << 20;
-constexpr std::int64_t gib = 1ll << 30;
-constexpr std::int64_t tib = 1ll << 40;
-constexpr std::int64_t second = 1000;
-constexpr std::int64_t minute = 60 * second;
-constexpr std::int64_t hour = 60 * minute;
-constexpr std::int64_t day = 24 * hour;
-
-// A row with the two accessors made from one lambda that names the field.
-template <class Value, class Field>
-Setting row(std::string_view name, SettingKind kind, Field field, std::string_view text) {
-  Setting setting;
-  setting.name = name;
-  setting.kind = kind;
-  setting.text = text;
-  setting.get = [field](const Settings& settings) { return SettingValue(static_cast<Value>(field(settings))); };
-  setting.set = [field](Settings& settings, const SettingValue& value) {
-    auto& target = field(settings);
-    target = static_cast<std::remove_reference_t<decltype(target)>>(std::get<Value>(value));
-  };
-  return setting;
-}
-
 template <class Field>
-Setting number(std::string_view name, SettingKind kind, Field field, std::int64_t minimum, std::int64_t maximum,
-               std::string_view text) {
-  auto setting = row<std::int64_t>(name, kind, field, text);
-  setting.minimum = minimum;
-  setting.maximum = maximum;
-  return setting;
-}
-
-template <class Field>
-Setting boolean(std::string_view name, Field field, std::string_view text) {
-  return row<bool>(name, SettingKind::boolean, field, text);
-}
-template <class Field>
-Setting integer(std::string_view name, Field field, std::int64_t minimum, std::int64_t maximum, std::string_view text) {
-  return number(name, SettingKind::integer, field, minimum, maximum, text);
-}
-template <class Field>
-Setting size(std::string_view name, Field field, std::int64_t minimum, std::int64_t maximum, std::string_view text) {
-  return number(name, SettingKind::size, field, minimum, maximum, text);
-}
-template <class Field>
-Setting duration(std::string_view name, Field field, std::int64_t minimum, std::int64_t maximum,
-                 std::string_view text) {
-  return number(name, SettingKind::duration, field, minimum, maximum, text);
-}
-
-Setting with_special(Setting setting, std::string_view word, std::int64_t value) {
-  setting.special = word;
-  setting.special_value = value;
-  return setting;
-}
-Setting with_default_text(Setting setting, std::string_view text) {
-  setting.default_text = text;
-  return setting;
-}
-
-template <class Field>
-Setting choice(std::string_view name, Field field, std::vector<std::string_view> choices, std::string_view text) {
-  auto setting = row<std::string>(name, SettingKind::choice, field, text);
-  setting.choices = std::move(choices);
-  return setting;
-}
-
-/// An enum is its name in the settings.
-template <class Field>
-Setting enumeration(std::string_view name, Field field, std::vector<std::string_view> choices, std::string_view text) {
-  Setting setting;
-  setting.name = name;
-  setting.kind = SettingKind::choice;
-  setting.text = text;
-  setting.choices = choices;
-  setting.get = [field, choices](const Settings& settings) {
-    return SettingValue(std::string(choices.at(static_cast<std::size_t>(field(settings)))));
-  };
-  setting.set = [field, choices](Settings& settings, const SettingValue& value) {
-    auto& target = field(settings);
-    const auto at = std::find(choices.begin(), choices.end(), std::get<std::string>(value));
-    target = static_cast<std::remove_reference_t<decltype(target)>>(at - choices.begin());
-  };
-  return setting;
-}
-
-template <class Field>
-void add_listener(std::vector<Setting>& table, std::array<std::string_view, 4> names, Field field,
+void add_listener(std::vector<Setting>& table, std::array<std::string_view, 5> names, Field field,
                   std::string_view port_text) {
   table.push_back(boolean(
       names[0], [field](auto& s) -> auto& { return field(s).enabled; }, "Whether this listener is started."));
@@ -114,13 +29,10 @@ void add_listener(std::vector<Setting>& table, std::array<std::string_view, 4> n
                                    names[3], [field](auto& s) -> auto& { return field(s).tls_port; }, 0, 65535,
                                    "The same over TLS; open when `tls.certificate` or `tls.psk_file` is set."),
                                "off", kPortOff));
+  table.push_back(boolean(
+      names[4], [field](auto& s) -> auto& { return field(s).proxy_protocol; },
+      "Each connection to these ports begins with a PROXY header, version 1 or 2, from one of `listeners.proxies`."));
 }
-
-// Names a field of Settings once, for reading and for writing.
-#define BRAID_FIELD(path)       \
-  [](auto& settings) -> auto& { \
-    return settings.path;       \
-  }
 
 void add_node(std::vector<Setting>& t) {
   t.push_back(integer("node.id", BRAID_FIELD(node_id), 0, std::numeric_limits<std::int32_t>::max(),
@@ -142,21 +54,28 @@ void add_node(std::vector<Setting>& t) {
 }
 
 void add_listeners(std::vector<Setting>& t) {
-  add_listener(t, {"listeners.mqtt.enabled", "listeners.mqtt.bind", "listeners.mqtt.port", "listeners.mqtt.tls_port"},
+  add_listener(t,
+               {"listeners.mqtt.enabled", "listeners.mqtt.bind", "listeners.mqtt.port", "listeners.mqtt.tls_port",
+                "listeners.mqtt.proxy_protocol"},
                BRAID_FIELD(mqtt), "The port for MQTT clients; 0 takes any free one and logs it.");
   add_listener(
       t,
       {"listeners.mqtt_websocket.enabled", "listeners.mqtt_websocket.bind", "listeners.mqtt_websocket.port",
-       "listeners.mqtt_websocket.tls_port"},
+       "listeners.mqtt_websocket.tls_port", "listeners.mqtt_websocket.proxy_protocol"},
       BRAID_FIELD(mqtt_websocket),
       "A port of its own for MQTT over WebSocket, path `/mqtt` or `/`; 0 takes any free one and logs it. The HTTP "
       "port has it at `/mqtt` anyway, as long as `listeners.mqtt` is enabled.");
   add_listener(t,
-               {"listeners.kafka.enabled", "listeners.kafka.bind", "listeners.kafka.port", "listeners.kafka.tls_port"},
+               {"listeners.kafka.enabled", "listeners.kafka.bind", "listeners.kafka.port", "listeners.kafka.tls_port",
+                "listeners.kafka.proxy_protocol"},
                BRAID_FIELD(kafka), "The port for Kafka clients; 0 takes any free one and logs it.");
-  add_listener(t, {"listeners.amqp.enabled", "listeners.amqp.bind", "listeners.amqp.port", "listeners.amqp.tls_port"},
-               BRAID_FIELD(amqp), "The port for AMQP 0-9-1 clients; 0 takes any free one and logs it.");
-  add_listener(t, {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port", "listeners.http.tls_port"},
+  add_listener(t,
+               {"listeners.amqp.enabled", "listeners.amqp.bind", "listeners.amqp.port", "listeners.amqp.tls_port",
+                "listeners.amqp.proxy_protocol"},
+               BRAID_FIELD(amqp), "The port for clients of AMQP 0-9-1 and 1.0; 0 takes any free one and logs it.");
+  add_listener(t,
+               {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port", "listeners.http.tls_port",
+                "listeners.http.proxy_protocol"},
                BRAID_FIELD(http),
                "The port of the admin API, which `braid topic` uses; 0 takes any free one and logs it.");
   t.push_back(
@@ -165,6 +84,9 @@ void add_listeners(std::vector<Setting>& t) {
                         "the one that they know it by, else all"));
   t.push_back(integer("listeners.cluster.port", BRAID_FIELD(cluster.port), 1, 65535,
                       "The port for other nodes; open only with seeds, or after `braid cluster join-token`."));
+  t.push_back(more_listeners_row());
+  t.push_back(row<std::string>("listeners.proxies", SettingKind::text, BRAID_FIELD(proxies),
+                               "Addresses and ranges, with commas between them, whose PROXY headers are believed."));
 }
 
 void add_cluster(std::vector<Setting>& t) {
@@ -431,68 +353,11 @@ void add_kafka(std::vector<Setting>& t) {
   t.push_back(duration("kafka.fetch_session_idle_timeout", BRAID_FIELD(kafka_protocol.fetch_session_idle_ms), 0, day,
                        "How long a fetch session keeps its slot without a fetch when others want it (Kafka's "
                        "`min.incremental.fetch.session.eviction.ms`)."));
-}
-
-void add_mqtt(std::vector<Setting>& t) {
-  t.push_back(
-      size("mqtt.max_packet_bytes", BRAID_FIELD(mqtt_protocol.max_packet_bytes), 128, 256 * mib,
-           "The largest packet that a client may send (MQTT's own limit is 256 MiB). A larger one ends an MQTT 5 "
-           "connection; a publish of an older client is acknowledged and dropped."));
-  t.push_back(integer("mqtt.receive_maximum", BRAID_FIELD(mqtt_protocol.receive_maximum), 1, 65535,
-                      "QoS 1 publishes that a client may have unacknowledged."));
-  t.push_back(integer("mqtt.max_inflight", BRAID_FIELD(mqtt_protocol.max_inflight), 1, 65535,
-                      "QoS 1 publishes on their way to a client that names no receive maximum."));
-  t.push_back(with_special(integer("mqtt.max_keep_alive_s", BRAID_FIELD(mqtt_protocol.max_keep_alive_s), 1, 65535,
-                                   "The longest keep alive in seconds; a longer one is lowered, and MQTT 5 clients are "
-                                   "told."),
-                           "unlimited", 0));
-  t.push_back(integer("mqtt.max_subscriptions", BRAID_FIELD(mqtt_protocol.max_subscriptions), 1, 100000000,
-                      "Subscriptions of one session."));
-  t.push_back(integer("mqtt.max_topic_levels", BRAID_FIELD(mqtt_protocol.max_topic_levels), 1, 65535,
-                      "Levels of a topic name or filter."));
-  t.push_back(integer("mqtt.max_user_properties", BRAID_FIELD(mqtt_protocol.max_user_properties), 0, 65535,
-                      "User properties of one packet."));
-  t.push_back(
-      size("mqtt.max_queued_bytes", BRAID_FIELD(mqtt_protocol.max_queued_bytes), 64 * kib, tib,
-           "What waits for one client at most, in memory and on the log; further messages are dropped for it."));
-  t.push_back(integer("mqtt.max_queued_messages", BRAID_FIELD(mqtt_protocol.max_queued_messages), 1, 1000000000,
-                      "The same as a number of messages."));
-  t.push_back(size("mqtt.queue_memory_bytes", BRAID_FIELD(mqtt_protocol.queue_memory_bytes), 4 * kib, gib,
-                   "How much of what waits for one connected client is kept in memory; the rest goes to the log."));
-  t.push_back(boolean("mqtt.queue_qos0", BRAID_FIELD(mqtt_protocol.queue_qos0),
-                      "Whether QoS 0 messages wait for a client that is away or does not keep up. Without it they are "
-                      "dropped for it."));
-  t.push_back(
-      with_special(integer("mqtt.max_session_expiry_s", BRAID_FIELD(mqtt_protocol.max_session_expiry_s), 0, 4294967294,
-                           "How long in seconds a session is kept without its client at most; a longer expiry "
-                           "is lowered, and MQTT 5 clients are told. 0: sessions end with their connection."),
-                   "unlimited", 4294967295));
-  t.push_back(enumeration(
-      "mqtt.session_durability", BRAID_FIELD(mqtt_protocol.session_durability), {"memory", "os", "sync"},
-      "What holds of a message that sessions with an expiry get, before its publisher has PUBACK or PUBREC: `memory` "
-      "nothing, it is written soon; `os` it is written, and survives the broker; `sync` it is synced, and survives the "
-      "power. The same goes for what such sessions themselves have acknowledged at QoS 2."));
-  t.push_back(integer("mqtt.max_offline_sessions", BRAID_FIELD(mqtt_protocol.max_offline_sessions), 0, 100000000,
-                      "Sessions that are kept without their client; beyond it a session ends with its connection."));
-  t.push_back(size("mqtt.max_retained_bytes", BRAID_FIELD(mqtt_protocol.max_retained_bytes), 0, tib,
-                   "All retained messages together; beyond it a new one is refused."));
-  t.push_back(integer("mqtt.topic_alias_maximum", BRAID_FIELD(mqtt_protocol.topic_alias_maximum), 0, 65535,
-                      "Topic aliases on one connection, in each direction; 0: none are used."));
   t.push_back(with_default_text(
-      row<std::string>(
-          "mqtt.response_information", SettingKind::text, BRAID_FIELD(mqtt_protocol.response_information),
-          "What an MQTT 5 client that asks for response information is told, as a rule the beginning of the "
-          "topic names that it may have answers sent to."),
-      "nothing is told"));
-  t.push_back(with_default_text(
-      row<std::string>(
-          "mqtt.websocket_origins", SettingKind::text, BRAID_FIELD(mqtt_protocol.websocket_origins),
-          "Origins of web pages that may connect over WebSocket, such as `https://panel.example`, with commas "
-          "between them; `*` for all. Pages of the host that the broker is reached at always may."),
+      row<std::string>("kafka.delayed_topics", SettingKind::text, BRAID_FIELD(kafka_protocol.delayed_topics),
+                       "Topics, with commas between them or `*` for all, in which a record waits as many milliseconds "
+                       "as its header `braid.delay` says ([mqtt.md](mqtt.md#delayed-messages))."),
       "none"));
-  t.push_back(with_special(duration("mqtt.sys_interval", BRAID_FIELD(mqtt_protocol.sys_interval_ms), 100, day,
-                                    "How often the broker's own figures are published under `$SYS/broker`."),
-                           "off", 0));
 }
 
 void add_amqp(std::vector<Setting>& t) {
@@ -501,7 +366,7 @@ void add_amqp(std::vector<Setting>& t) {
                                "`RabbitMQ` and do more with it: then `version` is that of the RabbitMQ whose behaviour "
                                "this is."));
   t.push_back(with_special(integer("amqp.max_channels", BRAID_FIELD(amqp_protocol.max_channels), 1, 65535,
-                                   "Channels of one connection (channel-max). A client may agree on fewer."),
+                                   "Channels or sessions of a connection (channel-max). A client may agree on fewer."),
                            "unlimited", 0));
   t.push_back(size("amqp.max_frame_bytes", BRAID_FIELD(amqp_protocol.max_frame_bytes), 8 * kib, 64 * mib,
                    "The largest frame (frame-max). A client may agree on smaller ones, of 8 KiB at least."));
@@ -511,8 +376,8 @@ void add_amqp(std::vector<Setting>& t) {
                            "off", 0));
   t.push_back(size("amqp.max_message_bytes", BRAID_FIELD(amqp_protocol.max_message_bytes), kib, 128 * mib,
                    "The largest body of a message; a larger one closes its channel."));
-  t.push_back(
-      integer("amqp.max_consumers", BRAID_FIELD(amqp_protocol.max_consumers), 1, 1000000, "Consumers of one channel."));
+  t.push_back(integer("amqp.max_consumers", BRAID_FIELD(amqp_protocol.max_consumers), 1, 1000000,
+                      "Consumers of one channel; links of one session."));
   t.push_back(integer("amqp.max_unacknowledged", BRAID_FIELD(amqp_protocol.max_unacknowledged), 1, 100000000,
                       "Deliveries of one channel that are not settled, whatever its prefetch; further ones wait in "
                       "their queues."));
@@ -522,6 +387,9 @@ void add_amqp(std::vector<Setting>& t) {
       integer("amqp.max_queues", BRAID_FIELD(amqp_protocol.max_queues), 0, 100000000, "Queues of one virtual host."));
   t.push_back(integer("amqp.max_bindings", BRAID_FIELD(amqp_protocol.max_bindings), 0, 100000000,
                       "Bindings of one virtual host, beside those to the default exchange."));
+  t.push_back(boolean("amqp.bare_addresses", BRAID_FIELD(amqp_protocol.bare_addresses),
+                      "An address of AMQP 1.0 may be a bare name, as JMS and Azure's clients have them: a queue, which "
+                      "is declared when it is missing, or with the capability `topic` a key of `amq.topic`."));
   t.push_back(size("amqp.delivery_window_bytes", BRAID_FIELD(amqp_protocol.delivery_window_bytes), 16 * kib, gib,
                    "What is on its way to one consumer and not yet taken by its socket."));
   t.push_back(
@@ -552,7 +420,8 @@ void add_limits(std::vector<Setting>& t) {
                        "connection is closed. All protocols."));
   t.push_back(with_special(
       size("limits.memory_budget_bytes", BRAID_FIELD(limits.memory_budget_bytes), 16 * mib, 1024 * tib,
-           "What all clients together may hold in memory. What they keep without something being "
+           "What all clients together may hold in memory; auto is half of the machine's, or of its control group's "
+           "limit. What they keep without something being "
            "on its way may be half of it at most, what they define (topics, queues, retained messages, offsets) "
            "a quarter, a single request an eighth; caches of messages take a sixteenth each."),
       "auto", 0));
@@ -561,13 +430,15 @@ void add_limits(std::vector<Setting>& t) {
                                 "When the volume of `storage.path` has less left, publishers wait until it has more. "
                                 "Half as much again is set aside for deletes and restarts."),
                            "off", 0));
+  t.push_back(duration("limits.max_delay", BRAID_FIELD(limits.max_delay_ms), second, 3650 * day,
+                       "The longest that a message of MQTT or Kafka may ask to be delayed for."));
+  t.push_back(size("limits.max_delayed_bytes", BRAID_FIELD(limits.max_delayed_bytes), kib, 1024 * tib,
+                   "Of such messages, what waits on the disk with one and the same delay, for one tenant or Kafka "
+                   "topic; further ones are refused."));
 }
 
 void add_rest(std::vector<Setting>& t) {
-  t.push_back(row<std::vector<RouteSetting>>(
-      "routes", SettingKind::routes, BRAID_FIELD(routes),
-      "MQTT filters and the topics that store what matches them, beside the rule that a topic stores what is published "
-      "under its name as first level. The first route that matches wins."));
+  t.push_back(routes_row());
   t.push_back(choice("log.level", BRAID_FIELD(log_level), {"trace", "debug", "info", "warn", "error", "off"},
                      "The least important lines that are logged. `braid log set` changes it until the next start."));
   const auto text = [&t](std::string_view name, auto field, std::string_view about) {
@@ -586,8 +457,6 @@ void add_rest(std::vector<Setting>& t) {
   t.back().default_text = "the system's authorities";
   text("traces.service_name", BRAID_FIELD(traces.service_name), "What the broker is called in them.");
 }
-
-#undef BRAID_FIELD
 
 /// Whoever reads one of these reads it anew each time, on its loop.
 bool must_not_differ(std::string_view name) {
@@ -611,19 +480,34 @@ bool must_not_differ(std::string_view name) {
          std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
 }
 
+/// The same, of those that came with version 4 of the protocol between nodes.
+bool must_not_differ_since_4(std::string_view name) {
+  constexpr std::string_view beginnings[] = {"kafka.delayed_topics", "mqtt.auto_subscriptions", "mqtt.bans",
+                                             "mqtt.events.",         "mqtt.flapping.",          "mqtt.rates",
+                                             "mqtt.redirect",        "mqtt.rewrites",           "mqtt.shared_",
+                                             "mqtt.slow_after",      "mqtt.topic_metrics"};
+  return std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
+}
+
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
   for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_topic_defaults,
-                   add_kafka, add_mqtt, add_amqp, add_limits, add_rest})
+                   add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_limits, add_rest})
     add(table);
-  for (Setting& setting : table) setting.is_shared = must_not_differ(setting.name);
+  for (Setting& setting : table) {
+    if (must_not_differ_since_4(setting.name)) setting.since_version = 4;
+    setting.is_shared = must_not_differ(setting.name) || must_not_differ_since_4(setting.name);
+  }
   return table;
 }
 
 }  // namespace
+}  // namespace braid::rows
+
+namespace braid {
 
 std::span<const Setting> settings_table() {
-  static const std::vector<Setting> table = make_table();
+  static const std::vector<Setting> table = rows::make_table();
   return table;
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,11 +28,15 @@ enum class SettingKind {
   text,
   ip_address,
   host_port,  ///< "host:port", or empty
-  routes,     ///< a list of {filter, topic}
+  list,       ///< of mappings, whose keys are the setting's `fields`
 };
 
+/// The fields of an item of a list that do not have their default, each as `parse_setting` reads it.
+using SettingItem = std::map<std::string, std::string, std::less<>>;
+using SettingList = std::vector<SettingItem>;
+
 /// Numbers of every kind are int64, in bytes or milliseconds where they have a unit.
-using SettingValue = std::variant<bool, std::int64_t, std::string, std::vector<RouteSetting>>;
+using SettingValue = std::variant<bool, std::int64_t, std::string, SettingList>;
 
 struct Setting {
   std::string_view name;  ///< dotted
@@ -49,6 +54,11 @@ struct Setting {
   bool is_shared = false;         ///< the cluster's, and changed while it runs (shared_settings.hpp)
   /// Of the protocol between nodes. Older nodes would refuse a shared setting, so it is not shared while there are any.
   std::uint16_t since_version = 0;
+
+  // Of a list, which has `maximum` items at most.
+  std::string_view item = {};        ///< "a route"
+  std::vector<Setting> fields = {};  ///< without `get` and `set`
+  bool is_needed = false;            ///< of a field: each item has it
 };
 
 /// Sorted by section, in the order of the reference page.
@@ -63,10 +73,13 @@ bool is_setting_group(std::string_view name);
 /// What the setting takes, as part of a sentence: "a size from 1KiB to 256MiB", "one of text, json".
 std::string expectation(const Setting&);
 
-/// The value that a text stands for; the error says what was expected. Routes are not read from text here (see load).
+/// The value that a text stands for; the error says what was expected. Lists are not read from text here (see load).
 Result<SettingValue, std::string> parse_setting(const Setting&, std::string_view text);
 
 /// As it would be written in a settings file, on one line.
 std::string format_setting(const Setting&, const SettingValue&);
+
+/// Of a list: "{filter: ..., topic: ...}".
+std::string item_expectation(const Setting&);
 
 }  // namespace braid

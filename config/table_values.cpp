@@ -47,6 +47,17 @@ std::string quoted(std::string_view text) {
   return shown + "'";
 }
 
+std::string format_item(const Setting& list, const SettingItem& item) {
+  std::string text;
+  for (const Setting& field : list.fields) {
+    const auto given = item.find(field.name);
+    if (given == item.end()) continue;
+    const bool is_plain = field.kind != SettingKind::text && field.kind != SettingKind::ip_address;
+    text += (text.empty() ? "" : ", ") + given->first + ": " + (is_plain ? given->second : quote_yaml(given->second));
+  }
+  return "{" + text + "}";
+}
+
 }  // namespace
 
 std::string expectation(const Setting& setting) {
@@ -76,10 +87,17 @@ std::string expectation(const Setting& setting) {
       return "an IP address of this machine";
     case SettingKind::host_port:
       return "host:port";
-    case SettingKind::routes:
-      return "a list of {filter: ..., topic: ...}";
+    case SettingKind::list:
+      return "a list of " + item_expectation(setting);
   }
   return {};
+}
+
+std::string item_expectation(const Setting& setting) {
+  std::string needed;
+  for (const Setting& field : setting.fields)
+    if (field.is_needed) needed += (needed.empty() ? "" : ", ") + std::string(field.name) + ": ...";
+  return "{" + (needed.empty() ? "..." : needed) + "}";
 }
 
 Result<SettingValue, std::string> parse_setting(const Setting& setting, std::string_view text) {
@@ -106,7 +124,7 @@ Result<SettingValue, std::string> parse_setting(const Setting& setting, std::str
     case SettingKind::text:
       if (text.find('\0') != std::string_view::npos) return unexpected();
       return SettingValue(std::string(text));
-    case SettingKind::routes:
+    case SettingKind::list:
       break;
   }
   return unexpected();
@@ -120,9 +138,8 @@ std::string format_setting(const Setting& setting, const SettingValue& value) {
   }
   if (const auto* text = std::get_if<std::string>(&value)) return quote_yaml(*text);
   std::string list;
-  for (const auto& route : std::get<std::vector<RouteSetting>>(value))
-    list += (list.empty() ? "{filter: " : ", {filter: ") + quote_yaml(route.filter) +
-            ", topic: " + quote_yaml(route.topic) + "}";
+  for (const SettingItem& item : std::get<SettingList>(value))
+    list += (list.empty() ? "" : ", ") + format_item(setting, item);
   return "[" + list + "]";
 }
 

@@ -3,10 +3,13 @@
 
 #include <array>
 #include <charconv>
+#include <ctime>
 #include <limits>
 
 namespace braid {
 namespace {
+
+constexpr const char* kMomentFormat = "%Y-%m-%dT%H:%M:%SZ";
 
 struct Unit {
   std::string_view name;
@@ -58,6 +61,21 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text) {
 
 std::optional<std::int64_t> parse_size_bytes(std::string_view text) {
   return parse_with_unit(text, size_units);
+}
+
+std::optional<std::int64_t> parse_moment_ms(std::string_view text) {
+  std::tm parts{};
+  if (!::strptime(std::string(text).c_str(), kMomentFormat, &parts)) return std::nullopt;
+  const std::int64_t since_1970_ms = std::int64_t{::timegm(&parts)} * 1000;
+  // What reads back as something else has a day that its month has not, or something behind it.
+  return format_moment(since_1970_ms) == text ? std::optional(since_1970_ms) : std::nullopt;
+}
+
+std::string format_moment(std::int64_t since_1970_ms) {
+  const std::time_t seconds = since_1970_ms / 1000;
+  std::tm parts{};
+  char text[40];
+  return {text, ::gmtime_r(&seconds, &parts) ? std::strftime(text, sizeof text, kMomentFormat, &parts) : 0};
 }
 
 std::string format_duration(std::int64_t milliseconds) {

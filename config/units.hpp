@@ -20,6 +20,11 @@ std::optional<std::int64_t> parse_duration_ms(std::string_view text);
 /// Bytes: `512`, `512B`, `64KB` (powers of 1000), `64KiB` (powers of 1024), up to T; empty for anything else.
 std::optional<std::int64_t> parse_size_bytes(std::string_view text);
 
+/// `2031-05-01T12:00:00Z` in milliseconds since 1970; empty for anything else.
+std::optional<std::int64_t> parse_moment_ms(std::string_view text);
+/// In that form, without the part of a second.
+std::string format_moment(std::int64_t since_1970_ms);
+
 /// The shortest exact form with one unit: 90000 is `90s`, 3600000 is `1h`.
 std::string format_duration(std::int64_t milliseconds);
 

@@ -47,7 +47,7 @@ class Upgrades(LoadCase):
 
     def test_node_by_node_with_a_way_back_until_the_last(self):
         one, two, three = nodes = self.formed(*self.SETTINGS)
-        own, next_one = one.binary, self.binary_of(one, "03 to 04")
+        own, next_one = one.binary, self.binary_of(one, "04 to 05")
 
         def step(node, binary, version, behind):
             def check():
@@ -61,8 +61,8 @@ class Upgrades(LoadCase):
 
             return upgrade
 
-        self.under_load(nodes, [step(one, next_one, 3, [two, three]), step(one, own, 3, []), step(two, next_one, 3, [one, three]),
-                                step(three, next_one, 3, [one]), step(one, next_one, 4, [])])
+        self.under_load(nodes, [step(one, next_one, 4, [two, three]), step(one, own, 4, []), step(two, next_one, 4, [one, three]),
+                                step(three, next_one, 4, [one]), step(one, next_one, 5, [])])
         self.restart(two, own)
         two.says("there is no way back")
 
@@ -72,10 +72,11 @@ class Upgrades(LoadCase):
         self.whole(*self.start(*nodes))
         self.assertIn("first upgrade all nodes", one.tries("settings", "set", "cluster.replicas", 5).stderr)
         self.assertIn("first upgrade all nodes", one.tries("node", "drain", two.id, "-y").stderr)
+        self.assertIn("first upgrade all nodes", one.tries("ban", "add", "--client", "eve").stderr)
         self.assertRaises(Exception, amqp_channel, two)
         two.says("until all nodes are upgraded")
         self.restart(three, own)
-        eventually(lambda: two.braid("cluster", "status")["version"] == 3)
+        eventually(lambda: two.braid("cluster", "status")["version"] == 4)
         amqp_channel(two).queue_declare("work")
         origin = lambda: {each["setting"]: each["from"] for each in two.braid("settings", "list")["settings"]}["cluster.replicas"]
         eventually(lambda: origin() == "cluster")

@@ -136,3 +136,39 @@ TEST_CASE("no setting of TLS is taken without those that it needs") {
         "tls.key: expected as many files as tls.certificate has, which is 2");
   CHECK(mistake_of({"tls.certificate=a, b", "tls.key=c, d"}).empty());
 }
+
+TEST_CASE("lists of MQTT and of listeners are checked item by item") {
+  const auto complaint = [](const std::string& flag) {
+    const auto loaded = load_settings({{}, {}, {flag}, {}});
+    return loaded ? std::string() : loaded.error().front().text;
+  };
+  const std::pair<const char*, const char*> cases[] = {
+      {"mqtt.rewrites=[{filter: a, pattern: '(a)', to: 'b/$2'}]", "names something else"},
+      {"mqtt.rewrites=[{filter: a, pattern: '(', to: b}]", "not a regular expression"},
+      {"mqtt.auto_subscriptions=[{filter: 'a/${host}'}]", "names something else"},
+      {"mqtt.auto_subscriptions=[{filter: a, qos: 3}]", "expected a number from 0 to 2"},
+      {"mqtt.bans=[{reason: none}]", "a ban needs a client"},
+      {"mqtt.bans=[{address: 10.0.0.0/33}]", "is no address"},
+      {"mqtt.bans=[{user: a, until: '2031-02-30T00:00:00Z'}]", "expected a time"},
+      {"mqtt.rates=[{per: user}]", "a rate needs"},
+      {"mqtt.bridges=[{name: a, address: 'h:1'}]", "carries nothing"},
+      {"mqtt.bridge_topics=[{bridge: a, filter: b}]", "there is no bridge 'a'"},
+      {"listeners.more=[{name: a}]", "needs either a port or a path"},
+      {"listeners.more=[{name: mqtt_tls, port: 0}]", "the name of another listener"},
+      {"listeners.more=[{name: a, port: 9092}]", "is taken by listeners.kafka.port"},
+      {"listeners.more=[{name: a, port: 0, tls: true}]", "needs tls.certificate"},
+      {"listeners.more=[{name: a, port: 0, protocol: amqp, max_qos: 1}]", "only listeners for MQTT"},
+  };
+  for (const auto& [flag, expected] : cases) CHECK_THAT(complaint(flag), Catch::Contains(expected));
+  CHECK(complaint("mqtt.bans=[{user: a, until: '2031-02-28T00:00:00Z'}]").empty());
+}
+
+TEST_CASE("a further listener that other machines reach, also through a proxy, makes clients log in") {
+  Settings settings;
+  settings.more_listeners = {{.name = "near", .port = 0}};
+  CHECK_FALSE(needs_login(settings));
+  settings.more_listeners[0].proxy_protocol = true;
+  CHECK(needs_login(settings));
+  settings.more_listeners = {{.name = "far", .bind = "0.0.0.0", .port = 0}};
+  CHECK(needs_login(settings));
+}

@@ -11,11 +11,13 @@ TEST_CASE("every value of every shared setting comes back from its text") {
   for (const Setting& setting : settings_table()) {
     INFO(setting.name);
     std::vector<SettingValue> values{setting.get({})};
-    if (setting.maximum != 0) values.insert(values.end(), {setting.minimum, setting.maximum - 1, setting.maximum});
+    if (setting.maximum != 0 && setting.kind != SettingKind::list)
+      values.insert(values.end(), {setting.minimum, setting.maximum - 1, setting.maximum});
     if (setting.kind == SettingKind::text) values.emplace_back(std::string(" ${env:HOME}: \"#"));
-    if (setting.kind == SettingKind::routes)
+    if (setting.name == "routes")
       for (const char* filter : {"#", "+/a, b", "{x}/[y]", "null", "a: \"b\"\n", "${env:A}", "*ä\\"})
-        values.emplace_back(std::vector<RouteSetting>{{filter, "true"}, {"other", "1"}});
+        values.emplace_back(
+            SettingList{{{"filter", filter}, {"topic", "true"}}, {{"filter", "other"}, {"topic", "1"}}});
     for (const SettingValue& value : values) {
       INFO(shared_setting_text(setting, value));
       const auto back = parse_shared_setting(setting.name, shared_setting_text(setting, value));

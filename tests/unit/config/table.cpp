@@ -33,7 +33,7 @@ std::size_t rows_of(std::string_view section) {
 
 TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("listeners.mqtt") == field_count<ListenerSettings>());
-  CHECK(rows_of("listeners") == 5 * field_count<ListenerSettings>() + rows_of("listeners.cluster"));
+  CHECK(rows_of("listeners") == 5 * field_count<ListenerSettings>() + rows_of("listeners.cluster") + 2);
   CHECK(rows_of("cluster") + rows_of("listeners.cluster") == field_count<MemberSettings>());
   CHECK(rows_of("kafka") == field_count<KafkaSettings>());
   CHECK(rows_of("mqtt") == field_count<MqttSettings>());
@@ -45,8 +45,8 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("storage") == field_count<StorageSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
   CHECK(rows_of("traces") == field_count<TraceSettings>());
-  // Five listeners and ten sections of their own, then node, routes, log.
-  CHECK(field_count<Settings>() == 5 + 10 + rows_of("node") + 1 + rows_of("log"));
+  // Five listeners and ten sections of their own, then node, routes, more listeners, proxies, log.
+  CHECK(field_count<Settings>() == 5 + 10 + rows_of("node") + 3 + rows_of("log"));
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {
@@ -68,7 +68,7 @@ TEST_CASE("names are lower case, dotted, and each stands once") {
 TEST_CASE("every default is a value that the setting takes, and reads back as it is written") {
   for (const auto& setting : settings_table()) {
     const auto text = format_setting(setting, setting.get(Settings{}));
-    if (setting.kind == SettingKind::routes || text == "\"\"") continue;  // empty, which is written as "" in a file
+    if (setting.kind == SettingKind::list || text == "\"\"") continue;  // empty, which is written as "" in a file
     CAPTURE(std::string(setting.name), text);
     // A file's quotes are gone before a setting sees its text.
     const auto value = parse_setting(setting, text.starts_with('"') ? text.substr(1, text.size() - 2) : text);
@@ -104,7 +104,7 @@ TEST_CASE("setting one value changes nothing else") {
     Settings settings;
     setting.set(settings, SettingValue(setting.maximum));
     for (const auto& other : settings_table()) {
-      if (&other == &setting || other.kind == SettingKind::routes) continue;
+      if (&other == &setting || other.kind == SettingKind::list) continue;
       CAPTURE(std::string(setting.name), std::string(other.name));
       CHECK(other.get(settings) == other.get(Settings{}));
     }
@@ -119,6 +119,6 @@ TEST_CASE("texts are quoted when they are shown, where YAML would read them othe
   CHECK(format_setting(setting, SettingValue(std::string("a\"\\\n"))) == "\"a\\\"\\\\\\x0a\"");
   CHECK(format_setting(setting, SettingValue(std::string("null"))) == "\"null\"");
   const auto& routes = *find_setting("routes");
-  CHECK(format_setting(routes, SettingValue(std::vector<RouteSetting>{{"a/#", "t"}, {"b", "u"}})) ==
+  CHECK(format_setting(routes, SettingList{{{"filter", "a/#"}, {"topic", "t"}}, {{"filter", "b"}, {"topic", "u"}}}) ==
         "[{filter: \"a/#\", topic: t}, {filter: b, topic: u}]");
 }

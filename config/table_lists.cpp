@@ -1,0 +1,275 @@
+// Braid, Apache-2.0.
+#include "config/table_lists.hpp"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "config/ports.hpp"
+#include "config/shared_settings.hpp"
+#include "config/table_rows.hpp"
+
+namespace braid {
+namespace {
+
+/// Describes the fields of an `Item` one by one, and makes the row of a list of them. A field's default is whatever the
+/// struct is initialised with.
+template <class Item>
+class ListOf {
+ public:
+  ListOf(std::string_view item, std::int64_t most_items) {
+    row_.kind = SettingKind::list;
+    row_.item = item;
+    row_.maximum = most_items;
+  }
+
+  ListOf& text(std::string_view name, std::string Item::*member, std::string_view about) {
+    return add<std::string>(name, SettingKind::text, member, about);
+  }
+  ListOf& flag(std::string_view name, bool Item::*member, std::string_view about) {
+    return add<bool>(name, SettingKind::boolean, member, about).usually(Item{}.*member ? "true" : "false");
+  }
+  template <class Number>
+  ListOf& number(std::string_view name, Number Item::*member, std::int64_t least, std::int64_t most,
+                 std::string_view about) {
+    add<std::int64_t>(name, SettingKind::integer, member, about);
+    row_.fields.back().minimum = least;
+    row_.fields.back().maximum = most;
+    return *this;
+  }
+  /// `words` in the order of the enum.
+  template <class Enum>
+  ListOf& choice(std::string_view name, Enum Item::*member, std::vector<std::string_view> words,
+                 std::string_view about) {
+    describe(name, SettingKind::choice, about).choices = words;
+    const auto word_of = [=](const Item& item) { return words.at(static_cast<std::size_t>(item.*member)); };
+    members_.push_back({[=](const Item& item) { return SettingValue(std::string(word_of(item))); },
+                        [=](Item& item, const SettingValue& value) {
+                          item.*member = Enum(std::ranges::find(words, std::get<std::string>(value)) - words.begin());
+                        }});
+    return usually(word_of(Item{}));
+  }
+
+  // Of the field that was described last.
+  ListOf& needed() { return row_.fields.back().is_needed = true, *this; }
+  ListOf& secret() { return row_.is_secret = row_.fields.back().is_secret = true, *this; }
+  ListOf& of_kind(SettingKind kind) { return row_.fields.back().kind = kind, *this; }
+  ListOf& usually(std::string_view text) { return row_.fields.back().default_text = text, *this; }
+
+  /// `place(settings)` is the vector of items.
+  template <class Place>
+  Setting row(std::string_view name, Place place, std::string_view about) const {
+    Setting made = row_;
+    made.name = name;
+    made.text = about;
+    made.get = [list = *this, place](const Settings& settings) { return SettingValue(list.to_texts(place(settings))); };
+    made.set = [list = *this, place](Settings& settings, const SettingValue& value) {
+      place(settings) = list.to_items(std::get<SettingList>(value));
+    };
+    return made;
+  }
+
+ private:
+  struct Member {
+    std::function<SettingValue(const Item&)> get;
+    std::function<void(Item&, const SettingValue&)> set;
+  };
+
+  Setting& describe(std::string_view name, SettingKind kind, std::string_view about) {
+    Setting& field = row_.fields.emplace_back();
+    field.name = name;
+    field.kind = kind;
+    field.text = about;
+    return field;
+  }
+
+  template <class Value, class Type>
+  ListOf& add(std::string_view name, SettingKind kind, Type Item::*member, std::string_view about) {
+    describe(name, kind, about);
+    members_.push_back({[member](const Item& item) { return SettingValue(static_cast<Value>(item.*member)); },
+                        [member](Item& item, const SettingValue& value) {
+                          item.*member = static_cast<Type>(std::get<Value>(value));
+                        }});
+    return *this;
+  }
+
+  SettingList to_texts(const std::vector<Item>& items) const {
+    SettingList list;
+    const Item usual{};
+    for (const Item& item : items) {
+      SettingItem& texts = list.emplace_back();
+      for (std::size_t i = 0; i < members_.size(); ++i)
+        if (const SettingValue value = members_[i].get(item);
+            row_.fields[i].is_needed || value != members_[i].get(usual))
+          texts.emplace(row_.fields[i].name, shared_setting_text(row_.fields[i], value));
+    }
+    return list;
+  }
+
+  std::vector<Item> to_items(const SettingList& list) const {
+    std::vector<Item> items;
+    for (const SettingItem& texts : list) {
+      Item& item = items.emplace_back();
+      for (std::size_t i = 0; i < members_.size(); ++i)
+        if (const auto given = texts.find(row_.fields[i].name); given != texts.end())
+          if (const auto value = parse_setting(row_.fields[i], given->second)) members_[i].set(item, *value);
+    }
+    return items;
+  }
+
+  Setting row_{};
+  std::vector<Member> members_;  ///< by field
+};
+
+Setting shared_groups_row() {
+  using It = SharedGroupSetting;
+  return ListOf<It>("a group", 100)
+      .text("group", &It::group, "What stands behind `$share/`; `$queue` for those subscriptions.")
+      .needed()
+      .choice("strategy", &It::strategy, {kSharedStrategies.begin(), kSharedStrategies.end()},
+              "As `mqtt.shared_strategy`.")
+      .needed()
+      .row("mqtt.shared_groups", BRAID_FIELD(mqtt_protocol.shared_groups), "Groups with a strategy of their own.");
+}
+
+Setting auto_subscriptions_row() {
+  using It = AutoSubscription;
+  return ListOf<It>("a subscription", 100)
+      .text("filter", &It::filter, "With `${clientid}` and `${username}`.")
+      .needed()
+      .number("qos", &It::qos, 0, 2, "The highest that it gets messages at.")
+      .usually("0")
+      .flag("no_local", &It::no_local, "The client does not get its own messages.")
+      .row("mqtt.auto_subscriptions", BRAID_FIELD(mqtt_protocol.auto_subscriptions),
+           "Subscriptions that are made for every client when it connects, as far as it may have them.");
+}
+
+Setting rewrites_row() {
+  using It = RewriteSetting;
+  return ListOf<It>("a rewrite", 100)
+      .text("filter", &It::filter, "An MQTT filter: the names that it looks at.")
+      .needed()
+      .text("pattern", &It::pattern, "A regular expression (RE2) for the whole name.")
+      .needed()
+      .text("to", &It::to, "The new name, with `$1` to `$9`, `${clientid}` and `${username}`.")
+      .needed()
+      .choice("on", &It::on, {"both", "publish", "subscribe"}, "Names that are published to, or filters, or both.")
+      .row("mqtt.rewrites", BRAID_FIELD(mqtt_protocol.rewrites),
+           "Other names for those that clients say. The first whose filter and pattern match is taken.");
+}
+
+Setting topic_metrics_row() {
+  return ListOf<CountedFilter>("a counter", 64)
+      .text("filter", &CountedFilter::filter, "An MQTT filter.")
+      .needed()
+      .row("mqtt.topic_metrics", BRAID_FIELD(mqtt_protocol.topic_metrics),
+           "Filters whose messages and bytes `/metrics` counts, from and to MQTT clients.");
+}
+
+Setting bans_row() {
+  using It = BanSetting;
+  return ListOf<It>("a ban", 500)
+      .text("client", &It::client, "A client identifier.")
+      .text("user", &It::user, "A user's name.")
+      .text("address", &It::address, "An address, or a range such as `10.1.0.0/16`.")
+      .text("client_pattern", &It::client_pattern, "A regular expression (RE2) for the whole client identifier.")
+      .text("user_pattern", &It::user_pattern, "The same for the user's name.")
+      .text("until", &It::until, "When it ends, such as `2031-05-01T12:00:00Z`.")
+      .text("reason", &It::reason, "For the log, and for operators.")
+      .row("mqtt.bans", BRAID_FIELD(mqtt_protocol.bans),
+           "Who may not connect: clients of whom all is true that a ban says. `braid ban` keeps the list.");
+}
+
+Setting rates_row() {
+  using It = RateSetting;
+  return ListOf<It>("a rate", 1000)
+      .choice("per", &It::per, {"client", "user", "listener"}, "Whose connections share it.")
+      .needed()
+      .text("name", &It::name, "Which of them; without it each one that no rate names.")
+      .number("connections", &It::connections, 1, 1000000, "In a second; further ones are refused.")
+      .number("messages", &It::messages, 1, 1000000000, "Publishes in a second; further ones wait.")
+      .number("bytes", &It::bytes, 1, 1ll << 40, "Of their names and payloads, likewise.")
+      .of_kind(SettingKind::size)
+      .row("mqtt.rates", BRAID_FIELD(mqtt_protocol.rates),
+           "How quickly clients may connect and publish. A change holds for connections that come behind it.");
+}
+
+Setting bridges_row() {
+  using It = BridgeSetting;
+  return ListOf<It>("a bridge", 100)
+      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`.")
+      .needed()
+      .text("address", &It::address, "`HOST:PORT`; several, with commas between them, are tried in turn.")
+      .needed()
+      .choice("version", &It::version, {"5", "3.1.1", "3.1"}, "Of MQTT.")
+      .flag("try_private", &It::try_private,
+            "Before MQTT 5: says that it is a bridge, as Mosquitto does, so that its messages do not come back.")
+      .text("client_id", &It::client_id, "At the other broker.")
+      .usually("braid.NAME")
+      .text("user", &It::user, "Likewise.")
+      .text("password", &It::password, "Best given as `${file:PATH}`.")
+      .secret()
+      .number("keep_alive_s", &It::keep_alive_s, 1, 65535, "In seconds.")
+      .usually("60")
+      .text("ca", &It::ca, "A PEM file with who signed the other broker's certificate; it turns TLS on.")
+      .text("certificate", &It::certificate, "A PEM file with the bridge's own.")
+      .text("key", &It::key, "A PEM file with its key.")
+      .row("mqtt.bridges", BRAID_FIELD(mqtt_protocol.bridges),
+           "Other MQTT brokers that this one connects to ([mqtt.md](mqtt.md#bridges)).");
+}
+
+Setting bridge_topics_row() {
+  using It = BridgeTopic;
+  return ListOf<It>("a topic", 1000)
+      .text("bridge", &It::bridge, "Its name.")
+      .needed()
+      .text("filter", &It::filter, "An MQTT filter, as it stands behind the prefixes.")
+      .needed()
+      .choice("direction", &It::direction, {"out", "in", "both"}, "To the other broker, or from it.")
+      .number("qos", &It::qos, 0, 1, "The highest that messages travel at.")
+      .usually("1")
+      .text("local_prefix", &It::local_prefix, "What stands before the names here.")
+      .text("remote_prefix", &It::remote_prefix, "And there.")
+      .row("mqtt.bridge_topics", BRAID_FIELD(mqtt_protocol.bridge_topics), "What the bridges carry.");
+}
+
+}  // namespace
+
+Setting routes_row() {
+  return ListOf<RouteSetting>("a route", 100000)
+      .text("filter", &RouteSetting::filter, "An MQTT filter.")
+      .needed()
+      .text("topic", &RouteSetting::topic, "A topic's name.")
+      .needed()
+      .row("routes", BRAID_FIELD(routes),
+           "MQTT filters and the topics that store what matches them, beside the rule that a topic stores what is "
+           "published under its name as first level. The first route that matches wins.");
+}
+
+Setting more_listeners_row() {
+  using It = NamedListener;
+  return ListOf<It>("a listener", 100)
+      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`: for the log and for `mqtt.rates`.")
+      .needed()
+      .choice("protocol", &It::protocol, {kListenerProtocols.begin(), kListenerProtocols.end()}, "What it serves.")
+      .text("bind", &It::bind, "As for the others.")
+      .of_kind(SettingKind::ip_address)
+      .usually("127.0.0.1")
+      .number("port", &It::port, 0, 65535, "0 takes any free one and logs it.")
+      .text("path", &It::path, "Of a Unix socket, in place of address and port. Its clients count as on loopback.")
+      .choice("path_users", &It::path_users, {"owner", "group", "all"}, "Who may open that socket.")
+      .flag("tls", &It::tls, "With the certificates and keys of `tls`.")
+      .flag("proxy_protocol", &It::proxy_protocol, "As for the others.")
+      .number("max_connections", &It::max_connections, 1, 100000000, "Within `limits.max_connections`.")
+      .number("max_qos", &It::max_qos, 0, 2, "Within `mqtt.max_qos`.")
+      .usually("2")
+      .flag("retain_available", &It::retain_available, "Within `mqtt.retain_available`.")
+      .text("redirect", &It::redirect, "As `mqtt.redirect`, and before it.")
+      .row("listeners.more", BRAID_FIELD(more_listeners), "Further listeners, each with settings of its own.");
+}
+
+std::vector<Setting> mqtt_list_rows() {
+  return {shared_groups_row(), auto_subscriptions_row(), rewrites_row(), topic_metrics_row(), bans_row(), rates_row(),
+          bridges_row(),       bridge_topics_row()};
+}
+
+}  // namespace braid
