@@ -8,8 +8,17 @@
 namespace braid {
 
 std::string Address::text() const {
+  if (is_path()) return ip;
   const bool v6 = ip.find(':') != std::string::npos;
   return (v6 ? '[' + ip + ']' : ip) + ':' + std::to_string(port);
+}
+
+Result<std::unique_ptr<Listener>, std::string> Network::listen_at_path(const std::string&, unsigned, Accepted) {
+  return Unexpected{std::string("this network has no Unix sockets")};
+}
+
+Result<std::array<std::unique_ptr<Stream>, 2>, std::string> Network::open_pair() {
+  return Unexpected{std::string("this network has no Unix sockets")};
 }
 
 std::string CloseReason::text() const {

@@ -8,6 +8,7 @@
 // Destroying a stream ends the connection at once and silently.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -26,7 +27,9 @@ class ReceiveBuffer;  // model/receive_buffer.hpp
 struct Address {
   std::string ip;
   std::uint16_t port = 0;
-  /// "127.0.0.1:1883", "[::1]:1883"
+  /// Of a listener at a Unix socket `ip` is the path.
+  bool is_path() const { return ip.starts_with('/'); }
+  /// "127.0.0.1:1883", "[::1]:1883", "/run/braid.sock"
   std::string text() const;
   friend bool operator==(const Address&, const Address&) = default;
 };
@@ -103,6 +106,8 @@ class Stream {
   virtual const Address& local_address() const = 0;
   /// Null unless the connection is encrypted.
   virtual const TlsFacts* tls() const { return nullptr; }
+  /// Another node has the socket, and passes the bytes on.
+  virtual bool is_relayed() const { return false; }
 };
 
 /// Accepts connections until it is destroyed.
@@ -127,6 +132,13 @@ class Network {
   /// stays on the loop that accepted it. Another process at the address is an error, a sentence that names it.
   virtual Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                                 Accepted accepted) = 0;
+  /// At a Unix socket, which gets that `mode` and goes with the listener; one loop at a path. Its peers are 127.0.0.1.
+  virtual Result<std::unique_ptr<Listener>, std::string> listen_at_path(const std::string& path, unsigned mode,
+                                                                        Accepted accepted);
+
+  /// Both ends of a connection within this process, likewise.
+  virtual Result<std::array<std::unique_ptr<Stream>, 2>, std::string> open_pair();
+
   /// `host` is a name or an address. `connected` runs on the loop, later, exactly once.
   virtual void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) = 0;
 };

@@ -17,6 +17,13 @@ class TransferableStream : public Stream {
   virtual std::unique_ptr<Stream> take_over() = 0;
 };
 
+/// A connection that may come from a proxy, who says whom it stands for. The TCP connections of a NodeRuntime are such.
+class ProxiedStream : public TransferableStream {
+ public:
+  /// What `peer` and `local_address` say from now on.
+  virtual void stand_for(Address peer, Address local) = 0;
+};
+
 inline std::unique_ptr<Stream> take_over(Stream& stream) {
   return dynamic_cast<TransferableStream&>(stream).take_over();
 }

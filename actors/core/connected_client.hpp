@@ -26,18 +26,22 @@ struct ClientFacts {
   std::uint64_t unsent_bytes = 0;
   // Nothing where the protocol has no such thing, or the session does not know.
   std::optional<std::uint64_t> keep_alive_s, subscriptions, waiting, in_flight, dropped, channel_count, consumer_count;
-  std::optional<bool> has_session;  ///< one that outlives the connection
+  std::optional<std::uint64_t> late_ms;  ///< of a slow subscriber: how long a message has waited for it, at least
+  std::optional<bool> has_session;       ///< one that outlives the connection
 
   struct Channel {
     std::uint16_t number = 0, prefetch = 0, prefetch_all = 0;
     std::uint64_t consumers = 0, unacknowledged = 0;
     bool confirms = false, transactional = false;
+    std::uint64_t unconfirmed = 0;
   };
   struct Consumer {
     std::string tag, queue;
     std::uint16_t channel = 0;
     std::uint32_t prefetch = 0;
     bool acknowledges = true, exclusive = false;
+    std::int64_t timeout_ms = 0;  ///< 0: none
+    bool may_wait = false;        ///< for the single active consumer of its queue to go
   };
   // Details.
   std::vector<std::string> filters;
@@ -51,6 +55,8 @@ class ConnectedClient {
   virtual bool describe_client(ClientFacts& facts, bool with_details) = 0;
   /// Ends the connection; the client is told `reason` if its protocol can.
   virtual void kick(std::string_view reason) = 0;
+  /// Settings have changed that say who may be connected: it ends if it may not.
+  virtual void reconsider() {}
 
  protected:
   ~ConnectedClient() = default;

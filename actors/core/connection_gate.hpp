@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <mutex>
 #include <string>
@@ -62,19 +63,28 @@ class Admission {
  public:
   Admission() = default;
   Admission(ConnectionGate& gate, std::string ip) : gate_(&gate), ip_(std::move(ip)) {}
-  Admission(Admission&& other) noexcept : gate_(std::exchange(other.gate_, nullptr)), ip_(std::move(other.ip_)) {}
+  Admission(Admission&& other) noexcept { *this = std::move(other); }
   Admission& operator=(Admission&& other) noexcept {
     std::swap(gate_, other.gate_);
     std::swap(ip_, other.ip_);
+    std::swap(of_listener_, other.of_listener_);
     return *this;
   }
   ~Admission() {
     if (gate_) gate_->release(ip_);
+    if (of_listener_) --*of_listener_;
+  }
+
+  /// Counts it among the connections of its listener too, unless that has `most` already.
+  bool count_among(std::atomic<std::uint32_t>& connections, std::uint32_t most) {
+    of_listener_ = &connections;
+    return ++connections <= most;
   }
 
  private:
   ConnectionGate* gate_ = nullptr;
   std::string ip_;
+  std::atomic<std::uint32_t>* of_listener_ = nullptr;
 };
 
 }  // namespace braid

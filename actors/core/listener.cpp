@@ -1,36 +1,66 @@
 // Braid, Apache-2.0.
 #include "actors/core/listener.hpp"
 
+#include "actors/core/proxy_handshake.hpp"
+#include "config/ports.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
 
-Result<Address, std::string> ProtocolListener::bind(const std::string& address, std::uint16_t port) {
-  auto listener = loop().network().listen(
-      address, port, guard([this](std::unique_ptr<Stream> stream) { accepted(std::move(stream)); }));
+Result<Address, std::string> ProtocolListener::bind(std::uint16_t port) {
+  constexpr unsigned modes[] = {0600, 0660, 0666};  // by SocketUsers
+  const NamedListener& settings = terms_.settings;
+  const Network::Accepted accepted = guard([this](std::unique_ptr<Stream> stream) {
+    terms_.settings.proxy_protocol ? accept_from_proxy(std::move(stream)) : accept(std::move(stream));
+  });
+  Network& network = loop().network();
+  auto listener = settings.path.empty()
+                      ? network.listen(settings.bind, port, accepted)
+                      : network.listen_at_path(settings.path, modes[static_cast<int>(settings.path_users)], accepted);
   if (!listener) return Unexpected{listener.error()};
   listener_ = std::move(*listener);
   return listener_->address();
 }
 
-void ProtocolListener::accepted(std::unique_ptr<Stream> stream) {
-  const auto& peer = stream->peer();
-  switch (gate_.admit(peer.ip)) {
-    case ConnectionGate::Verdict::admitted: {
-      Admission admission(gate_, peer.ip);
-      return factory_(std::move(stream), std::move(admission));
-    }
-    case ConnectionGate::Verdict::node_full:
-      BRAID_LOG_LIMITED(
-          warning, protocol_, {{"peer", peer.text()}},
-          "refused: the node has as many connections as limits.max_connections and limits.memory_budget_bytes allow");
-      break;
-    case ConnectionGate::Verdict::address_full:
-      BRAID_LOG_LIMITED(warning, protocol_, {{"peer", peer.text()}},
-                        "refused: the address has as many connections as limits.max_connections_per_address allows");
-      break;
+void ProtocolListener::accept_from_proxy(std::unique_ptr<Stream> stream) {
+  const Address peer = stream->peer();
+  if (!terms_.is_proxy(peer.ip)) {
+    ++services_.metrics.proxy_headers_refused;
+    return void(refuse(peer, "it is none of listeners.proxies"));
   }
-  ++metrics_.connections_refused;
+  // With its port, so that the limit for one address is not for all of a proxy's clients together.
+  if (auto meanwhile = admit(peer, peer.text()))
+    read_proxy_header(services_, std::move(stream), std::move(*meanwhile),
+                      guard([this](std::unique_ptr<Stream> clients) { accept(std::move(clients)); }));
+}
+
+void ProtocolListener::accept(std::unique_ptr<Stream> stream) {
+  if (auto admission = admit(stream->peer(), stream->peer().ip)) factory_(std::move(stream), std::move(*admission));
+}
+
+std::optional<Admission> ProtocolListener::admit(const Address& peer, const std::string& counted_as) {
+  switch (terms_.gate.admit(counted_as)) {
+    case ConnectionGate::Verdict::admitted:
+      break;
+    case ConnectionGate::Verdict::node_full:
+      return refuse(peer,
+                    "the node has as many connections as limits.max_connections and limits.memory_budget_bytes allow");
+    case ConnectionGate::Verdict::address_full:
+      return refuse(peer, "the address has as many connections as limits.max_connections_per_address allows");
+  }
+  Admission admission(terms_.gate, counted_as);
+  if (const std::uint32_t most = terms_.settings.max_connections;
+      most != 0 && !admission.count_among(terms_.connections, most))
+    return refuse(peer, "the listener has as many connections as its max_connections allows");
+  return admission;
+}
+
+std::nullopt_t ProtocolListener::refuse(const Address& peer, std::string_view why) {
+  ++services_.metrics.connections_refused;
+  const ListenerProtocol protocol = terms_.settings.protocol;
+  BRAID_LOG_LIMITED(warning, is_mqtt(protocol) ? "mqtt" : to_string(protocol), {{"peer", peer.text()}}, "refused: {}",
+                    why);
+  return std::nullopt;
 }
 
 }  // namespace braid

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "actors/core/connection_gate.hpp"
-#include "actors/core/metrics.hpp"
+#include "actors/core/services.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/stream.hpp"
 
@@ -22,22 +22,25 @@ using ListenerActor = caf::typed_actor<caf::reacts_to<StopListening>>;
 /// Makes the session behind a connection; runs on the listener's loop.
 using SessionFactory = std::function<void(std::unique_ptr<Stream>, Admission)>;
 
+/// What the listeners of all loops at one port have in common. It outlives their connections.
+struct ListenerTerms {
+  NamedListener settings;
+  ConnectionGate& gate;
+  std::function<bool(const std::string& ip)> is_proxy;  ///< whose PROXY header is believed
+  std::atomic<std::uint32_t> connections = 0;           ///< counted where there is a limit
+};
+
 class ProtocolListener : public Pinned<ListenerActor::base> {
  public:
-  /// Takes the listener that the node has bound, so that a port in use stops the start with a sentence.
-  ProtocolListener(caf::actor_config& config, Loop& loop, std::string protocol, ConnectionGate& gate,
-                   LoopMetrics& metrics, SessionFactory factory)
-      : Pinned(config, loop),
-        protocol_(std::move(protocol)),
-        gate_(gate),
-        metrics_(metrics),
-        factory_(std::move(factory)) {}
+  ProtocolListener(caf::actor_config& config, Loop& loop, LoopServices& services, ListenerTerms& terms,
+                   SessionFactory factory)
+      : Pinned(config, loop), services_(services), terms_(terms), factory_(std::move(factory)) {}
 
   const char* name() const override { return "listener"; }
   void on_exit() override { listener_.reset(); }
 
-  /// On the loop, before the loop turns again; the error is a sentence that names the address.
-  Result<Address, std::string> bind(const std::string& address, std::uint16_t port);
+  /// On the loop, before the loop turns again, so that a port in use stops the start: with a sentence that names it.
+  Result<Address, std::string> bind(std::uint16_t port);
 
  protected:
   behavior_type make_behavior() override {
@@ -45,11 +48,14 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
   }
 
  private:
-  void accepted(std::unique_ptr<Stream> stream);
+  void accept_from_proxy(std::unique_ptr<Stream> stream);
+  void accept(std::unique_ptr<Stream> stream);
+  /// Nothing when it is refused, which is counted and logged.
+  std::optional<Admission> admit(const Address& peer, const std::string& counted_as);
+  std::nullopt_t refuse(const Address& peer, std::string_view why);
 
-  std::string protocol_;
-  ConnectionGate& gate_;
-  LoopMetrics& metrics_;
+  LoopServices& services_;
+  ListenerTerms& terms_;
   SessionFactory factory_;
   std::unique_ptr<Listener> listener_;
 };

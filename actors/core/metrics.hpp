@@ -6,10 +6,17 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "model/duration_histogram.hpp"
 
 namespace braid {
+
+/// Of one filter of `mqtt.topic_metrics`: what clients published, and what they were sent.
+struct FilterCounts {
+  std::string filter;
+  std::uint64_t received = 0, received_bytes = 0, sent = 0, sent_bytes = 0, dropped = 0;
+};
 
 struct LoopMetrics {
   std::uint64_t connections = 0;
@@ -37,6 +44,16 @@ struct LoopMetrics {
   std::uint64_t mqtt_sessions_ended = 0;  ///< of these, because there was no room for them
   std::uint64_t mqtt_sessions_expired = 0, mqtt_takeovers = 0, mqtt_wills = 0;
   DurationHistogram mqtt_publish;  ///< from a read with publishes until they can be acknowledged
+
+  std::uint64_t mqtt_banned = 0, mqtt_flapping = 0, mqtt_too_often = 0, mqtt_redirected = 0;  ///< clients turned away
+  std::uint64_t mqtt_unsupported = 0;  ///< likewise, for mqtt.max_qos or mqtt.retain_available
+  std::uint64_t mqtt_rate_pauses = 0, mqtt_slow = 0;
+  std::uint64_t mqtt_rewritten = 0, mqtt_auto_subscribed = 0, mqtt_exclusive_refused = 0, mqtt_shared_messages = 0;
+  std::uint64_t mqtt_retained_refused = 0, mqtt_retained_expired = 0;
+  std::uint64_t mqtt_events = 0, mqtt_events_dropped = 0;
+  std::uint64_t bridges_connected = 0, bridge_failures = 0, bridge_in = 0, bridge_out = 0, bridge_dropped = 0;
+  std::uint64_t delayed_taken = 0, delayed_refused = 0, delayed_released = 0;  ///< of MQTT and Kafka
+  std::uint64_t proxy_headers = 0, proxy_headers_refused = 0;
 
   std::uint64_t kafka_connections = 0;
   std::uint64_t kafka_requests = 0;

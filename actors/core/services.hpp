@@ -7,8 +7,10 @@
 // send messages to. The node makes them before any actor runs and destroys them after the last.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "actors/core/disk_space.hpp"
 #include "actors/core/metrics.hpp"
@@ -22,6 +24,7 @@
 
 namespace braid {
 
+class Json;
 class SpanRecorder;
 
 struct LoopServices {
@@ -41,7 +44,11 @@ struct LoopServices {
   StartGate clients_may_come;
   SessionRegistry sessions;
   LoopMetrics metrics;
-  SpanRecorder* spans = nullptr;  ///< null without `traces.endpoint`
+  std::vector<FilterCounts> filter_counts;
+  /// Publishes the facts, an object, under "$events/" and the name (actors/sessions/events.hpp).
+  std::function<void(std::string_view name, const Json& facts)> publish_event = [](std::string_view, const Json&) {};
+  SpanRecorder* recorder = nullptr;
+  SpanRecorder* spans = nullptr;  ///< the same while it has to be told of messages, else null
 };
 
 }  // namespace braid

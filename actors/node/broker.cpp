@@ -28,6 +28,7 @@
 #include "runtime/memory_reserve.hpp"
 #include "runtime/node_runtime.hpp"
 #include "runtime/signals.hpp"
+#include "runtime/start_pages.hpp"
 
 namespace braid {
 namespace {
@@ -205,6 +206,7 @@ class Broker {
       running_->addresses.listeners.emplace_back(protocol, address);
       log::info("broker", "{} on {}", protocol, address.text());
     }
+    unmap_start_pages();
     const bool waits = running_->node->services(0).duty == Duty::waiting;
     // Also while it waits for others, who may be started only behind it.
     notify_supervisor(waits ? "READY=1\nSTATUS=waiting for its cluster" : "READY=1\nSTATUS=serving");

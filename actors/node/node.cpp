@@ -1,8 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/node/node.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cassert>
 
@@ -13,6 +11,7 @@
 #include "actors/amqp/session.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/core/websocket_stream.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
@@ -24,10 +23,11 @@
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
-#include "actors/mqtt/websocket_stream.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/retained.hpp"
 #include "actors/routing/router.hpp"
+#include "actors/sessions/delay_release.hpp"
+#include "actors/sessions/events.hpp"
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/tls/acceptor.hpp"
 #include "actors/topic_bridge/bridge.hpp"
@@ -39,6 +39,7 @@
 #include "config/ports.hpp"
 #include "config/version.hpp"
 #include "runtime/log.hpp"
+#include "runtime/machine_facts.hpp"
 #include "security/login/http_post.hpp"
 
 namespace braid {
@@ -61,8 +62,7 @@ websocket::Policy websocket_policy(const Settings& settings, const Stream& strea
 
 std::uint64_t memory_budget_bytes(const Settings& settings) {
   if (settings.limits.memory_budget_bytes != 0) return settings.limits.memory_budget_bytes;
-  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) /
-         2;
+  return usable_memory_bytes() / 2;
 }
 
 Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> store,
@@ -91,6 +91,7 @@ Outcome<std::string> Node::open() {
   const auto telemetry = std::make_shared<ClientTelemetry>();
   const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
+  const auto connect_counts = std::make_shared<mqtt::ConnectCounts>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
@@ -105,6 +106,8 @@ Outcome<std::string> Node::open() {
     services_.back()->disk_space = disk_space;
     services_.back()->health = health;
     services_.back()->lasting_sessions = lasting_sessions;
+    mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts));
+    mqtt_extensions_.back()->follow_settings();
     fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
         kafka::FetchSessions::share_of(settings_.kafka_protocol, loop->index().value, loops_.size()),
         [loop] { return loop->random(); }));
@@ -112,6 +115,7 @@ Outcome<std::string> Node::open() {
   health->damage.restore_accepted(
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
   if (auto opened = open_tls(); !opened) return opened;
+  if (auto opened = open_bridge_certificates(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
@@ -215,15 +219,26 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[loop]);
   } else if (listener == "amqp") {
     amqp::Access access(caller("amqp"), services);
-    amqp::spawn_session(std::move(access), std::move(stream));
-  } else if (listener == "mqtt" || listener == "mqtt_websocket") {
-    if (listener == "mqtt_websocket") {
+    amqp::spawn_session(std::move(access), std::move(stream),
+                        [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
+  } else if (const NamedListener* terms = find_mqtt_listener(listener)) {
+    if (terms->protocol == ListenerProtocol::mqtt_websocket) {
       const auto policy = websocket_policy(services.settings, *stream);
-      stream = mqtt::open_websocket(services.loop, std::move(stream), policy);
+      stream = open_websocket(services.loop, std::move(stream), policy);
     }
     mqtt::Access access(caller("mqtt"), services);
-    mqtt::spawn_session(std::move(access), std::move(stream));
+    mqtt::spawn_session(std::move(access), std::move(stream), *mqtt_extensions_[loop], terms);
   }
+}
+
+void Node::start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket) {
+  if (is_websocket) {
+    auto policy = websocket_policy(services.settings, *stream);
+    policy.carries_amqp = true;
+    stream = open_websocket(services.loop, std::move(stream), policy);
+  }
+  amqp::Access access(caller_of(services, "amqp", *stream, std::move(admission)), services);
+  amqp10::spawn_connection(std::move(access), amqp10_ledgers_, std::move(stream));
 }
 
 template <class Handle>
@@ -290,6 +305,9 @@ void Node::spawn_residents() {
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
     transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
     queues.push_back(spawn_queue_host(*services_[i]));
+    services_[i]->delays = spawn_delays(*services_[i]);
+    guard_against_failure("the release of delayed messages", spawn_delay_release(*services_[i]));
+    mqtt::spawn_event_publisher(*services_[i]);
   }
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
@@ -316,62 +334,10 @@ void Node::spawn_residents() {
     services->clients = clients;
     services->queues = queues;
   }
+  spawn_bridges();
   const SchemaRegistry registry = spawn_schema_registry(*all.front());
   guard_against_failure("the schema registry", registry);
   for (auto& admin : admins_) admin->set_registry(registry);
-}
-
-Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
-  struct Protocol {
-    std::string name;
-    const ListenerSettings& settings;
-    bool is_open, is_relayed;
-  };
-  const cluster::Traits own = cluster::traits_of(settings_);
-  const Protocol protocols[] = {
-      {"mqtt", settings_.mqtt, has_journals() && own.is_broker, true},
-      {"mqtt_websocket", settings_.mqtt_websocket, has_journals() && own.is_broker, true},
-      // Kafka's clients go to the leader themselves.
-      {"kafka", settings_.kafka, has_journals() && (own.is_broker || own.is_journal), false},
-      {"amqp", settings_.amqp, has_journals() && own.is_broker, true},
-      {"http", settings_.http, true, false},
-  };
-  NodeAddresses addresses;
-  const auto open_port = [&](const Protocol& protocol, ListenerPort port) -> Outcome<std::string> {
-    const std::string name = protocol.name + (port.encrypted ? "_tls" : "");
-    for (std::size_t i = 0; i < loops_.size(); ++i) {
-      Result<Address, std::string> bound = Unexpected{std::string("the loop has stopped")};
-      run_on(i, [&] {
-        SessionFactory factory = [this, i, protocol](std::unique_ptr<Stream> stream, Admission admission) {
-          stream->limit_backlog(budget_, services_[i]->settings.limits.send_timeout_ms);
-          if (protocol.is_relayed) return relays_[i].take(protocol.name, std::move(stream), std::move(admission));
-          start_session(*services_[i], protocol.name, std::move(stream), std::move(admission));
-        };
-        if (port.encrypted) factory = behind_tls(i, std::move(factory));
-        auto actor = spawn_on<ProtocolListener>(*loops_[i], protocol.name, gate_of(protocol.name),
-                                                services_[i]->metrics, std::move(factory));
-        bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))
-                    ->bind(protocol.settings.bind, port.number);
-        if (bound) admins_[i]->note_port(name, bound->port);
-        if (bound)
-          listeners_[i].push_back(actor);
-        else
-          caf::anon_send(actor, StopListening{});
-      });
-      if (!bound) return Unexpected{name + ": " + bound.error()};
-      // With port 0 the first loop chooses and the others join it.
-      port.number = bound->port;
-      if (i == 0) addresses.listeners.emplace_back(name, *bound);
-    }
-    return ok;
-  };
-  for (const auto& protocol : protocols) {
-    if (!protocol.is_open) continue;
-    for (const ListenerPort port : ports_of(protocol.settings, settings_.tls))
-      if (const auto opened = open_port(protocol, port); !opened) return Unexpected{opened.error()};
-  }
-  services_.front()->health->listens();
-  return addresses;
 }
 
 void Node::open_admin_ports() {
@@ -380,7 +346,9 @@ void Node::open_admin_ports() {
   for (Services* services : all) {
     admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
     AdminPort port{*admins_.back()};
-    port.local_only = is_loopback(settings_.http.bind);
+    port.local_only = std::ranges::all_of(all_listeners(settings_), [](const NamedListener& it) {
+      return it.protocol != ListenerProtocol::http || (is_loopback(it.bind) && !it.proxy_protocol);
+    });
     if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
       port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
     port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
@@ -394,17 +362,13 @@ void Node::open_admin_ports() {
 }
 
 void Node::open_traces() {
-  if (settings_.traces.endpoint.empty()) return;
   const otlp::SpanAttributes resource{{"service.name", settings_.traces.service_name},
                                       {"service.version", std::string(version)},
                                       {"service.instance.id", std::to_string(settings_.node_id)}};
-  const auto send = [&traces = settings_.traces](const std::string& body) {
-    return security::post_spans(traces, body);
-  };
-  for (auto& services : services_)
-    services->spans =
-        span_recorders_.emplace_back(std::make_unique<SpanRecorder>(services->loop, services->metrics, resource, send))
-            .get();
+  SpanRecorder::Send send;
+  if (!settings_.traces.endpoint.empty())
+    send = [&traces = settings_.traces](const std::string& body) { return security::post_spans(traces, body); };
+  for (auto& services : services_) span_recorders_.push_back(std::make_unique<SpanRecorder>(*services, resource, send));
 }
 
 void Node::take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream) {

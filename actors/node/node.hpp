@@ -7,12 +7,15 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <list>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "actors/access/services.hpp"
 #include "actors/admin/http_session.hpp"
+#include "actors/amqp10/spawn.hpp"
 #include "actors/core/connection_gate.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/door/door.hpp"
@@ -32,6 +35,9 @@ namespace braid {
 
 class NodeAdmin;
 class SpanRecorder;
+namespace mqtt {
+class Extensions;
+}
 namespace kafka {
 class FetchSessions;
 }
@@ -128,10 +134,20 @@ class Node {
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
   ConnectionGate& gate_of(const std::string& listener) { return listener.ends_with("http") ? admin_gate_ : gate_; }
   void open_relays();
+  /// On all loops; where it is.
+  Result<Address, std::string> open_listener(const NamedListener& listener, bool is_further, const RunOn& run_on);
+  SessionFactory session_factory(std::size_t loop, const NamedListener& listener, bool is_further);
+  /// By what `start_session` is told; null when that is none for MQTT.
+  const NamedListener* find_mqtt_listener(std::string_view listener) const;
+  Outcome<std::string> open_bridge_certificates();
+  void spawn_bridges();
+  Result<std::unique_ptr<Stream>, std::string> connect_to_itself();
   /// The session for a connection to that listener, of this node or of an entrance.
   void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                      Admission admission);
   /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
+  /// For a connection of the AMQP port that does not speak 0-9-1.
+  void start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket);
   void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
@@ -143,7 +159,9 @@ class Node {
   std::weak_ptr<GrowingCatalog> growing_;
   std::deque<LoopView> views_;  ///< by loop
   MemoryBudget budget_;
-  ConnectionGate gate_, admin_gate_;                 ///< who steers the broker gets in when it is full of clients
+  std::shared_ptr<amqp10::Ledgers> amqp10_ledgers_ = amqp10::make_ledgers(budget_);
+  ConnectionGate gate_, admin_gate_;  ///< who steers the broker gets in when it is full of clients
+  std::list<ListenerTerms> listener_terms_;
   std::vector<std::unique_ptr<Journal>> journals_;   ///< number i is on loop i modulo the number of loops
   std::vector<std::unique_ptr<Services>> services_;  ///< by loop
   std::set<const Journal*> with_lost_entries_;
@@ -157,7 +175,9 @@ class Node {
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
-  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop, with `traces.endpoint`
+  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop
+  std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;     ///< by loop
+  std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;   ///< by the names of those that have it
   std::string first_password_;
   bool first_start_ = false;
   std::atomic<bool> has_lost_term_ = false;

@@ -6,6 +6,7 @@
 #include "actors/admin/routes.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/node/node.hpp"
 #include "cluster/catalog_door.hpp"
 #include "config/check.hpp"
@@ -70,6 +71,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   if (change.settings) {
     put_in_force(change.settings->shared, settings_, view.settings);
     view.routes = RouteTable(view.settings.routes);
+    mqtt_extensions_[loop]->follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);
     if (!doors_.empty()) doors_[loop]->follow_settings();
   }

@@ -3,6 +3,8 @@
 
 #include <cerrno>
 
+#include "runtime/take_over.hpp"
+
 namespace braid::relay {
 namespace {
 
@@ -11,10 +13,11 @@ constexpr std::size_t least_credit_bytes = Strand::window_bytes / 4;
 
 }  // namespace
 
-class Strand::Handle final : public Stream {
+class Strand::Handle final : public TransferableStream {
  public:
   explicit Handle(std::shared_ptr<Strand> strand) : it_(std::move(strand)) {}
   ~Handle() override {
+    if (is_taken_over_) return;
     it_->handler_ = nullptr;
     if (is_forgotten_) return;
     it_->outbox_ = {};
@@ -41,6 +44,7 @@ class Strand::Handle final : public Stream {
         Backlog::Connection{[&it] { return it.outbox_.taken_bytes(); }, [&it] { return it.outbox_.own_bytes(); },
                             [&it](CloseReason reason) { it.abort(reason.kind); }});
   }
+  bool is_relayed() const override { return true; }
   void pause_reading() override { it_->is_paused_ = true; }
   void resume_reading() override {
     if (!std::exchange(it_->is_paused_, false)) return;
@@ -49,9 +53,15 @@ class Strand::Handle final : public Stream {
   }
   void close(std::int64_t deadline_ms) override { it_->close(deadline_ms); }
   void close_and_forget(std::int64_t deadline_ms) override {
+    if (is_taken_over_) return;
     is_forgotten_ = true;
     it_->handler_ = nullptr;
     it_->close(deadline_ms);
+  }
+  std::unique_ptr<Stream> take_over() override {
+    is_taken_over_ = it_->offers_again_ = true;
+    it_->handler_ = nullptr;
+    return std::make_unique<Handle>(it_);
   }
   void abort() override { it_->abort(CloseReason::Kind::aborted); }
   const Address& peer() const override { return it_->origin_.peer; }
@@ -60,7 +70,7 @@ class Strand::Handle final : public Stream {
 
  private:
   const std::shared_ptr<Strand> it_;
-  bool is_forgotten_ = false;
+  bool is_forgotten_ = false, is_taken_over_ = false;
 };
 
 std::unique_ptr<Stream> Strand::stream() {

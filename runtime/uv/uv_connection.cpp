@@ -3,6 +3,8 @@
 // Reading, writing and ending one TCP connection.
 #include "runtime/uv/uv_connection.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cassert>
@@ -53,6 +55,14 @@ std::unique_ptr<Stream> UvConnection::open() {
   auto made = std::make_unique<UvStream>(*this, std::move(peer));
   facade_ = made.get();
   return made;
+}
+
+std::unique_ptr<Stream> UvConnection::adopt(UvLoop& loop, int socket) {
+  auto* const connection = new UvConnection(loop);
+  if (uv_tcp_open(connection->tcp(), socket) == 0) return connection->open();
+  ::close(socket);
+  connection->discard();
+  return nullptr;
 }
 
 Address UvConnection::local_address() const {
@@ -386,8 +396,14 @@ std::unique_ptr<Stream> UvStream::take_over() {
   connection->handler_ = nullptr;
   if (std::exchange(connection->reading_, false)) uv_read_stop(stream(&connection->tcp_));
   auto next = std::make_unique<UvStream>(*connection, peer_);
+  if (local_) next->local_ = std::make_unique<const Address>(*local_);
   connection->facade_ = next.get();
   return next;
+}
+
+void UvStream::stand_for(Address peer, Address local) {
+  peer_ = std::move(peer);
+  local_ = std::make_unique<const Address>(std::move(local));
 }
 
 void UvStream::write(Bytes bytes) {

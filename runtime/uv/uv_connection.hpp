@@ -41,6 +41,8 @@ class UvConnection final : public UvHandleOwner {
   Address local_address() const;
   /// After accept or connect: sets the socket's options, learns its addresses, and makes the facade.
   std::unique_ptr<Stream> open();
+  /// The same for a socket that is connected already. Null, and the socket is closed, when libuv does not take it.
+  static std::unique_ptr<Stream> adopt(UvLoop& loop, int socket);
   /// Closes what never was open.
   void discard();
   void abandon() override;
@@ -124,7 +126,7 @@ class UvConnection final : public UvHandleOwner {
   bool dead_ = false;           ///< closed by libuv, but still in the list of what is to be flushed
 };
 
-class UvStream final : public TransferableStream {
+class UvStream final : public ProxiedStream {
  public:
   UvStream(UvConnection& connection, Address peer);
   ~UvStream() override;
@@ -132,6 +134,7 @@ class UvStream final : public TransferableStream {
   void start(StreamHandler& handler) override;
   /// Lets go of the connection for another stream.
   std::unique_ptr<Stream> take_over() override;
+  void stand_for(Address peer, Address local) override;
   void write(Bytes bytes) override;
   void write(std::vector<Bytes> chunks) override;
   std::size_t unsent_bytes() const override;
@@ -148,7 +151,7 @@ class UvStream final : public TransferableStream {
  private:
   friend class UvConnection;
   UvConnection* connection_;  ///< null when it is gone or not ours any more
-  const Address peer_;
+  Address peer_;
   mutable std::unique_ptr<const Address> local_;  ///< once somebody has asked for it
 };
 

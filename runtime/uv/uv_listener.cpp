@@ -60,14 +60,7 @@ struct UvListener::Socket final : UvHandleOwner {
         if (errno == EAGAIN || errno == EWOULDBLOCK) return;
         return take_a_rest(errno);
       }
-      auto* const connection = new UvConnection(loop);
-      if (uv_tcp_open(connection->tcp(), taken) != 0) {
-        ::close(taken);
-        connection->discard();
-        continue;
-      }
-      auto stream = connection->open();
-      loop.call([&] { accepted(std::move(stream)); }, "listener");
+      if (auto stream = UvConnection::adopt(loop, taken)) loop.call([&] { accepted(std::move(stream)); }, "listener");
     }
   }
 
@@ -89,7 +82,7 @@ struct UvListener::Socket final : UvHandleOwner {
              [](uv_handle_t* uv) { delete static_cast<Socket*>(static_cast<UvHandleOwner*>(uv->data)); });
     // The port is free from here on, not a turn later.
     ::close(socket);
-    table->remove(address.text());
+    address.is_path() ? void(::unlink(address.ip.c_str())) : table->remove(address.text());
   }
   void abandon() override {
     if (facade) std::exchange(facade, nullptr)->socket_ = nullptr;

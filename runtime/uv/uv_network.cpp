@@ -6,6 +6,8 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -56,6 +58,17 @@ std::string listen_problem(const std::string& address, int error) {
     default:
       return "cannot listen at address " + address + ": " + std::strerror(error);
   }
+}
+
+/// A socket that a killed process has left: nobody answers at it. Any other file stays, and makes `bind` fail.
+void remove_dead_socket(const sockaddr_un& address) {
+  struct stat file {};
+  if (::lstat(address.sun_path, &file) != 0 || !S_ISSOCK(file.st_mode)) return;
+  const int probe = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (probe < 0) return;
+  if (::connect(probe, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 && errno == ECONNREFUSED)
+    ::unlink(address.sun_path);
+  ::close(probe);
 }
 
 /// One connect: addresses of a name are tried one after the other until one answers or the time is over.
@@ -155,6 +168,7 @@ Address socket_address(const sockaddr* address) {
       inet_ntop(AF_INET6, &v6->sin6_addr, text, sizeof text);
     return {text, ntohs(v6->sin6_port)};
   }
+  if (address->sa_family == AF_UNIX) return {"127.0.0.1", 0};
   return {};
 }
 
@@ -188,6 +202,34 @@ Result<std::unique_ptr<Listener>, std::string> UvNetwork::listen(const std::stri
   listening_->add(bound.text());
   return std::unique_ptr<Listener>(
       std::make_unique<UvListener>(loop_, socket, std::move(bound), std::move(accepted), listening_));
+}
+
+Result<std::unique_ptr<Listener>, std::string> UvNetwork::listen_at_path(const std::string& path, unsigned mode,
+                                                                         Accepted accepted) {
+  const auto problem = [&](int error) { return Unexpected{"cannot listen at " + path + ": " + std::strerror(error)}; };
+  sockaddr_un address{AF_UNIX, {}};
+  if (path.size() >= sizeof address.sun_path) return problem(ENAMETOOLONG);
+  path.copy(address.sun_path, path.size());
+  remove_dead_socket(address);
+  const int socket = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (socket < 0) return problem(errno);
+  if (::bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+      ::chmod(path.c_str(), mode) != 0 || ::listen(socket, kBacklog) != 0) {
+    const int error = errno;
+    ::close(socket);
+    return problem(error);
+  }
+  return std::unique_ptr<Listener>(
+      std::make_unique<UvListener>(loop_, socket, Address{path}, std::move(accepted), listening_));
+}
+
+Result<std::array<std::unique_ptr<Stream>, 2>, std::string> UvNetwork::open_pair() {
+  int sockets[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) != 0)
+    return Unexpected{std::string(std::strerror(errno))};
+  std::array ends{UvConnection::adopt(loop_, sockets[0]), UvConnection::adopt(loop_, sockets[1])};
+  if (!ends[0] || !ends[1]) return Unexpected{std::string("the loop takes no more sockets")};
+  return ends;
 }
 
 void UvNetwork::connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) {

@@ -23,6 +23,9 @@ class UvNetwork final : public Network {
 
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                         Accepted accepted) override;
+  Result<std::unique_ptr<Listener>, std::string> listen_at_path(const std::string& path, unsigned mode,
+                                                                Accepted accepted) override;
+  Result<std::array<std::unique_ptr<Stream>, 2>, std::string> open_pair() override;
   void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override;
 
   /// `connection` has something to send at the turn's end, or has lost its peer.

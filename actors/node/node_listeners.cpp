@@ -1,0 +1,142 @@
+// Braid, Apache-2.0.
+//
+// The node's ports and sockets, and its bridges to other MQTT brokers.
+//
+// A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT that is
+// "NAME@PROTOCOL", so that its settings hold wherever the session comes to be.
+#include "actors/admin/node_admin.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/mqtt/session.hpp"
+#include "actors/mqtt_bridge/bridge.hpp"
+#include "actors/node/node.hpp"
+#include "actors/tls/acceptor.hpp"
+#include "actors/tls/files.hpp"
+#include "config/config_list.hpp"
+#include "config/ports.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kBridgeDialMs = 10'000;
+
+std::function<bool(const std::string&)> is_among(const std::string& listed) {
+  std::vector<security::AddressRange> ranges;
+  for (const std::string& each : split_config_list(listed))
+    if (const auto range = security::AddressRange::parse(each)) ranges.push_back(*range);
+  return [ranges](const std::string& ip) {
+    const auto address = security::AddressRange::parse(ip);
+    return address && std::ranges::any_of(ranges, [&](const auto& range) { return range.contains(*address); });
+  };
+}
+
+}  // namespace
+
+Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
+  const cluster::Traits own = cluster::traits_of(settings_);
+  const auto is_served = [&](ListenerProtocol protocol) {
+    return protocol == ListenerProtocol::http ||
+           (has_journals() && (own.is_broker || (protocol == ListenerProtocol::kafka && own.is_journal)));
+  };
+  NodeAddresses addresses;
+  for (const NamedListener& listener : all_listeners(settings_)) {
+    if (!is_served(listener.protocol)) continue;
+    const bool is_further = std::ranges::count(settings_.more_listeners, listener.name, &NamedListener::name) != 0;
+    const auto bound = open_listener(listener, is_further, run_on);
+    if (!bound) return Unexpected{listener.name + ": " + bound.error()};
+    addresses.listeners.emplace_back(listener.name, *bound);
+  }
+  services_.front()->health->listens();
+  return addresses;
+}
+
+Result<Address, std::string> Node::open_listener(const NamedListener& listener, bool is_further, const RunOn& run_on) {
+  ListenerTerms& terms = listener_terms_.emplace_back(listener, gate_of(std::string(to_string(listener.protocol))),
+                                                      is_among(settings_.proxies));
+  // With port 0 the first loop chooses and the others join it. A Unix socket cannot be shared like that.
+  Result<Address, std::string> bound = Address{listener.bind, static_cast<std::uint16_t>(listener.port)};
+  for (std::size_t i = 0; bound && i < (listener.path.empty() ? loops_.size() : 1); ++i) {
+    const std::uint16_t port = bound->port;
+    bound = Unexpected{std::string("the loop has stopped")};
+    run_on(i, [&] {
+      auto actor =
+          spawn_on<ProtocolListener>(*loops_[i], *services_[i], terms, session_factory(i, listener, is_further));
+      bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))->bind(port);
+      if (!bound) return caf::anon_send(actor, StopListening{});
+      if (!is_further) admins_[i]->note_port(listener.name, bound->port);
+      listeners_[i].push_back(actor);
+    });
+  }
+  return bound;
+}
+
+SessionFactory Node::session_factory(std::size_t loop, const NamedListener& listener, bool is_further) {
+  const std::string name =
+      (is_further && is_mqtt(listener.protocol) ? listener.name + '@' : "") + std::string(to_string(listener.protocol));
+  // Kafka's clients go to the leader themselves.
+  const bool is_relayed = listener.protocol != ListenerProtocol::kafka && listener.protocol != ListenerProtocol::http;
+  SessionFactory factory = [=, this](std::unique_ptr<Stream> stream, Admission admission) {
+    stream->limit_backlog(budget_, services_[loop]->settings.limits.send_timeout_ms);
+    if (is_relayed) return relays_[loop].take(name, std::move(stream), std::move(admission));
+    start_session(*services_[loop], name, std::move(stream), std::move(admission));
+  };
+  return listener.tls ? behind_tls(loop, std::move(factory)) : factory;
+}
+
+const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {
+  static const NamedListener usual[] = {{"mqtt", ListenerProtocol::mqtt},
+                                        {"mqtt_websocket", ListenerProtocol::mqtt_websocket}};
+  for (const NamedListener& each : usual)
+    if (listener == each.name) return &each;
+  for (const NamedListener& each : settings_.more_listeners)
+    if (is_mqtt(each.protocol) && listener == each.name + '@' + std::string(to_string(each.protocol))) return &each;
+  BRAID_LOG_LIMITED(warning, "relay", {}, "refused: another node has a listener {}, which listeners.more lacks here",
+                    listener);
+  return nullptr;
+}
+
+// -- bridges ----------------------------------------------------------------------------------------------------------
+
+Outcome<std::string> Node::open_bridge_certificates() {
+  for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
+    if (bridge.ca.empty()) continue;
+    TlsSettings names;
+    names.client_ca = bridge.ca;
+    names.certificate = bridge.certificate;
+    names.key = bridge.key;
+    const auto files = tls::load_files(names);
+    if (!files) return Unexpected{"the bridge '" + bridge.name + "', in the place of " + files.error()};
+    bridge_tls_[bridge.name] = std::make_unique<tls::Acceptor>(
+        *loops_.front(), [context = (*files)->context] { return context; }, budget_, services_.front()->metrics,
+        kBridgeDialMs);
+  }
+  return ok;
+}
+
+void Node::spawn_bridges() {
+  for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
+    tls::Acceptor* const tls = bridge.ca.empty() ? nullptr : bridge_tls_.at(bridge.name).get();
+    const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
+      loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {
+        if (!tcp || !tls) return connected(std::move(tcp));
+        (*tcp)->limit_backlog(budget_, settings_.limits.send_timeout_ms);
+        tls->greet(std::move(*tcp), {.host = to.host}, "no TLS handshake", connected);
+      });
+    };
+    mqtt::spawn_bridge(*services_.front(), bridge, {std::bind_front(&Node::connect_to_itself, this), dial});
+  }
+}
+
+Result<std::unique_ptr<Stream>, std::string> Node::connect_to_itself() {
+  if (terminator_) return Unexpected{std::string("this node stops")};
+  Services& services = *services_.front();
+  auto ends = services.loop.network().open_pair();
+  if (!ends) return Unexpected{ends.error()};
+  auto& [brokers, bridges] = *ends;
+  for (const auto& end : *ends) end->limit_backlog(budget_, settings_.limits.send_timeout_ms);
+  mqtt::Access access(caller_of(services, "mqtt", *brokers, Admission()), services);
+  mqtt::spawn_session(std::move(access), std::move(brokers), *mqtt_extensions_.front(), nullptr);
+  return std::move(bridges);
+}
+
+}  // namespace braid
