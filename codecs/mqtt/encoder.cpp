@@ -110,7 +110,7 @@ void encode(ByteWriter& writer, const Connect& packet) {
   }
   fixed_header(writer, PacketType::connect, 0, remaining);
   string(writer, name);
-  writer.u8(static_cast<std::uint8_t>(packet.level));
+  writer.u8(static_cast<std::uint8_t>(static_cast<unsigned>(packet.level) | (packet.bridge ? 0x80u : 0u)));
   writer.u8(static_cast<std::uint8_t>(flags));
   writer.u16(packet.keep_alive_s);
   block(writer, packet.level, packet.properties);

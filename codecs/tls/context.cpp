@@ -163,7 +163,9 @@ Context::Context() : parts_(std::make_unique<Parts>()) {}
 Context::~Context() = default;
 
 Result<std::shared_ptr<const Context>, std::string> Context::make(const Credentials& credentials) {
-  if (credentials.identities.empty() && !credentials.shared_keys) return Unexpected{"no certificate is named"};
+  // Who only dials needs no more than whom to believe.
+  if (credentials.identities.empty() && !credentials.shared_keys && !credentials.client_ca)
+    return Unexpected{"no certificate is named"};
   std::shared_ptr<const Context> context(new Context);
   Parts& parts = *context->parts_;
   if (!set_policy(parts.common.get())) return Unexpected{"this OpenSSL lacks what Braid needs (" + take_error() + ")"};

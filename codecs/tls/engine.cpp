@@ -63,6 +63,14 @@ bool Engine::next_record(std::string_view& input) {
   return !record_.empty();
 }
 
+/// Another broker, unlike another node, may know no more than TLS 1.2. An address is never sent as a name (RFC 6066).
+static bool expect_host(SSL* ssl, std::string& host) {
+  return SSL_set_min_proto_version(ssl, TLS1_2_VERSION) == 1 &&
+         (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1 ||
+          (SSL_set1_host(ssl, host.c_str()) == 1 &&
+           SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, host.data()) == 1));
+}
+
 void Engine::shake_hands(std::string_view& input) try {
   assert(state_ == State::handshake);
   ERR_clear_error();
@@ -72,6 +80,7 @@ void Engine::shake_hands(std::string_view& input) try {
     SSL_set_bio(ssl_, wire, wire);
     if (context_->shared_keys()) SSL_set_psk_server_callback(ssl_, find_shared_key);
     if (dials_ && !user_.empty()) SSL_set_psk_client_callback(ssl_, offer_shared_key);
+    if (dials_ && !server_name_.empty() && !expect_host(ssl_, server_name_)) return fail("the host's name is unfit");
     if (dials_) note_stop(SSL_do_handshake(ssl_));
   }
   while (state_ == State::handshake && next_record(input)) {

@@ -28,7 +28,10 @@ class Engine {
   explicit Engine(std::shared_ptr<const Context> context) : context_(std::move(context)) {}
   /// The end that dials: its first `shake_hands` needs no input.
   Engine(std::shared_ptr<const Context> context, Dialling dialling)
-      : context_(std::move(context)), user_(std::move(dialling.shared_key_of)), dials_(true) {}
+      : context_(std::move(context)),
+        server_name_(std::move(dialling.host)),
+        user_(std::move(dialling.shared_key_of)),
+        dials_(true) {}
   ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;

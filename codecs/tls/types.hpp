@@ -33,9 +33,10 @@ struct Credentials {
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 
-/// For the end that dials, which is one node towards another: TLS 1.3, and any certificate of `client_ca` will do.
+/// For the end that dials. Between nodes that is TLS 1.3, and any certificate of `client_ca` will do.
 struct Dialling {
   std::string shared_key_of = {};  ///< the line of `shared_keys` that it offers; empty: its certificate
+  std::string host = {};           ///< towards anybody else: the name or address that their certificate has to have
 };
 
 /// From when to when a certificate or a revocation list holds, in seconds since 1970.

@@ -1,0 +1,266 @@
+// Braid, Apache-2.0.
+#include "actors/mqtt_bridge/bridge.hpp"
+
+#include "actors/mqtt_bridge/side.hpp"
+#include "actors/routing/broker_names.hpp"
+#include "config/config_list.hpp"
+#include "runtime/backoff.hpp"
+#include "runtime/log.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid::mqtt {
+namespace {
+
+constexpr std::uint16_t kLocalKeepAliveS = 600, kRemoteWindow = 256;
+/// Half a minute with the pauses between them. Then it is taken to be the message's fault.
+constexpr int kTriesOverQuota = 8;
+constexpr ProtocolLevel kLevels[] = {ProtocolLevel::v5, ProtocolLevel::v3_1_1,
+                                     ProtocolLevel::v3_1};  // by BridgeVersion
+
+/// Of a session that never expires.
+PropertyWriter lasting_properties(std::uint16_t receive_maximum) {
+  PropertyWriter properties;
+  properties.number(PropertyId::session_expiry_interval, UINT32_MAX);
+  properties.number(PropertyId::receive_maximum, receive_maximum);
+  return properties;
+}
+
+class Bridge : public Pinned<caf::event_based_actor> {
+ public:
+  Bridge(caf::actor_config& config, Loop& loop, LoopServices& services, const BridgeSetting& settings, BridgeWays ways)
+      : Pinned(config, loop),
+        services_(services),
+        settings_(settings),
+        ways_(std::move(ways)),
+        addresses_(split_config_list(settings.address)),
+        state_topic_("$SYS/broker/connection/" + settings.name + "/state"),
+        out_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::out),
+        in_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::in) {}
+
+  const char* name() const override { return "mqtt-bridge"; }
+  void on_exit() override { hang_up(); }
+
+ protected:
+  caf::behavior make_behavior() override {
+    services_.clients_may_come.when_open(guard([this] { begin(); }));
+    return {[](const DrainSession&) {}};  // an actor without any behavior would end
+  }
+
+ private:
+  enum class Phase : std::uint8_t {
+    resting,
+    subscribing,  ///< here only, so that messages are kept though the other broker was never reached
+    connecting,
+    carrying,
+  };
+  using Side = std::unique_ptr<BridgeSide>;
+
+  // -- connecting -----------------------------------------------------------------------------------------------------
+
+  void begin() {
+    hang_up();
+    if (!is_subscribed_) {
+      phase_ = Phase::subscribing;
+      return connect_local(1);
+    }
+    phase_ = Phase::connecting;
+    ways_.dial(*parse_host_port(address()), guard([this](Result<std::unique_ptr<Stream>, std::string> stream) {
+      stream ? connect_remote(std::move(*stream)) : fail(stream.error());
+    }));
+  }
+
+  const std::string& address() const { return addresses_[next_address_ % addresses_.size()]; }
+
+  void connect_remote(std::unique_ptr<Stream> stream) {
+    const std::string client_id = settings_.client_id.empty() ? "braid." + settings_.name : settings_.client_id;
+    const PropertyWriter properties = lasting_properties(kRemoteWindow);
+    Connect connect;
+    connect.level = kLevels[static_cast<std::size_t>(settings_.version)];
+    connect.bridge = settings_.try_private && connect.level != ProtocolLevel::v5;
+    connect.clean_start = false;
+    connect.keep_alive_s = settings_.keep_alive_s;
+    connect.client_id = client_id;
+    if (!settings_.user.empty()) connect.user_name = settings_.user;
+    if (!settings_.password.empty()) connect.password = settings_.password;
+    connect.properties.block = properties.view();
+    stream->limit_backlog(services_.budget, services_.settings.limits.send_timeout_ms);
+    open(remote_, std::move(stream), connect);
+  }
+
+  /// It is sent no more at a time than the other broker takes, so its acknowledgements never wait behind a message.
+  void connect_local(std::uint16_t window) {
+    auto stream = ways_.open_local();
+    if (!stream) return fail(stream.error());
+    const std::string client_id = std::string(kBridgeClientPrefix) + settings_.name;
+    const PropertyWriter properties = lasting_properties(window);
+    Connect connect;
+    connect.clean_start = false;
+    connect.keep_alive_s = kLocalKeepAliveS;
+    connect.client_id = client_id;
+    connect.will = Will{state_topic_, "0", QoS::at_least_once, true, {}};
+    connect.properties.block = properties.view();
+    open(local_, std::move(*stream), connect);
+  }
+
+  void open(Side& side, std::unique_ptr<Stream> stream, const Connect& connect) {
+    const auto take = [this, &side](const Packet& packet) {
+      bool is_taken = false;
+      enter([&] { is_taken = phase_ != Phase::resting && handle(side, packet); });
+      return is_taken;
+    };
+    const auto has_room = [this, &side] {
+      if (const Side& other = opposite(side)) other->read_on();
+    };
+    side = std::make_unique<BridgeSide>(
+        std::move(stream), connect,
+        BridgeSide::Callbacks{take, has_room, guard([this](std::string why) { fail(why); })});
+    if (!tick_.running()) tick();
+  }
+
+  Side& opposite(const Side& side) { return &side == &local_ ? remote_ : local_; }
+
+  void accepted(Side& side) {
+    const BridgedNames& names = &side == &local_ ? out_ : in_;
+    if (&side == &remote_) connect_local(remote_->window());
+    if (&side == &local_ && remote_) remote_->read_on();
+    names.lines().empty() ? subscribed() : side->subscribe(names);
+  }
+
+  void subscribed() {
+    if (phase_ == Phase::subscribing) {
+      is_subscribed_ = true;
+      return rest(0);
+    }
+    if (++sides_subscribed_ != 2) return;
+    phase_ = Phase::carrying;
+    ++services_.metrics.bridges_connected;
+    log::info("mqtt", {{"bridge", settings_.name}}, "connected to {}", address());
+    Publish state;
+    state.payload = "1";
+    state.retain = true;
+    local_->publish(state_topic_, state, PacketId(0));
+  }
+
+  void tick() {
+    tick_ = after(1000, [this] {
+      tick();
+      if ((local_ && !local_->keep_alive(remote_.get())) || (remote_ && !remote_->keep_alive(local_.get())))
+        fail("no answer in time");
+    });
+  }
+
+  void fail(const std::string& why) {
+    if (phase_ == Phase::resting) return;
+    ++services_.metrics.bridge_failures;
+    if (phase_ == Phase::carrying || std::exchange(last_failure_, why) != why)
+      BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}, {"peer", address()}}, "not connected: {}", why);
+    if (phase_ == Phase::connecting) ++next_address_;
+    rest(backoff_.failed(loop().now_ms(), loop().random()));
+  }
+
+  /// The sides go behind the callback that this is in.
+  void rest(std::int64_t for_ms) {
+    if (std::exchange(phase_, Phase::resting) == Phase::carrying) --services_.metrics.bridges_connected;
+    tick_ = after(0, [this, for_ms] {
+      hang_up();
+      tick_ = after(for_ms, [this] { begin(); });
+    });
+  }
+
+  void hang_up() {
+    local_.reset();
+    remote_.reset();
+    sides_subscribed_ = 0;
+  }
+
+  // -- carrying -------------------------------------------------------------------------------------------------------
+
+  /// False: not now.
+  bool handle(Side& side, const Packet& packet) {
+    if (const auto* publish = std::get_if<Publish>(&packet))
+      return phase_ == Phase::subscribing || pass_on(side, *publish);
+    if (const auto* puback = std::get_if<Puback>(&packet)) acknowledged(side, *puback);
+    if (const auto* suback = std::get_if<Suback>(&packet)) check_subscriptions(side, *suback);
+    if (const auto* connack = std::get_if<Connack>(&packet))
+      side->is_accepted() ? accepted(side) : fail("refused: " + std::string(to_string(connack->reason)));
+    if (const auto* disconnect = std::get_if<Disconnect>(&packet)) fail(std::string(to_string(disconnect->reason)));
+    return true;
+  }
+
+  void check_subscriptions(const Side& side, const Suback& suback) {
+    const auto& lines = (&side == &local_ ? out_ : in_).lines();
+    for (std::size_t i = 0; i < std::min(lines.size(), suback.reasons.size()); ++i)
+      if (is_failure(suback.reasons[i]))
+        BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}, {"topic", lines[i].filter}},
+                          "the subscription is refused: {}", to_string(suback.reasons[i]));
+    subscribed();
+  }
+
+  bool pass_on(Side& from, const Publish& message) {
+    const Side& to = opposite(from);
+    if (!to || !to->has_room(message.qos)) return false;
+    if (message.qos == QoS::exactly_once) return fail("a message of QoS 2, which was not subscribed to"), true;
+    const bool is_out = &from == &local_;
+    const auto name = (is_out ? out_ : in_).name_there(message.topic);
+    if (name && (is_out || is_taken_here(*name, message)) && to->publish(*name, message, message.packet_id)) {
+      ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
+    } else {
+      drop(name ? "it is too large" : "mqtt.bridge_topics has no name for it");
+      to->pass_over(message.packet_id);
+    }
+    acknowledge_finished(*to, *from);
+    return true;
+  }
+
+  /// Else the session here would end the connection, and the message come again for ever.
+  bool is_taken_here(std::string_view name, const Publish& message) const {
+    const MqttSettings& limits = services_.settings.mqtt_protocol;
+    return check_topic_name(name, limits.max_topic_levels) == TopicFault::none &&
+           message.properties.user_property_count <= limits.max_user_properties;
+  }
+
+  void acknowledged(Side& by, const Puback& puback) {
+    // Refusals that need not be about the message: it is not acknowledged, and so comes again.
+    if (puback.reason == ReasonCode::unspecified_error) return fail("a message could not be stored");
+    if (puback.reason == ReasonCode::success || puback.reason == ReasonCode::no_matching_subscribers) over_quota_ = 0;
+    if (puback.reason == ReasonCode::quota_exceeded && ++over_quota_ <= kTriesOverQuota)
+      return fail("a message is beyond a quota");
+    if (is_failure(puback.reason)) drop(to_string(puback.reason));
+    by->note_acknowledged(puback.packet_id);
+    if (const Side& source = opposite(by)) acknowledge_finished(*by, *source);
+  }
+
+  static void acknowledge_finished(BridgeSide& receiver, BridgeSide& source) {
+    while (const auto id = receiver.take_finished()) source.acknowledge(*id);
+    source.read_on();
+  }
+
+  void drop(std::string_view why) {
+    ++services_.metrics.bridge_dropped;
+    BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}}, "a message is dropped: {}", why);
+  }
+
+  LoopServices& services_;
+  const BridgeSetting& settings_;
+  const BridgeWays ways_;
+  const std::vector<std::string> addresses_;
+  const std::string state_topic_;
+  const BridgedNames out_, in_;
+  Phase phase_ = Phase::resting;
+  Side local_, remote_;
+  bool is_subscribed_ = false;  ///< here, since the start
+  int sides_subscribed_ = 0;
+  int over_quota_ = 0;  ///< refusals in a row
+  std::size_t next_address_ = 0;
+  std::string last_failure_;  ///< is not logged again
+  Backoff backoff_{{.first_ms = 200, .longest_ms = 10'000}};
+  Timer tick_;  ///< while it rests, the end of that
+};
+
+}  // namespace
+
+void spawn_bridge(LoopServices& services, const BridgeSetting& settings, BridgeWays ways) {
+  spawn_on<Bridge>(services.loop, services, settings, std::move(ways));
+}
+
+}  // namespace braid::mqtt

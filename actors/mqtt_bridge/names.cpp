@@ -1,0 +1,30 @@
+// Braid, Apache-2.0.
+#include "actors/mqtt_bridge/names.hpp"
+
+#include "codecs/mqtt/topic.hpp"
+
+namespace braid::mqtt {
+
+BridgedNames::BridgedNames(const std::string& bridge, const std::vector<BridgeTopic>& topics,
+                           BridgeDirection direction) {
+  for (const BridgeTopic& it : topics) {
+    if (it.bridge != bridge || (it.direction != direction && it.direction != BridgeDirection::both)) continue;
+    const bool is_out = direction == BridgeDirection::out;
+    const std::string& from = is_out ? it.local_prefix : it.remote_prefix;
+    lines_.push_back({from + it.filter, from, is_out ? it.remote_prefix : it.local_prefix, it.qos});
+  }
+}
+
+std::optional<std::string> BridgedNames::name_there(std::string_view name) const {
+  for (const Line& line : lines_) {
+    const auto shared = split_shared(line.filter);
+    if (!matches(shared ? shared->filter : line.filter, name)) continue;
+    // "site/#" matches "site" too, and the prefix of a shared subscription is in no name.
+    const std::string there =
+        line.to_prefix + std::string(name.substr(name.starts_with(line.from_prefix) ? line.from_prefix.size() : 0));
+    return valid_topic_name(there) ? std::optional(there) : std::nullopt;
+  }
+  return std::nullopt;
+}
+
+}  // namespace braid::mqtt

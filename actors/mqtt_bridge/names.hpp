@@ -1,0 +1,35 @@
+// Braid, Apache-2.0.
+//
+// Which names a bridge carries in one direction, and what they are called at the other end. As in Mosquitto a prefix is
+// put before the filter as it is, so it usually ends with '/'.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "config/settings.hpp"
+
+namespace braid::mqtt {
+
+class BridgedNames {
+ public:
+  struct Line {
+    std::string filter;  ///< with the prefix of where messages come from
+    std::string from_prefix, to_prefix;
+    std::uint8_t qos = 0;
+  };
+
+  /// `direction` is in or out.
+  BridgedNames(const std::string& bridge, const std::vector<BridgeTopic>& topics, BridgeDirection direction);
+
+  const std::vector<Line>& lines() const { return lines_; }
+  /// By the first line that matches. Nothing when none does (the subscription is from a time with other settings), or
+  /// when no name is left.
+  std::optional<std::string> name_there(std::string_view name) const;
+
+ private:
+  std::vector<Line> lines_;
+};
+
+}  // namespace braid::mqtt

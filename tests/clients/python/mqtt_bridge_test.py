@@ -1,0 +1,202 @@
+# Braid, Apache-2.0.
+#
+# Braid's own bridge, towards Mosquitto and towards another Braid; and `braid migrate mosquitto`.
+import getpass
+import socket
+
+import launch
+from authority import Authority
+from broker import HOST, eventually
+from mqtt_case import *
+from tls_case import PATIENCE_S
+
+TOPICS = [{"bridge": "hq", "filter": "#", "local_prefix": "up/", "remote_prefix": "site/7/"},
+          {"bridge": "hq", "filter": "valve/+", "direction": "in", "local_prefix": "down/", "remote_prefix": "orders/"},
+          {"bridge": "hq", "filter": "both/#", "direction": "both"}]
+
+
+class Bridges(MqttCase):
+    def mosquitto(self, more=""):
+        return self.running(Server(self.here, "mosquitto", f"""user {getpass.getuser()}
+persistence true
+persistence_location {self.here}/
+max_queued_messages 0
+allow_anonymous true
+listener {{port}} {HOST}
+{more}""", "-c"))
+
+    def bridge_to(self, address, settings={}, **more):
+        self.start({"mqtt.bridges": [{"name": "hq", "address": address, **more}], "mqtt.bridge_topics": TOPICS, **settings})
+
+    def state_is(self, state):
+        watcher = self.subscriber("$SYS/broker/connection/hq/state")
+        watcher.until(state)
+        watcher.close()
+
+    def test_prefixes_retained_messages_and_no_echo_in_every_version(self):
+        for version in "5", "3.1.1", "3.1":
+            with self.subTest(version):
+                far = self.paho(port=(port := self.mosquitto().port))
+                self.bridge_to(f"{HOST}:1,{HOST}:{port}", version=version)
+                self.state_is("1")
+                near = self.subscriber("#")
+                far.subscribe("#")
+                near.publish("up/t", "out", retain=True, UserProperty=("a", "b"))
+                self.assertEqual([near.next(), far.next()], [("up/t", "out"), ("site/7/t", "out")])
+                self.assertEqual(getattr(far.last.properties, "UserProperty", None), [("a", "b")] if version == "5" else None)
+                self.assertEqual(self.subscriber("site/#", port=port).next(), ("site/7/t", "out"))
+                far.publish("orders/other", "stays")
+                far.publish("orders/valve/3", "in")
+                self.assertEqual(near.next(), ("down/valve/3", "in"))
+                far.until("in")
+                for sender, payload in (near, "1"), (far, "2"), (near, "3"), (far, "4"):
+                    sender.publish("both/x", payload)
+                    self.assertEqual([near.next(), far.next()], [("both/x", payload)] * 2)
+
+    def test_nothing_is_lost_while_either_side_is_away(self):
+        hq = self.mosquitto()
+        numbers = [str(number) for number in range(600)]
+        self.subscriber("site/#", "far", port=hq.port, lasting=True).close()
+        hq.stop()
+        self.bridge_to(f"{HOST}:{hq.port}", version="3.1.1")
+        self.state_is("0")
+        self.subscriber("down/#", "near", lasting=True).close()
+        self.paho().publish_all(("up/n", it) for it in numbers)
+        self.broker.restart(by_force=True)
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.assertEqual([far.next()[1] for _ in numbers], numbers)
+
+        self.state_is("1")
+        self.broker.kill()
+        far.publish_all(("orders/valve/1", it) for it in numbers)
+        self.broker.start()
+        near = self.paho("near", lasting=True)
+        self.assertEqual([near.next()[1] for _ in numbers], numbers)
+
+    def test_nothing_is_lost_when_the_other_is_killed_under_load(self):
+        hq = self.new_broker("mqtt.receive_maximum=5", "mqtt.max_packet_bytes=1KiB")
+        hq.start()
+        self.subscriber("site/#", "far", port=hq.ports["mqtt"], lasting=True).close()
+        self.bridge_to(f"{HOST}:{hq.ports['mqtt']}")
+        self.state_is("1")
+        self.assertEqual(self.paho("$bridge/hq").code, 0x85)
+        numbers = [str(number) for number in range(900)]
+        self.paho().publish_all([("up/large", "x" * 2000), *(("up/n", it) for it in numbers)])
+        hq.restart(by_force=True)
+        far = self.paho("far", port=hq.ports["mqtt"], lasting=True)
+        self.assertEqual(list(dict.fromkeys(far.until(numbers[-1]))), numbers[:-1])
+        self.assertGreaterEqual(self.metric('mqtt_bridge_messages_total{outcome="dropped"}'), 1)
+        self.assertGreaterEqual(self.metric("mqtt_bridge_failures_total"), 1)
+
+    def test_what_is_beyond_the_limits_here_holds_nothing_up_and_no_limit_ends_its_session(self):
+        hq = self.mosquitto()
+        self.subscriber("site/#", "far", port=hq.port, lasting=True).close()
+        hq.stop()
+        self.bridge_to(f"{HOST}:{hq.port}", {"mqtt.max_topic_levels": 5, "mqtt.max_user_properties": 1, "mqtt.max_session_expiry_s": 0})
+        self.state_is("0")
+        self.paho().publish("up/a", "kept")
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.assertEqual(far.next(), ("site/7/a", "kept"))
+        self.state_is("1")
+        near = self.subscriber("both/#")
+        far.publish("both/1/2/3/4/5")
+        far.publish("both/a", UserProperty=[("a", "1"), ("b", "2")])
+        far.publish("both/a", "last")
+        self.assertEqual(near.until("last"), [])
+
+    def test_a_message_beyond_a_quota_there_is_sent_again(self):
+        hq = self.new_broker("limits.max_delayed_bytes=1KiB")
+        hq.start()
+        far = self.subscriber("a", port=hq.ports["mqtt"])
+        self.bridge_to(f"{HOST}:{hq.ports['mqtt']}", {"mqtt.bridge_topics": [{"bridge": "hq", "filter": "a", "remote_prefix": "$delayed/1/"}]})
+        self.state_is("1")
+        near, payloads = self.paho(), [letter * 600 for letter in "abc"]
+        for payload in payloads:
+            near.publish("a", payload)
+        self.assertEqual(set(far.until(payloads[-1])), set(payloads[:-1]))
+        self.assertGreaterEqual(self.metric("mqtt_bridge_failures_total"), 1)
+
+    def test_full_windows_both_ways_do_not_wait_for_each_other(self):
+        hq = self.enterContext(socket.create_server((HOST, 0)))
+        hq.settimeout(PATIENCE_S)
+        self.bridge_to(f"{HOST}:{hq.getsockname()[1]}", {"mqtt.receive_maximum": 1})
+        far = self.enterContext(hq.accept()[0])
+        far.sendall(b"\x20\x06\0\0\x03\x21\0\x01" b"\x90\x05\xff\xff\0\x01\x01")  # Receive Maximum 1; SUBACK
+        self.state_is("1")
+        near = self.subscriber("both/#")
+        near.publish("up/a")
+        eventually(lambda: self.metric('mqtt_bridge_messages_total{outcome="out"}') == 1)
+        near.publish("up/b", qos=0)
+        near.publish("nowhere")
+        far.sendall(b"".join(b"\x32\x0c\0\x06both/a\0%c\0%d" % (it, it) for it in (1, 2)) + b"\x40\x02\0\x01")
+        self.assertEqual(near.until("2"), ["1"])
+
+    def test_over_tls_with_a_certificate_and_a_password_and_only_to_the_right_name(self):
+        authority = Authority(self.here, "bridges")
+        theirs, ours = authority.issue("localhost"), authority.issue("site-7")
+        self.sh("mosquitto_passwd -c -b passwords site secret; echo secret > secret")
+        hq = self.mosquitto(f"cafile {authority.certificate}\ncertfile {theirs.certificate}\nkeyfile {theirs.key}\n"
+                            f"require_certificate true\npassword_file {self.here}/passwords\n")
+        files = {"ca": authority.certificate, "certificate": ours.certificate, "key": ours.key, "user": "site"}
+        for host, password, logged in ((HOST, "secret", "no TLS handshake"), ("localhost", "wrong", "refused: Not authorized"),
+                                       ("localhost", f"${{file:{self.here}/secret}}", "connected to localhost")):
+            self.bridge_to(f"{host}:{hq.port}", password=password, **files)
+            eventually(lambda: logged in self.broker.text(), self.broker.text)
+
+
+class Migration(MqttCase):
+    def test_a_mosquitto_conf_becomes_a_broker_that_serves_its_clients(self):
+        held, hq = launch.Ports(), self.new_broker()
+        hq.start()
+        plain, websocket, http = held.numbers[:3]
+        self.sh("mkdir conf.d; mosquitto_passwd -c -b passwords ada secret")
+        (self.here / "acl").write_text("user ada\ntopic readwrite plant/#\n")
+        (self.here / "conf.d/bridge.conf").write_text(
+            f"connection hq\naddress {HOST}:{hq.ports['mqtt']}\ntopic # out 2 plant/ site/\n"
+            "remote_username site\nremote_password hush\ncleansession true\n")
+        (self.here / "mosquitto.conf").write_text(f"""# of the plant
+persistence true
+listener {plain} localhost
+listener {websocket} {HOST}
+protocol websockets
+max_qos 1
+password_file passwords
+acl_file acl
+max_topic_alias 7
+persistent_client_expiration 2d
+max_keepalive many
+plugin /usr/lib/auth.so
+include_dir conf.d
+""")
+        said = self.json("braid migrate mosquitto mosquitto.conf --write braid.yaml")
+        self.assertEqual([(it["place"], it["option"]) for it in said["options"] if it["outcome"] == "left out"],
+                         [("mosquitto.conf:11", "max_keepalive"), ("mosquitto.conf:12", "plugin"), ("conf.d/bridge.conf:6", "cleansession")])
+        self.assertEqual((said["conflicts"], said["users"], said["acl_lines"]), ([], 1, 2))
+        self.assertNotIn("hush", self.sh("braid migrate mosquitto mosquitto.conf") + self.sh("braid settings show --config braid.yaml"))
+        self.assertIn("there already", self.sh("braid migrate mosquitto mosquitto.conf --write braid.yaml", code=1))
+
+        self.env |= {"BRAID_BROKER": f"{HOST}:{http}", "BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
+        self.begin(f"braid serve --config braid.yaml --set listeners.http.port={http} --set listeners.kafka.enabled=false "
+                   "--set listeners.amqp.enabled=false --set security.admin_password=first").says("connected to")
+        self.sh("braid migrate mosquitto mosquitto.conf --import")
+        self.assertEqual(self.paho(port=plain).code, NOT_AUTHORIZED)
+        far, ada = self.subscriber("site/#", port=hq.ports["mqtt"]), self.paho("a", plain, user="ada", password="secret", lasting=999999)
+        self.assertEqual((ada.connack.TopicAliasMaximum, ada.connack.SessionExpiryInterval), (7, 2 * 86400))
+        self.assertEqual([ada.publish("other"), ada.publish("plant/t")], [NOT_AUTHORIZED, 0])
+        self.assertEqual(far.next(), ("site/t", "x"))
+        self.assertEqual(self.paho(port=websocket, user="ada", password="secret", transport="websockets").connack.MaximumQoS, 1)
+
+    def test_a_listener_for_anybody_does_not_open_the_others(self):
+        (self.here / "conf").write_text("per_listener_settings true\nlistener 1883\nlistener 1884 localhost\nallow_anonymous true\n")
+        written = self.sh("braid migrate mosquitto conf --write braid.yaml > /dev/null; cat braid.yaml")
+        self.assertIn("security.authentication: required", written)
+        self.assertNotIn("allow_anonymous", written)
+
+    def test_without_an_acl_file_users_may_everything_as_before(self):
+        self.start({"security.authentication": "required", "security.admin_password": "first"})
+        self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
+        self.sh("mosquitto_passwd -c -b passwords ada secret; printf 'listener 1883\npassword_file passwords' > conf")
+        self.assertIn("all may everything", self.sh("braid migrate mosquitto conf --import"))
+        self.assertEqual(self.paho(user="ada", password="secret").publish("any/name"), NO_SUBSCRIBERS)
