@@ -16,7 +16,7 @@ using Granted = Result<const Worker*, TopologyError>;
 class PublishWays {
  public:
   Interface<Answers<PublishToQueues, Published>> queue_host(std::size_t loop) const { return services_.queues[loop]; }
-  const DelayActor& delays() const { return services_.amqp_delays; }
+  const DelayActor& delays() const { return services_.delays; }
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
   const InterestTable& interest() const { return services_.interest; }

@@ -93,6 +93,8 @@ class Access final : public ConnectionAccess {
   }
   OpenTopic open_topic(Verb verb, const TopicId& id);
   TopicList list_topics() const;
+  /// Where the records wait that are delayed on their way to a topic that was opened for writing.
+  const DelayActor& delays(const OpenTopic&) const { return services_.delays; }
   /// For the catalog. A name that is none stays as it is, and is refused there.
   std::string whole_topic(std::string_view name) const;
   /// What the client calls a topic that it has opened.

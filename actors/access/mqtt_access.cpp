@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/access/mqtt_access.hpp"
 
+#include <utility>
+
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::mqtt {
@@ -44,6 +46,23 @@ bool Access::allow_publish(std::string_view& name) {
   }
   name = last.whole;
   return note(Verb::write, {Kind::mqtt, last.said}, last.decision);
+}
+
+bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowledger& acknowledger,
+                           Acknowledger::Receipt receipt, Timestamp now) {
+  if (!allow_publish(delayed.name)) return false;
+  if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, tenant());
+  acknowledger.expect(receipt);
+  // Later there is nobody to tell.
+  const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);
+  const std::size_t bytes = delayed.name.size() + message.properties.block.size() + message.payload.size();
+  if (topic && std::cmp_greater(bytes, topic->settings.max_message_bytes)) {
+    ++services_.metrics.delayed_refused;
+    acknowledger.finish(receipt, ReasonCode::packet_too_large);
+  } else {
+    delays_->add(delayed, message, receipt, now);
+  }
+  return true;
 }
 
 bool Access::may_receive(std::string_view& name) {

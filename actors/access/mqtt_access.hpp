@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/access/access.hpp"
+#include "actors/sessions/delayed_publishes.hpp"
 #include "actors/sessions/delivery_queue.hpp"
 #include "actors/sessions/publisher.hpp"
 
@@ -29,6 +30,17 @@ class CheckedPublisher : private Publisher {
   friend class Access;
 };
 
+/// Likewise.
+class CheckedDelays : private DelayedPublishes {
+ public:
+  using DelayedPublishes::DelayedPublishes;
+  using DelayedPublishes::discard, DelayedPublishes::flush, DelayedPublishes::has_enough;
+  using DelayedPublishes::in_flight_bytes;
+
+ private:
+  friend class Access;
+};
+
 class Access final : public ConnectionAccess {
  public:
   using ConnectionAccess::ConnectionAccess;
@@ -48,10 +60,14 @@ class Access final : public ConnectionAccess {
     publisher_->add(name, message, acknowledger, receipt, now, once);
     return true;
   }
+  /// The same for a message that is to come later. What counts is what the client may now.
+  bool publish_later(DelayedName delayed, const Publish& message, Acknowledger& acknowledger,
+                     Acknowledger::Receipt receipt, Timestamp now);
   /// The same check for a will. `name` becomes the whole one, until the next call.
   bool allow_publish(std::string_view& name);
   /// Null until something was published.
   CheckedPublisher* publisher() const { return publisher_.get(); }
+  CheckedDelays* delays() const { return delays_.get(); }
 
   /// Where subscriptions are made: by a session that ends with its connection, and by one that lasts.
   struct Subscriber {
@@ -95,6 +111,7 @@ class Access final : public ConnectionAccess {
 
   std::string whole_id_;
   std::unique_ptr<CheckedPublisher> publisher_;
+  std::unique_ptr<CheckedDelays> delays_;
   std::unique_ptr<std::array<LastName, 2>> last_names_;
 };
 

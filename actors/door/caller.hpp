@@ -48,6 +48,8 @@ class Caller {
   bool can_judge(const security::Claim& claim) const;
   /// As whom TLS has proved, else as nobody where that is allowed.
   bool enter_unnamed();
+  /// For a connection that the broker has made to itself.
+  void enter_as_broker() { unlimited_ = true; }
   /// Counts and audits that the client is sent away because that has failed.
   void note_unnamed();
   /// `done(Login)` runs in the context of `self`, the session, at once or later. Who is in already has to be the same.
@@ -63,6 +65,8 @@ class Caller {
   bool is_logging_in() const { return attempt_ != nullptr; }
   std::unique_ptr<security::SaslExchange> begin_sasl(security::Mechanism mechanism) const;
   security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;
+  /// Its place among the connections, for the session of another protocol that it turns out to speak.
+  Admission give_up_admission() { return std::move(admission_); }
   /// It is outside again. In the session's `on_exit` at the latest.
   void leave();
 

@@ -10,8 +10,8 @@
 #include <memory>
 #include <set>
 
-#include "actors/core/name_pattern.hpp"
 #include "actors/groups/messages.hpp"
+#include "config/name_pattern.hpp"
 
 namespace braid {
 

@@ -410,8 +410,8 @@ void FetchWork::tell_of(Source& source) {
   for (const Bytes& batches : source.batches) session_.services().metrics.kafka_fetched += count_records(batches);
   if (source.traced) [[unlikely]]
     for (const Bytes& batches : source.batches)
-      session_.services().spans->note_batches(SpanRecorder::Step::deliver, source.traced->first->name,
-                                              source.place.partition_index, batches, source.traced->second.value);
+      session_.services().recorder->note_batches(SpanRecorder::Step::deliver, session_.id(), source.traced->first->name,
+                                                 source.place.partition_index, batches, source.traced->second.value);
   source.place.records = Records(std::move(source.batches));
   if (source.kept) {
     const bool has_records = !source.place.records->empty();

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/core/name_pattern.hpp"
+#include "config/name_pattern.hpp"
 #include "persistence/catalog/resource_configs.hpp"
 
 namespace braid {

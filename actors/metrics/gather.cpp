@@ -42,6 +42,7 @@ LoopFigures figures_of(const LogServices& services) {
   if (const LoopTimes* const times = times_of(services.loop)) figures.times = *times;
   for (const auto* journal : services.journals) add(figures.journal, journal->statistics());
   if (services.lane) figures.shards = services.lane->figures();
+  figures.filters = services.filter_counts;
   return figures;
 }
 

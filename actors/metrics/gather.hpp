@@ -22,6 +22,7 @@ struct LoopFigures {
   LoopTimes times;
   Journal::Statistics journal;  ///< of all journals of the loop
   cluster::LaneFigures shards{};
+  std::vector<FilterCounts> filters{};
 };
 
 /// Of the node as a whole.

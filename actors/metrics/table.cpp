@@ -18,6 +18,7 @@ constexpr auto kNone = MetricUnit::none;
 constexpr auto kBytes = MetricUnit::bytes;
 constexpr auto kSeconds = MetricUnit::seconds;
 constexpr std::string_view kMqtt = "protocol=\"mqtt\"", kKafka = "protocol=\"kafka\"", kAmqp = "protocol=\"amqp\"";
+constexpr std::string_view kFilterLabel = "filter=\"plant/#\"";
 constexpr std::string_view kPushedLabels =
     "client_id=\"billing\",client_instance_id=\"...\",name=\"org.apache.kafka...\",user=\"ann\"";
 
@@ -52,6 +53,14 @@ void write_of_shards(PrometheusText& text, const NodeFigures& node) {
   std::uint64_t all = 0;
   for (const LoopFigures& loop : node.loops) all += loop.shards.*figure;
   text.sample(all);
+}
+/// Loops have the same filters, but for the moment of a change.
+template <std::uint64_t FilterCounts::*count>
+void write_of_filters(PrometheusText& text, const NodeFigures& node) {
+  std::map<std::string_view, std::uint64_t> all;
+  for (const LoopFigures& loop : node.loops)
+    for (const FilterCounts& its : loop.filters) all[its.filter] += its.*count;
+  for (const auto& [filter, sum] : all) text.sample(sum, metric_label("filter", filter));
 }
 void write_not_kept(PrometheusText& text, const NodeFigures& node) {
   text.sample(node.pushed.dropped);
@@ -90,6 +99,11 @@ const Metric kTable[] = {
     {"connections_refused", kNone, kCounter, "",
      "Connections that were closed at once, because the node or their address had as many as it may",
      &LoopMetrics::connections_refused},
+    {"proxy_headers", kNone, kCounter, "outcome=\"taken\"",
+     "Connections to a listener with `proxy_protocol`. refused: without a good header in time, or from nobody in "
+     "`listeners.proxies`",
+     &LoopMetrics::proxy_headers},
+    {"proxy_headers", kNone, kCounter, "outcome=\"refused\"", "", &LoopMetrics::proxy_headers_refused},
     {"connections_kicked", kNone, kCounter, "", "Connections that an operator has ended",
      &LoopMetrics::connections_kicked},
     {"quota_pauses", kNone, kCounter, "", "Times that a client had to wait because its quota was used up",
@@ -190,6 +204,57 @@ const Metric kTable[] = {
      "Connections that ended because another had their client identifier; it keeps growing while two devices share one",
      &LoopMetrics::mqtt_takeovers},
     {"mqtt_wills", kNone, kCounter, "", "Wills that were published", &LoopMetrics::mqtt_wills},
+    {"mqtt_turned_away", kNone, kCounter, "reason=\"banned\"",
+     "Clients that were refused or ended for `mqtt.bans`, `flapping`, `rates`, `redirect`, or for what `max_qos` and "
+     "`retain_available` forbid",
+     &LoopMetrics::mqtt_banned},
+    {"mqtt_turned_away", kNone, kCounter, "reason=\"flapping\"", "", &LoopMetrics::mqtt_flapping},
+    {"mqtt_turned_away", kNone, kCounter, "reason=\"rate\"", "", &LoopMetrics::mqtt_too_often},
+    {"mqtt_turned_away", kNone, kCounter, "reason=\"redirected\"", "", &LoopMetrics::mqtt_redirected},
+    {"mqtt_turned_away", kNone, kCounter, "reason=\"unsupported\"", "", &LoopMetrics::mqtt_unsupported},
+    {"mqtt_rate_pauses", kNone, kCounter, "", "Times that a publisher had to wait for `mqtt.rates`",
+     &LoopMetrics::mqtt_rate_pauses},
+    {"mqtt_slow_findings", kNone, kCounter, "", "Times that a subscriber was found slower than `mqtt.slow_after`",
+     &LoopMetrics::mqtt_slow},
+    {"mqtt_rewrites", kNone, kCounter, "", "Names and filters that `mqtt.rewrites` has changed",
+     &LoopMetrics::mqtt_rewritten},
+    {"mqtt_auto_subscriptions", kNone, kCounter, "", "Subscriptions that were made for clients as they connected",
+     &LoopMetrics::mqtt_auto_subscribed},
+    {"mqtt_exclusive_refusals", kNone, kCounter, "", "Exclusive subscriptions that another session had already",
+     &LoopMetrics::mqtt_exclusive_refused},
+    {"mqtt_shared_messages", kNone, kCounter, "",
+     "Messages that went to a member of a shared subscription, `$queue/` and `$exclusive/` included",
+     &LoopMetrics::mqtt_shared_messages},
+    {"mqtt_not_retained", kNone, kCounter, "reason=\"limit\"", "Retained messages that were not kept, or no longer",
+     &LoopMetrics::mqtt_retained_refused},
+    {"mqtt_not_retained", kNone, kCounter, "reason=\"expired\"", "", &LoopMetrics::mqtt_retained_expired},
+    {"mqtt_events", kNone, kCounter, "outcome=\"published\"",
+     "Under `$events/`. left_out: there were too many, or the disk had no room", &LoopMetrics::mqtt_events},
+    {"mqtt_events", kNone, kCounter, "outcome=\"left_out\"", "", &LoopMetrics::mqtt_events_dropped},
+    {"mqtt_filter_received", kNone, kCounter, kFilterLabel,
+     "Messages that MQTT clients published under a filter of `mqtt.topic_metrics`",
+     &write_of_filters<&FilterCounts::received>},
+    {"mqtt_filter_received", kBytes, kCounter, kFilterLabel, "Their payloads",
+     &write_of_filters<&FilterCounts::received_bytes>},
+    {"mqtt_filter_sent", kNone, kCounter, kFilterLabel, "Messages that MQTT clients were sent under it",
+     &write_of_filters<&FilterCounts::sent>},
+    {"mqtt_filter_sent", kBytes, kCounter, kFilterLabel, "Their payloads",
+     &write_of_filters<&FilterCounts::sent_bytes>},
+    {"mqtt_filter_dropped", kNone, kCounter, kFilterLabel, "Messages under it that a connected client did not get",
+     &write_of_filters<&FilterCounts::dropped>},
+    {"mqtt_bridges_connected", kNone, kGauge, "", "Bridges of `mqtt.bridges` that reach their other broker",
+     &LoopMetrics::bridges_connected},
+    {"mqtt_bridge_failures", kNone, kCounter, "", "Times that one lost it, or did not reach it",
+     &LoopMetrics::bridge_failures},
+    {"mqtt_bridge_messages", kNone, kCounter, "outcome=\"out\"",
+     "Messages that they sent on. dropped: the broker that one was for cannot take it, or has refused it",
+     &LoopMetrics::bridge_out},
+    {"mqtt_bridge_messages", kNone, kCounter, "outcome=\"in\"", "", &LoopMetrics::bridge_in},
+    {"mqtt_bridge_messages", kNone, kCounter, "outcome=\"dropped\"", "", &LoopMetrics::bridge_dropped},
+    {"delayed_messages", kNone, kCounter, "outcome=\"taken\"",
+     "Of MQTT and Kafka. released: they have waited, and have gone on", &LoopMetrics::delayed_taken},
+    {"delayed_messages", kNone, kCounter, "outcome=\"refused\"", "", &LoopMetrics::delayed_refused},
+    {"delayed_messages", kNone, kCounter, "outcome=\"released\"", "", &LoopMetrics::delayed_released},
     {"mqtt_subscriptions", kNone, kGauge, "", "Filters that MQTT clients are subscribed to",
      &LoopMetrics::mqtt_subscriptions, "subscriptions/count"},
     {"mqtt_retained_messages", kNone, kGauge, "", "Retained messages", &LoopMetrics::mqtt_retained,

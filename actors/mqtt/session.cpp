@@ -43,17 +43,21 @@ bool wants_answer(const Packet& packet) {
 }
 }  // namespace
 
-Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream)
+Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
+                 Extensions& extensions, const NamedListener* listener)
     : ConnectionActor(config, loop, std::move(stream)),
       services_(access.loop_services()),
       access_(std::move(access)),
+      extensions_(extensions),
+      listener_(listener),
       decoder_(decode_limits(services_.settings.mqtt_protocol, access_.needs_login())),
       budget_(services_.budget),
       kept_(services_.budget) {}
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream) {
+void spawn_session(Access access, std::unique_ptr<Stream> stream, Extensions& extensions,
+                   const NamedListener* listener) {
   Loop& loop = access.loop_services().loop;
-  spawn_on<Session>(loop, std::move(access), std::move(stream));
+  spawn_on<Session>(loop, std::move(access), std::move(stream), extensions, listener);
 }
 
 Session::behavior_type Session::make_behavior() {
@@ -175,10 +179,13 @@ void Session::publish_read() {
 }
 
 bool Session::is_publishing() const {
-  return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting);
+  return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting) ||
+         (access_.delays() && access_.delays()->in_flight_bytes() != 0);
 }
 
 void Session::flush_publisher() {
+  if (access_.delays()) [[unlikely]]
+    access_.delays()->flush(this, std::bind_front(&Session::finished, this));
   if (!access_.publisher()) return;
   access_.publisher()->flush(this, [this, began_us = turn_began_us](const auto& receipts, ReasonCode reason) {
     if (!receipts.empty()) services_.metrics.mqtt_publish.add_us(turn_began_us - began_us);
@@ -220,7 +227,7 @@ void Session::handle_packet(const Packet& packet) {
 
 void Session::count_kept() {
   const std::uint64_t bytes =
-      state_.memory_bytes() + topic_alias_bytes_ + (will_ ? will_->memory_bytes() : 0) +
+      state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + (will_ ? will_->memory_bytes() : 0) +
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
       (access_.is_unlimited() ? 0 : access_.memory_bytes()) +
       (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) + lasting_->shared_filters.memory_bytes() : 0);
@@ -235,7 +242,7 @@ void Session::put_back_pressure() {
   budget_.set(publishing_bytes());
   count_kept();
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
-  if (may_go()) return leave();
+  if (may_go()) return leave("normal");
   // What waits for no answer comes as quickly as it is read, so each such client would have all that it may.
   const std::uint64_t most_bytes = std::min(limits.max_inflight_bytes, services_.budget.limit_bytes() / 16);
   const bool full = publishing_bytes() > most_bytes || budget_.should_wait() ||

@@ -7,7 +7,8 @@
 // Split by what a client does: session_connect.cpp (CONNECT, keep alive), session_login.cpp, session_leave.cpp (how a
 // connection ends), session_publish.cpp (messages from the client), session_hold.cpp (when the disk is full),
 // session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session
-// with an expiry).
+// with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away, rates),
+// session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,8 @@
 
 #include "actors/access/mqtt_access.hpp"
 #include "actors/core/connected_client.hpp"
+#include "actors/core/spans.hpp"
+#include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/mqtt/stored_window.hpp"
 #include "actors/sessions/acknowledger.hpp"
 #include "actors/sessions/clients.hpp"
@@ -28,6 +31,7 @@
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "codecs/mqtt/topic_alias.hpp"
+#include "config/json.hpp"
 #include "runtime/connection_actor.hpp"
 
 namespace braid::mqtt {
@@ -38,11 +42,13 @@ using SessionActor = caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<Ta
 
 class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
-  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream);
+  Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream, Extensions& extensions,
+          const NamedListener* listener);
   const char* name() const override { return "mqtt-session"; }
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
+  void reconsider() override;
   /// As routers know who has published something.
   PublishingActor source() { return this; }
 
@@ -73,9 +79,48 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void claimed(const ClientClaimed& reply);
   void accept(bool resumed);
   void refuse(ReasonCode reason, std::string_view sentence);
-  /// Adds the sentence to a packet without other properties, if the client takes the packet with it.
-  void explain(PropertyWriter& properties, std::string_view sentence, std::size_t bytes_before) const;
+  /// Where the client is to go, if it is sent away, and the sentence: as far as it takes a packet with them.
+  PropertyWriter explain(ReasonCode reason, std::string_view sentence, std::size_t bytes_before) const;
   void watch_keep_alive();
+
+  // session_admit.cpp
+  struct Refusal {
+    ReasonCode reason;
+    std::string_view sentence;
+  };
+  /// Before the log-in, and behind it. They count what they find.
+  std::optional<Refusal> check_arrival(const Connect& connect);
+  std::optional<Refusal> check_client();
+  std::optional<Refusal> check_redirect();
+  std::optional<Refusal> check_bans();
+  std::optional<Refusal> check_rate(const RateSubject& subject);
+  /// Of a publish or a will.
+  std::optional<Refusal> check_flags(QoS qos, bool retain);
+  QoS max_qos() const;
+  bool takes_retained() const;
+  const std::string& redirect() const;
+  /// Who it has logged in as; where nobody is asked, who it says that it is.
+  std::string_view user() const;
+  void draw_from_rates(std::size_t bytes);
+  bool is_held_back() const;
+
+  // session_names.cpp
+  /// What `handle` does with a publish, where anything may be in its way.
+  void publish_inspected(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
+  ReasonCode pass_on(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
+  /// The filter that the client means, in `room` if it is another; nothing when it is none.
+  std::optional<std::string_view> meant_filter(std::string_view said, std::string& room);
+  bool rewrite(std::string_view& name, Rewritten use, std::string& room);
+  void subscribe_automatically();
+
+  // session_watch.cpp
+  /// With who the client is.
+  void tell_event(std::string_view event, Json::Object facts);
+  void count_dropped(const Publication& publication, std::string_view reason);
+  void count_received(std::string_view topic, std::size_t bytes);
+  void inspect_delivery(const Publication& publication, const OutboundPublish& publish);
+  void judge_probe();
+  void note_slow();
 
   // session_login.cpp
   void log_in(const Connect& connect);
@@ -98,7 +143,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void taken_over(const TakenOver& by);
   void drain();
   /// The connection is over: sees to the will, and begins to leave.
-  void leave();
+  void leave(std::string_view why);
   void go_on_leaving();
   void settle_will();
   void rebind_to_registry();
@@ -118,7 +163,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool is_publishing() const;
   void finish_read();
   std::size_t publishing_bytes() const {
-    return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0);
+    return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +
+           (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0);
   }
   void put_back_pressure();
   /// What the client makes us keep; whoever keeps most of all ends when memory is short.
@@ -137,6 +183,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(const Pubrel& pubrel);
   /// The acknowledgement that a publish is to get, or `none`; nothing when the publish is not to be looked at further.
   std::optional<Acknowledger::Receipt> open_receipt(const Publish& publish);
+  /// False when the client may not.
+  bool publish_now(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
   bool resolve_topic(const Publish& publish, std::string_view& topic);
   void finished(const std::vector<Publisher::Receipt>& receipts, ReasonCode reason);
   void acknowledge_ready();
@@ -156,6 +204,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool fits(const Publication& publication, OutboundPublish& publish) const;
   void write(const Publication& publication, const OutboundPublish& publish);
   void tell_busy(bool busy);
+  /// To the routers of its shared subscriptions.
+  void tell_standing();
   void handle(const Puback& puback);
   void handle(const Pubrec& pubrec);
   void handle(const Pubcomp& pubcomp);
@@ -174,6 +224,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on);
   void subscribed(Subscribing& work);
   void unsubscribed(Subscribing& work);
+  /// Lines as a SUBSCRIBE has them, which get no SUBACK.
+  void subscribe_unasked(std::string_view lines);
+  void note_for_event(Subscribing& work, std::string_view filter) const;
+  void tell_changed(std::string_view event, const Subscribing& work);
   /// Whether a packet has to wait for what the client sent before it.
   bool waits(PacketType type);
   std::size_t router_of(std::string_view filter) const;
@@ -234,6 +288,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   LoopServices& services_;
   Access access_;
+  Extensions& extensions_;
+  const NamedListener* const listener_;
   Phase phase_ = Phase::handshake;
   Decoder decoder_;
   ProtocolLevel level_ = ProtocolLevel::v5;
@@ -261,6 +317,26 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::string last_words = {};                       ///< for a client that is accepted
   };
   std::unique_ptr<Enhanced> enhanced_;  ///< authentication
+  std::string said_user_;               ///< where nobody is asked
+  struct Pace {
+    PublishRates rates;
+    Timer pause = {};
+  };
+  std::unique_ptr<Pace> pace_;  ///< null: no rate holds for its publishes
+  /// One message at a time is watched until the client has taken it.
+  struct Probe {
+    Timer timer;
+    std::string topic;
+    Timestamp since;
+    PacketId packet_id;  ///< 0: it is taken when the socket has it
+    bool is_taken = false;
+    std::uint64_t bytes_behind = 0;
+    std::optional<std::uint64_t> late_ms;  ///< what the last one has found
+    Timestamp late_until;
+  };
+  std::unique_ptr<Probe> probe_;
+  Timestamp accepted_at_;
+  bool is_limited_ = false;  ///< in what it may publish, or how quickly
   BudgetShare budget_;
   KeptMemory kept_;
   Acknowledger acknowledger_;
@@ -309,6 +385,17 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::vector<Bytes> chunks_;      ///< written before `out_`
 };
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream);
+[[gnu::always_inline]] inline bool Session::publish_now(std::string_view topic, const Publish& publish,
+                                                        Acknowledger::Receipt receipt) {
+  if (!access_.publish(topic, publish, acknowledger_, receipt, loop().wall_clock(), once_)) return false;
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_mqtt(SpanRecorder::Step::receive, topic, publish.properties.block, access_.whole_id(),
+                               {id()});
+  return true;
+}
+
+/// `listener` outlives the session. It is null for the broker's own bridges, which nothing here turns away or limits.
+void spawn_session(Access access, std::unique_ptr<Stream> stream, Extensions& extensions,
+                   const NamedListener* listener);
 
 }  // namespace braid::mqtt

@@ -18,14 +18,15 @@ constexpr std::size_t kConnackBytes = 2;
 void Session::refuse(ReasonCode reason, std::string_view sentence) {
   BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "refused: {}",
                     describe(DecodeError{reason, sentence}));
+  if (services_.settings.mqtt_protocol.client_events)
+    tell_event("client/refused", {{"reason", to_string(reason)}, {"detail", sentence}});
   // Before MQTT 5 some reasons have no return code; then the connection just closes. As it does when the client, if it
   // has come to say so, has no room for even the shortest CONNACK.
   const bool fits = client_max_packet_bytes_ == 0 || packet_bytes(kConnackBytes + 1) <= client_max_packet_bytes_;
   if (fits && (v5() || return_code(reason))) {
     Connack connack;
     connack.reason = reason;
-    PropertyWriter properties;
-    if (v5()) explain(properties, sentence, kConnackBytes);
+    const PropertyWriter properties = explain(reason, sentence, kConnackBytes);
     connack.properties.block = properties.view();
     encode(out(), level_, connack);
     flush();
@@ -34,10 +35,17 @@ void Session::refuse(ReasonCode reason, std::string_view sentence) {
   quit();
 }
 
-void Session::explain(PropertyWriter& properties, std::string_view sentence, std::size_t bytes_before) const {
-  // An identifier, a length and the text [MQTT-3.2.2-19] [MQTT-3.14.2-3].
-  if (packet_bytes(bytes_before + property_block_bytes(3 + sentence.size())) <= client_max_packet_bytes_)
-    properties.text(PropertyId::reason_string, sentence);
+PropertyWriter Session::explain(ReasonCode reason, std::string_view sentence, std::size_t bytes_before) const {
+  PropertyWriter properties;
+  const auto add = [&](PropertyId id, std::string_view text) {
+    // An identifier, a length and the text [MQTT-3.2.2-19] [MQTT-3.14.2-3].
+    const std::size_t bytes = packet_bytes(bytes_before + property_block_bytes(properties.size() + 3 + text.size()));
+    if (v5() && bytes <= client_max_packet_bytes_) properties.text(id, text);
+  };
+  if (reason == ReasonCode::use_another_server || reason == ReasonCode::server_moved)
+    add(PropertyId::server_reference, redirect());
+  add(PropertyId::reason_string, sentence);
+  return properties;
 }
 
 void Session::handle(const Connect& connect) {
@@ -57,9 +65,13 @@ void Session::handle(const Connect& connect) {
     client_id_ = fmt::format("braid-{:016x}{:016x}", loop().random(), loop().random());
     client_id_assigned_ = true;
   }
+  said_user_ = connect.user_name.value_or("");
+  if (const auto refusal = check_arrival(connect)) return refuse(refusal->reason, refusal->sentence);
   if (connect.will) {
     const auto& will = *connect.will;
-    if (!is_open_to_clients(will.topic)) return refuse(ReasonCode::not_authorized, "a will under $SYS");
+    if (!is_open_to_clients(will.topic)) return refuse(ReasonCode::not_authorized, "a will under $SYS or $events");
+    if (will.topic.starts_with(kDelayedPrefix))
+      return refuse(ReasonCode::topic_name_invalid, "a will under $delayed: it has a delay of its own");
     will_ = std::make_shared<WillMessage>(WillMessage{Bytes::copy(will.topic), Bytes::copy(will.payload),
                                                       Bytes::copy(will.properties.block), will.qos, will.retain,
                                                       will.properties.will_delay_interval_s});
@@ -68,7 +80,7 @@ void Session::handle(const Connect& connect) {
   clean_start_ = connect.clean_start;
   // Before MQTT 5 a session ends with its connection or never.
   asked_expiry_s_ = v5() ? connect.properties.session_expiry_interval_s : connect.clean_start ? 0 : never_expires;
-  granted_expiry_s_ = std::min(asked_expiry_s_, settings.max_session_expiry_s);
+  granted_expiry_s_ = listener_ ? std::min(asked_expiry_s_, settings.max_session_expiry_s) : asked_expiry_s_;
   expiry_s_ = granted_expiry_s_;
   keep_alive_s_ = connect.keep_alive_s;
   if (v5() && settings.max_keep_alive_s != 0 && (keep_alive_s_ == 0 || keep_alive_s_ > settings.max_keep_alive_s)) {
@@ -84,13 +96,18 @@ void Session::handle(const Connect& connect) {
 
 void Session::claim_client() {
   access_.connect(client_id_);
+  if (!access_.is_unlimited()) said_user_ = std::string();
+  if (const auto refusal = check_client()) return refuse(refusal->reason, refusal->sentence);
+  is_limited_ = pace_ || max_qos() != QoS::exactly_once || !takes_retained();
   access_.watch(this, [this] { rights_changed(); });
   DecodeLimits limits = decoder_.limits();
   limits.max_packet_bytes = services_.settings.mqtt_protocol.max_packet_bytes;
   decoder_.set_limits(limits);
   if (const auto said = std::exchange(will_, nullptr)) {
     // Before MQTT 5 a forbidden will is dropped, as a forbidden publish is.
-    if (std::string_view name = said->topic.view(); access_.allow_publish(name)) {
+    std::string room;
+    if (std::string_view name = said->topic.view();
+        rewrite(name, Rewritten::publish, room) && is_open_to_clients(name) && access_.allow_publish(name)) {
       WillMessage will = *said;
       will.topic = Bytes::copy(name);
       will.publisher = client_number(access_.whole_id());
@@ -122,6 +139,9 @@ PropertyWriter Session::connack_properties() const {
   if (granted_expiry_s_ != asked_expiry_s_) properties.number(PropertyId::session_expiry_interval, granted_expiry_s_);
   properties.number(PropertyId::receive_maximum, settings.receive_maximum);
   properties.number(PropertyId::maximum_packet_size, settings.max_packet_bytes);
+  if (max_qos() != QoS::exactly_once)
+    properties.number(PropertyId::maximum_qos, static_cast<std::uint32_t>(max_qos()));  // [MQTT-3.2.2-9]
+  if (!takes_retained()) properties.number(PropertyId::retain_available, 0);
   if (client_id_assigned_) properties.text(PropertyId::assigned_client_identifier, client_id_);
   if (settings.topic_alias_maximum != 0)
     properties.number(PropertyId::topic_alias_maximum, settings.topic_alias_maximum);
@@ -166,13 +186,21 @@ void Session::accept(bool resumed) {
   ++services_.metrics.mqtt_connections;
   ++services_.metrics.mqtt_packets_sent;
   last_received_ms_ = loop().now_ms();
+  accepted_at_ = loop().wall_clock();
   if (keep_alive_s_ != 0) watch_keep_alive();
+  if (services_.settings.mqtt_protocol.client_events)
+    tell_event("client/connected", {{"version", to_string(level_)},
+                                    {"keep_alive_s", std::int64_t{keep_alive_s_}},
+                                    {"session_expiry_s", std::int64_t{expiry_s_}},
+                                    {"session_present", resumed}});
   state_.outbound.connect(receive_maximum_, services_.settings.mqtt_protocol.queue_memory_bytes);
   if (lasting_ && lasting_->consuming) consume();
   for (const auto& delivery : std::exchange(early_, {})) deliver(delivery);
   advance_retained();
   work_on_queue();
-  flush();
+  if (resumed && stream().is_relayed()) tell_standing();
+  subscribe_automatically();
+  if (subscribing_ == 0) flush();  // else the CONNACK goes out when those are in force
   put_back_pressure();
   if (resumed) rights_changed();  // its subscriptions may be of another time, or of another user
 }

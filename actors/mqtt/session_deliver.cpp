@@ -36,7 +36,7 @@ void Session::deliver(const Delivery& delivery) {
     if (may_send()) return write_publish(delivery);
     ++state_.dropped;
     ++services_.metrics.mqtt_dropped;
-    return;
+    return count_dropped(*delivery.publication, "queue_full");
   }
   if (delivery.qos == 0) {
     if (may_send() && !(state_.queue && services_.settings.mqtt_protocol.queue_qos0 && !state_.queue->empty()))
@@ -57,6 +57,7 @@ void Session::enqueue(const Delivery& delivery) {
   }
   ++state_.dropped;
   ++services_.metrics.mqtt_dropped;
+  count_dropped(*delivery.publication, "queue_full");
 }
 
 void Session::work_on_queue() {
@@ -74,10 +75,14 @@ void Session::work_on_queue() {
 
 void Session::tell_busy(bool busy) {
   busy_ = busy;
-  if (!has_shared_filters(state_.filters)) return;
-  state_.routers(services_.loops).each([&](std::size_t i) {
-    send(access_.router(i), MemberBusy{state_.number, busy});
-  });
+  tell_standing();
+}
+
+void Session::tell_standing() {
+  if (!lasting_ && !has_shared_filters(state_.filters)) return;
+  const MemberBusy standing{state_.number, lasting_ ? lasting_->busy : busy_, stream().is_relayed()};
+  const LoopSet routers = lasting_ ? lasting_->share_loops : state_.routers(services_.loops);
+  routers.each([&](std::size_t i) { send(access_.router(i), standing); });
 }
 
 void Session::write_publish(const Delivery& delivery) {
@@ -92,12 +97,12 @@ void Session::write_publish(const Delivery& delivery) {
     publish.message_expiry_interval_s = remaining_expiry_s(publication, services_.expiry_clock.now());
     if (*publish.message_expiry_interval_s == 0) {  // [MQTT-3.3.2-5]
       ++services_.metrics.mqtt_expired;
-      return;
+      return count_dropped(publication, "expired");
     }
   }
   if (!fits(publication, publish)) {
     ++services_.metrics.mqtt_too_large;
-    return;
+    return count_dropped(publication, "too_large");
   }
   if (delivery.qos != 0) {
     publish.packet_id = state_.outbound.begin(delivery.qos);
@@ -130,7 +135,9 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
   ++services_.metrics.mqtt_packets_sent;
   if (services_.spans) [[unlikely]]
     services_.spans->note_mqtt(SpanRecorder::Step::deliver, publication.topic.view(), publication.properties.view(),
-                               access_.whole_id());
+                               access_.whole_id(), {id(), 0, publish.packet_id.value});
+  if (extensions_.inspects_deliveries) [[unlikely]]
+    inspect_delivery(publication, publish);
   encode_publish_header(out(), level_, publish);
   if (!access_.is_unlimited()) charge(Direction::consume, publish.topic.size() + publish.payload_bytes);
   if (publication.payload.size() <= kCopiedPayloadBytes) {
@@ -165,6 +172,9 @@ void Session::pump() {
 // ever: the client stalls, and nobody knows why. One for an identifier that is free already is harmless.
 
 void Session::handle(const Puback& puback) {
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_acknowledged({id(), 0, puback.packet_id.value}, 1,
+                                       is_failure(puback.reason) ? "rejected" : "accepted");
   if (lasting_) return handle_stored(puback);
   const auto state = state_.outbound.state(puback.packet_id);
   if (!state) return;
@@ -175,6 +185,9 @@ void Session::handle(const Puback& puback) {
 }
 
 void Session::handle(const Pubrec& pubrec) {
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_acknowledged({id(), 0, pubrec.packet_id.value}, 1,
+                                       is_failure(pubrec.reason) ? "rejected" : "accepted");
   if (lasting_) return handle_stored(pubrec);
   const auto state = state_.outbound.state(pubrec.packet_id);
   if (state == Outbound::State::wants_puback)

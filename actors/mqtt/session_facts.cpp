@@ -12,6 +12,7 @@ bool Session::describe_client(ClientFacts& facts, bool with_details) {
   facts.client_id = client_id_;
   facts.keep_alive_s = keep_alive_s_;
   facts.dropped = state_.dropped;
+  if (probe_ && loop().wall_clock() < probe_->late_until) facts.late_ms = probe_->late_ms;
   facts.has_session = lasting_ != nullptr;
   facts.in_flight = lasting_ ? lasting_->window.size() : state_.outbound.in_flight();
   // Else the registry of clients has its subscriptions, and its queue what waits.

@@ -114,6 +114,7 @@ void Session::send_stored(const Lasting::Message& message) {
     // [MQTT-3.3.2-5]; not any more when it may have been sent [MQTT-4.3.3-7].
     if (*publish.message_expiry_interval_s == 0 && !message.again) {
       ++services_.metrics.mqtt_expired;
+      count_dropped(publication, "expired");
       return settle(message.offset, Settlement::acknowledge);
     }
   }
@@ -123,6 +124,7 @@ void Session::send_stored(const Lasting::Message& message) {
   }
   if (!fits(publication, publish)) {
     ++services_.metrics.mqtt_too_large;
+    count_dropped(publication, "too_large");
     return settle(message.offset, Settlement::acknowledge);
   }
   if (delivery.qos == 0) {
@@ -227,8 +229,7 @@ void Session::tell_share_busy() {
   if (lasting_->share_loops.empty()) return;
   const std::size_t open = lasting_->window.size();
   const bool busy = lasting_->busy ? open > receive_maximum_ / 2u : open >= receive_maximum_;
-  if (busy == std::exchange(lasting_->busy, busy)) return;
-  lasting_->share_loops.each([&](std::size_t i) { send(access_.router(i), MemberBusy{state_.number, busy}); });
+  if (busy != std::exchange(lasting_->busy, busy)) tell_standing();
 }
 
 void Session::store_retained(const RetainedFound& found) {
@@ -294,6 +295,7 @@ void Session::note_begun() {
       // They were not published: the client sends them again, as if for the first time.
       for (const auto& [id, name] : begun) state_.unreleased.erase(id);
       if (access_.publisher()) access_.publisher()->discard();
+      if (access_.delays()) access_.delays()->discard();
       end(ReasonCode::unspecified_error, "a publish could not be stored");
       return go_on_leaving();
     }

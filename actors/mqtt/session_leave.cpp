@@ -79,13 +79,12 @@ void Session::end(ReasonCode reason, std::string_view sentence) {
   if (v5() && phase_ == Phase::connected) {
     Disconnect disconnect;
     disconnect.reason = reason;
-    PropertyWriter properties;
-    explain(properties, sentence, kDisconnectBytes);
+    const PropertyWriter properties = explain(reason, sentence, kDisconnectBytes);
     disconnect.properties.block = properties.view();
     encode(out(), level_, disconnect);
   }
   flush();
-  if (phase_ == Phase::connected) return leave();
+  if (phase_ == Phase::connected) return leave(to_string(reason));
   if (phase_ == Phase::claiming) {
     // The registry's answer may bring a session, so it is waited for.
     closed_early_ = true;
@@ -123,7 +122,7 @@ void Session::drain() {
 void Session::closed(CloseReason reason) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   BRAID_LOG_LIMITED(debug, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "connection ended: {}", reason.text());
-  if (phase_ == Phase::connected) return leave();
+  if (phase_ == Phase::connected) return leave("connection lost");
   if (phase_ == Phase::claiming) {
     closed_early_ = true;
     return;
@@ -132,8 +131,10 @@ void Session::closed(CloseReason reason) {
   quit();
 }
 
-void Session::leave() {
+void Session::leave(std::string_view why) {
   flush();
+  if (services_.settings.mqtt_protocol.client_events)
+    tell_event("client/disconnected", {{"reason", why}, {"connected_at", accepted_at_.value}});
   phase_ = Phase::leaving;
   timer_.cancel();
   held_.reset();  // never acknowledged: the client sends it again

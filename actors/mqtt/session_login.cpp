@@ -8,6 +8,10 @@
 namespace braid::mqtt {
 
 void Session::log_in(const Connect& connect) {
+  if (!listener_) {
+    access_.enter_as_broker();
+    return claim_client();
+  }
   if (const auto method = connect.properties.text(PropertyId::authentication_method)) {
     const auto mechanism = security::parse_mechanism(*method);
     if (!mechanism)

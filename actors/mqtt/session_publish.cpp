@@ -1,9 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Messages from the client.
-#include "actors/core/spans.hpp"
 #include "actors/mqtt/session.hpp"
-#include "actors/routing/broker_names.hpp"
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::mqtt {
@@ -62,18 +60,19 @@ void Session::handle(const Publish& publish) {
   std::string_view topic;
   if (!resolve_topic(publish, topic)) return;
   ++services_.metrics.mqtt_published;
+  if (is_limited_) [[unlikely]] {
+    if (const auto refusal = check_flags(publish.qos, publish.retain)) return end(refusal->reason, refusal->sentence);
+    draw_from_rates(topic.size() + publish.payload.size());
+  }
   once_ = {};
   const auto opened = open_receipt(publish);
   if (!opened) return;
   const auto receipt = *opened;
-  if (!is_open_to_clients(topic) ||
-      !access_.publish(topic, publish, acknowledger_, receipt, loop().wall_clock(), once_)) {
-    // MQTT 3 has no word for it, and a client that is told nothing would send it again (3.1.1: [MQTT-3.3.5-2]).
-    return acknowledger_.finish(receipt, v5() ? ReasonCode::not_authorized : ReasonCode::success);
-  }
-  if (services_.spans) [[unlikely]]
-    services_.spans->note_mqtt(SpanRecorder::Step::receive, topic, publish.properties.block, access_.whole_id());
-  acknowledger_.finish(receipt, ReasonCode::success);
+  if (topic.front() == '$' || extensions_.inspects_publishes) [[unlikely]]
+    return publish_inspected(topic, publish, receipt);
+  // MQTT 3 has no word for a refusal, and a client that is told nothing would send it again (3.1.1: [MQTT-3.3.5-2]).
+  const bool is_allowed = publish_now(topic, publish, receipt);
+  acknowledger_.finish(receipt, is_allowed || !v5() ? ReasonCode::success : ReasonCode::not_authorized);
 }
 
 void Session::finished(const std::vector<Publisher::Receipt>& receipts, ReasonCode reason) {

@@ -14,6 +14,7 @@
 #include <unordered_set>
 
 #include "actors/mqtt/session.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/subscription_requests.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -23,24 +24,32 @@ namespace braid::mqtt {
 namespace {
 
 constexpr std::size_t kLinesPerTurn = 2000;
+constexpr std::size_t kMostFiltersInEvent = 100;
+
+/// Of a line of a SUBACK or an UNSUBACK: it has changed something.
+bool is_granted(char reason) {
+  return static_cast<std::uint8_t>(reason) <= static_cast<std::uint8_t>(ReasonCode::granted_qos_2);
+}
 
 }  // namespace
 
 /// A SUBSCRIBE or UNSUBSCRIBE until it is answered.
 struct Session::Subscribing {
-  PacketId packet_id;
+  PacketId packet_id;  ///< 0: the client has not asked
   std::uint32_t subscription_identifier = 0;
   std::string reasons = {};                   ///< by line
   std::size_t missing = 1;                    ///< answers of routers, and the end of its lines
   std::vector<Bytes> anew = {};               ///< filters whose retained messages are sent once more
   std::vector<RetainedCursor> retained = {};  ///< that are to be sent
+  std::vector<std::string> said = {};         ///< its first filters, when there is to be an event
+  bool has_shared = false;
 };
 
 bool Session::waits(PacketType type) {
   if (takes_lines_) return true;
   switch (type) {
     case PacketType::publish:
-      return subscribing_ + unsubscribing_ != 0;
+      return subscribing_ + unsubscribing_ != 0 || (is_limited_ && is_held_back());
     case PacketType::unsubscribe:
       if (subscribing_ != 0) return true;
       [[fallthrough]];
@@ -86,6 +95,11 @@ void Session::handle(const Subscribe& subscribe) {
   this->subscribe(work, {}, subscribe.requests.encoded());
 }
 
+void Session::subscribe_unasked(std::string_view lines) {
+  ++subscribing_;
+  subscribe(std::make_shared<Subscribing>(Subscribing{PacketId(0)}), {}, lines);
+}
+
 void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& kept, std::string_view lines) {
   struct Line {
     std::size_t number;
@@ -98,31 +112,37 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   const auto take = [&](const SubscriptionRequest& request) {
     const std::size_t number = work->reasons.size();
     const auto answer = [&](ReasonCode reason) { work->reasons.push_back(static_cast<char>(reason)); };
-    if (request.fault != TopicFault::none) return answer(ReasonCode::topic_filter_invalid);
-    const bool shared = is_shared(request.filter);
+    note_for_event(*work, request.filter);
+    std::string room;
+    const auto meant = request.fault == TopicFault::none ? meant_filter(request.filter, room) : std::nullopt;
+    if (!meant) return answer(ReasonCode::topic_filter_invalid);
+    // An exclusive one is shared to routers only.
+    const bool has_group = is_shared(*meant), shared = has_group && !is_exclusive(*meant);
+    work->has_shared = work->has_shared || shared;
     if (shared && request.options.no_local)
       return end_after_protocol_error(ReasonCode::protocol_error, "No Local on a shared subscription [MQTT-3.8.3-4]");
-    const Access::Subscriber granted = access_.subscribe(request.filter);
+    const Access::Subscriber granted = access_.subscribe(*meant);
     if (!granted) return answer(ReasonCode::not_authorized);
     subscriber = granted;
-    const Bytes filter = access_.whole_filter(request.filter);
+    const Bytes filter = access_.whole_filter(*meant);
     if (!lasting_ && !state_.filters.contains(filter.view())) {
       if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);
       state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
-    answer(static_cast<ReasonCode>(request.options.maximum_qos));
+    const QoS qos = std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
+    answer(static_cast<ReasonCode>(qos));
     // Retained messages are not for shared subscriptions (4.8.2).
     const auto retain_handling = shared ? RetainHandling::do_not_send : request.options.retain_handling;
     SubscribeOptions options;
-    options.qos = static_cast<std::uint8_t>(request.options.maximum_qos);
+    options.qos = static_cast<std::uint8_t>(qos);
     // A bridge before MQTT 5 cannot ask for what it needs: without No Local the two brokers would send a message to and
     // fro for ever.
     options.no_local = request.options.no_local || (bridge_ && !shared);
     options.retain_as_published = request.options.retain_as_published || bridge_;
     options.subscription_identifier = work->subscription_identifier;
     if (lasting_) {
-      if (shared) note_shared(filter.view());
+      if (has_group) note_shared(filter.view());
       changes.add({number, retain_handling}, 0)
           .lines.push_back({filter, options, retain_handling != RetainHandling::do_not_send,
                             retain_handling == RetainHandling::send_if_new});
@@ -165,9 +185,14 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     ask(
         this, (*subscriber.routers)[part.receiver], std::move(part.request),
         [this, work, filters, lines = std::move(part.lines)](const Subscribed& reply) {
+          for (const std::size_t i : reply.refused) {
+            work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
+            // Another request for it may be on its way, and be granted. A filter too many here does no harm.
+            if (subscribing_ == 1 && work->missing == 1) state_.filters.erase(filters[i].first.view());
+          }
           for (std::size_t i = 0; i < lines.size(); ++i) {
             const RetainHandling handling = lines[i].retain_handling;
-            if (handling == RetainHandling::do_not_send ||
+            if (std::ranges::binary_search(reply.refused, i) || handling == RetainHandling::do_not_send ||
                 (handling == RetainHandling::send_if_new && reply.existed[i]))
               continue;
             const auto& [filter, options] = filters[i];
@@ -205,12 +230,31 @@ void Session::subscribed(Subscribing& work) {
   Suback suback;
   suback.packet_id = work.packet_id;
   suback.reasons.encoded = work.reasons;
-  encode(out(), level_, suback);
+  if (work.packet_id != PacketId(0))
+    encode(out(), level_, suback);
+  else
+    services_.metrics.mqtt_auto_subscribed +=
+        static_cast<std::uint64_t>(std::ranges::count_if(work.reasons, is_granted));
+  tell_changed("session/subscribed", work);
+  if (work.has_shared && stream().is_relayed()) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();
   advance_retained();
   if (in_read_) return;
   flush();
   put_back_pressure();
+}
+
+void Session::note_for_event(Subscribing& work, std::string_view filter) const {
+  if (services_.settings.mqtt_protocol.session_events && work.said.size() == work.reasons.size() &&
+      work.said.size() < kMostFiltersInEvent)
+    work.said.emplace_back(filter);
+}
+
+void Session::tell_changed(std::string_view event, const Subscribing& work) {
+  Json::Array filters;
+  for (std::size_t i = 0; i < work.said.size(); ++i)
+    if (is_granted(work.reasons[i])) filters.push_back(work.said[i]);
+  if (!filters.empty()) tell_event(event, {{"filters", std::move(filters)}});
 }
 
 void Session::forget_retained(const std::vector<Bytes>& filters) {
@@ -235,10 +279,12 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   SubscriptionRequests<ChangeSubscriptions> changes(1);
   std::vector<Bytes> forgotten;
   const auto take = [&](const UnsubscriptionRequest& request) {
-    const bool good = request.fault == TopicFault::none;
-    work->reasons.push_back(static_cast<char>(good ? ReasonCode::success : ReasonCode::topic_filter_invalid));
-    if (!good) return;
-    const Bytes filter = access_.whole_filter(request.filter);
+    note_for_event(*work, request.filter);
+    std::string room;
+    const auto meant = request.fault == TopicFault::none ? meant_filter(request.filter, room) : std::nullopt;
+    work->reasons.push_back(static_cast<char>(meant ? ReasonCode::success : ReasonCode::topic_filter_invalid));
+    if (!meant) return;
+    const Bytes filter = access_.whole_filter(*meant);
     if (lasting_) {
       changes.add(work->reasons.size() - 1, 0).lines.push_back({filter});
       lasting_->shared_filters.erase(filter.view());
@@ -285,6 +331,7 @@ void Session::unsubscribed(Subscribing& work) {
   unsuback.packet_id = work.packet_id;
   unsuback.reasons.encoded = work.reasons;
   encode(out(), level_, unsuback);
+  tell_changed("session/unsubscribed", work);
   if (in_read_) return;
   flush();
   put_back_pressure();

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/log/services.hpp"
+#include "actors/queues/delays.hpp"
 #include "actors/queues/interface.hpp"
 
 namespace braid {
@@ -12,6 +13,7 @@ struct QueueServices : LogServices {
   using LogServices::LogServices;
 
   std::vector<QueueHost> queues;  ///< by loop
+  DelayActor delays;              ///< this loop's
 };
 
 }  // namespace braid

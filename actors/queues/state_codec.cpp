@@ -73,7 +73,7 @@ std::optional<StoredQueue> decode_definition(const Bytes& value) {
   QueueSettings& settings = queue.settings;
   settings.max_priority = in.u8();
   const std::uint8_t overflow = in.u8(), present = in.u8();
-  if (in.failed() || owner > static_cast<std::uint8_t>(QueueOwner::kafka) ||
+  if (in.failed() || owner > static_cast<std::uint8_t>(QueueOwner::topics) ||
       overflow > static_cast<std::uint8_t>(Overflow::reject_publish_dead_letter))
     return std::nullopt;
   queue.owner = static_cast<QueueOwner>(owner);

@@ -5,6 +5,8 @@
 
 #include <string_view>
 
+#include "codecs/mqtt/topic.hpp"
+
 namespace braid::mqtt {
 
 /// Names under $SYS are the broker's.
@@ -21,9 +23,24 @@ inline bool is_bridge_state(std::string_view name) {
   return name.substr(begin.size(), name.size() - begin.size() - end.size()).find('/') == std::string_view::npos;
 }
 
+inline constexpr std::string_view kEventsPrefix = "$events/", kDelayedPrefix = "$delayed/";
+
+/// Client identifiers of the sessions that bridges have here (actors/mqtt_bridge/).
+inline constexpr std::string_view kBridgeClientPrefix = "$bridge/";
+
+/// "$queue/FILTER" and "$exclusive/FILTER" are shared subscriptions in groups of these names; the second has room for
+/// one member.
+inline constexpr std::string_view kQueueGroup = "$queue", kExclusiveGroup = "$exclusive";
+
+/// Of a whole filter, whose group may have a tenant in front.
+inline bool is_exclusive(std::string_view filter) {
+  const auto shared = split_shared(filter);
+  return shared && shared->group.substr(shared->group.find('.') + 1) == kExclusiveGroup;
+}
+
 /// Whether a client may publish there.
 inline bool is_open_to_clients(std::string_view name) {
-  return !is_broker_topic(name) || is_bridge_state(name);
+  return is_broker_topic(name) ? is_bridge_state(name) : !name.starts_with(kEventsPrefix);
 }
 
 }  // namespace braid::mqtt

@@ -82,6 +82,7 @@ struct Subscribed {
   /// For FindRetained, when retained messages are wanted: what was kept up to this mark did not come live, and what is
   /// kept later does.
   std::uint64_t as_of = 0;
+  std::vector<std::size_t> refused = {};  ///< places of exclusive filters that another session has, ascending
 };
 struct Unsubscribe {
   std::uint64_t session = 0;
@@ -107,6 +108,7 @@ struct Rebound {};
 struct MemberBusy {
   std::uint64_t session = 0;
   bool busy = false;
+  bool is_relayed = false;  ///< its client is connected to another node
 };
 /// Messages of a shared subscription for which `session` was chosen and which it did not acknowledge, for another one.
 struct Redispatch {

@@ -15,6 +15,9 @@ namespace {
 /// To keep one (RequestGate), and to settle it: one sync answers the parts of many turns.
 constexpr std::size_t kStepsPerMessage = 16;
 constexpr std::size_t kCopiedBytesPerStep = 64;
+/// What has expired and nobody looks for is found within a minute among a million.
+constexpr std::size_t kSweptAtOnce = 1000;
+constexpr std::int64_t kSweepOnMs = 50, kSweepAgainMs = 1000;
 
 // In the log a retained message is a byte of publish flags and a record batch that holds it alone: the form in which
 // all messages travel, so nothing else has to know how properties are written.
@@ -98,8 +101,9 @@ void RetainedKeeper::replay(const Bytes& topic, const std::optional<Bytes>& valu
 RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence) {
   message = compacted(message);
   const std::size_t bytes = cost(*message);
+  may_expire_ = may_expire_ || message->expiry_interval_s || services_.settings.mqtt_protocol.retained_expiry_ms != 0;
   const std::string_view topic = message->topic.view();
-  index_.put(topic, Kept{message, sequence}, bytes);
+  if (!index_.put(topic, Kept{message, sequence}, bytes) && mqtt::is_broker_topic(topic)) ++own_;
   return message;
 }
 
@@ -153,9 +157,15 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   if (!record.value || record.value->empty()) {
     // A zero-byte payload clears [MQTT-3.3.1-6] and is not stored itself [MQTT-3.3.1-7].
     if (!before) return;
-    index_.erase(topic.view());
+    erase(topic.view());
     unstored.shown.push_back(unsettled_.begin(topic.view(), before, nullptr));
     unstored.changes.push_back({topic, std::nullopt});
+    return;
+  }
+  if (const char* setting = limit_in_the_way(topic.view(), record.value->size(), !before)) {
+    BRAID_LOG_LIMITED(warning, "retained", {{"topic", topic.view()}}, "not retained: it is beyond {}", setting);
+    ++services_.metrics.mqtt_retained_refused;
+    unstored.refused = Errc::batch_too_large;  // of which a client knows that trying again does not help
     return;
   }
   const bool grows = !before || record.value->size() > before->payload.size();
@@ -164,6 +174,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     BRAID_LOG_LIMITED(warning, "retained", {},
                       "refused: retained messages take as much as mqtt.max_retained_bytes and "
                       "limits.memory_budget_bytes allow");
+    ++services_.metrics.mqtt_retained_refused;
     unstored.refused = Errc::overloaded;
     return;
   }
@@ -178,7 +189,58 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   unstored.changes.push_back({topic, encode(flags, one.finish())});
 }
 
+const char* RetainedKeeper::limit_in_the_way(std::string_view topic, std::size_t payload_bytes, bool is_new) const {
+  const MqttSettings& limits = services_.settings.mqtt_protocol;
+  if (mqtt::is_broker_topic(topic) && !mqtt::is_bridge_state(topic)) return nullptr;
+  if (limits.max_retained_payload_bytes != 0 && payload_bytes > limits.max_retained_payload_bytes)
+    return "mqtt.max_retained_payload_bytes";
+  if (is_new && limits.max_retained_messages != 0 && index_.size() - own_ >= limits.max_retained_messages &&
+      !mqtt::is_broker_topic(topic))
+    return "mqtt.max_retained_messages";
+  return nullptr;
+}
+
+void RetainedKeeper::erase(std::string_view topic) {
+  if (index_.erase(topic) && mqtt::is_broker_topic(topic)) --own_;
+}
+
+bool RetainedKeeper::has_expired(const Publication& message, Timestamp now) const {
+  const std::int64_t longest_ms = services_.settings.mqtt_protocol.retained_expiry_ms;
+  return mqtt::remaining_expiry_s(message, now) == 0u ||  // [MQTT-3.3.2-5]
+         (longest_ms != 0 && now.value - message.published.value >= longest_ms &&
+          !mqtt::is_broker_topic(message.topic.view()));
+}
+
+/// The log is told too, or they would be back after a start with a longer mqtt.retained_expiry.
+void RetainedKeeper::expire(const std::vector<Message>& expired) {
+  if (expired.empty()) return;
+  Unstored unstored;
+  for (const Message& message : expired) {
+    erase(message->topic.view());
+    unstored.shown.push_back(unsettled_.begin(message->topic.view(), message, nullptr));
+    unstored.changes.push_back({message->topic, std::nullopt});
+  }
+  services_.metrics.mqtt_retained_expired += expired.size();
+  store(std::move(unstored), std::make_shared<Receipt>());
+  count();
+}
+
+void RetainedKeeper::sweep(routing::RetainedIndex<Kept>::Place at) {
+  const Timestamp now = services_.expiry_clock.now();
+  std::vector<Message> expired;
+  std::size_t left = kSweptAtOnce;
+  at = index_.walk(at, [&](const Kept& kept) {
+    if (left-- == 0) return false;
+    if (has_expired(*kept.message, now)) expired.push_back(kept.message);
+    return true;
+  });
+  const bool is_through = at == index_.last;
+  sweep_ = after(is_through ? kSweepAgainMs : kSweepOnMs, [=, this] { sweep(is_through ? 0 : at); });
+  expire(expired);
+}
+
 void RetainedKeeper::count() {
+  if (may_expire_ && !sweep_.running()) sweep_ = after(kSweepAgainMs, [this] { sweep(0); });
   services_.metrics.mqtt_retained = index_.size();
   services_.metrics.mqtt_retained_bytes = index_.bytes();
   memory_.set(index_.bytes() + index_.size() * kIndexedBytes);
@@ -194,7 +256,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
       if (message)
         put(message, 0);
       else
-        index_.erase(topic);
+        erase(topic);
       count();
     });
     one_stored(*receipt, error);
@@ -216,18 +278,17 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
   RetainedFound found;
   std::vector<Message> expired;
   const auto now = services_.expiry_clock.now();
-  const auto page =
-      index_.collect(request.filter.view(), request.position.view(), {.values = request.limit}, [&](const Kept& kept) {
-        if (mqtt::remaining_expiry_s(*kept.message, now) == 0u)
-          expired.push_back(kept.message);
-        else if (kept.sequence <= request.as_of)
-          found.messages.push_back(kept.message);
-      });
+  const auto exclusive = mqtt::split_shared(request.filter.view());
+  const auto page = index_.collect(exclusive ? exclusive->filter : request.filter.view(), request.position.view(),
+                                   {.values = request.limit}, [&](const Kept& kept) {
+                                     if (has_expired(*kept.message, now))
+                                       expired.push_back(kept.message);
+                                     else if (kept.sequence <= request.as_of)
+                                       found.messages.push_back(kept.message);
+                                   });
   found.more = page.more;
   found.position = Bytes::copy(page.position);
-  // [MQTT-3.3.2-5]; the log forgets them with the next snapshot.
-  for (const auto& message : expired) index_.erase(message->topic.view());
-  if (!expired.empty()) count();
+  expire(expired);
   promise.deliver(std::move(found));
 }
 

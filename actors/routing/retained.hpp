@@ -85,6 +85,13 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   bool keep_some(Keeping& keeping);
   void keep(const Bytes& topic, const BatchWalker& walker, const RecordView& record, std::uint8_t flags,
             Unstored& unstored);
+  /// Null, or the setting that has no room for it.
+  const char* limit_in_the_way(std::string_view topic, std::size_t payload_bytes, bool is_new) const;
+  void erase(std::string_view topic);
+  bool has_expired(const Publication& message, Timestamp now) const;
+  void expire(const std::vector<Message>& expired);
+  /// Looks at some of the messages from `at` on, and has itself called again.
+  void sweep(routing::RetainedIndex<Kept>::Place at);
   void mark(const MarkRetained& request, Promise<RetainedMarked> promise);
   void find(const FindRetained& request, Promise<RetainedFound> promise);
   /// Returns what is kept.
@@ -102,8 +109,10 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   Unsettled unsettled_;
   std::uint64_t last_sequence_ = 0;
   std::unique_ptr<StateLog> log_;
-  RequestGate gate_;  ///< open when the log has been read
-  Timer retry_;
+  RequestGate gate_;         ///< open when the log has been read
+  std::size_t own_ = 0;      ///< messages under $SYS, which no limit counts
+  bool may_expire_ = false;  ///< some message does
+  Timer retry_, sweep_;
 };
 
 RetainedActor spawn_retained(RoutingServices& services);

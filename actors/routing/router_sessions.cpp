@@ -5,8 +5,10 @@
 // a few hundred entries in the journal.
 #include <algorithm>
 
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/delivery_record.hpp"
 #include "actors/routing/router.hpp"
+#include "config/json.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -15,6 +17,10 @@ namespace {
 /// Sessions with the same subscriptions mostly lie side by side.
 constexpr std::size_t kLookedAt = 8;
 constexpr std::size_t kGoodBatchBytes = 1u << 20;
+
+bool is_event(const Delivery& delivery) {
+  return delivery.publication->topic.view().starts_with(mqtt::kEventsPrefix);
+}
 
 bool is_same(const Delivery& one, const Delivery& other) {
   return one.publication == other.publication && one.qos == other.qos && one.retain == other.retain &&
@@ -75,6 +81,10 @@ void Router::store_gathered(bool all) {
   const Timestamp now = loop().wall_clock();
   for (const Gathered& one : gathered_)
     for (auto& part : encode(one.deliveries, one.queues, now)) request_to(one.loop).parts.push_back(std::move(part));
+  // An event about an event that was dropped would be dropped in its turn, for ever.
+  const bool tells = services_.settings.mqtt_protocol.message_events &&
+                     !std::ranges::all_of(
+                         gathered_, [](const Gathered& one) { return std::ranges::all_of(one.deliveries, is_event); });
   gathered_.clear();
   // What is noted was stored: so not before the last part of it is on its way.
   if (all)
@@ -86,8 +96,12 @@ void Router::store_gathered(bool all) {
     };
     ask(
         this, services_.queues[loop], std::move(request),
-        [this, stored](const StoredForSessions& reply) {
+        [this, stored, tells](const StoredForSessions& reply) {
           services_.metrics.mqtt_dropped += reply.refused;
+          if (reply.refused != 0 && tells)
+            services_.publish_event(
+                "message/dropped",
+                Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(reply.refused)}});
           if (reply.refused != 0)
             BRAID_LOG_LIMITED(warning, "mqtt", {},
                               "{} messages are dropped for sessions that have as much waiting as mqtt.max_queued_bytes "

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
 
@@ -67,7 +68,7 @@ void Router::go_on_changing() {
            std::find(sessions.begin(), sessions.end(), batch.source) != sessions.end();
   };
   auto at = queue_.end();
-  const auto first = working_ || in_record_ || blocked_ ? std::next(queue_.begin()) : queue_.begin();
+  const auto first = working_ || in_record_ ? std::next(queue_.begin()) : queue_.begin();
   while (at != first && !concerns(*std::prev(at))) --at;
   for (auto ahead = queue_.begin(); ahead != at; ++ahead) ahead->is_awaited = concerns(*ahead);
   queue_.insert(at, Waiting{[this] { return change_subscriptions(); }});
@@ -135,6 +136,13 @@ Subscribed Router::put(const Subscribe& request, std::uint64_t as_of) {
   const auto slot = slot_for(request);
   spend(request.filters.size() * steps_per_change);
   for (const auto& [filter, options] : request.filters) {
+    if (is_taken(filter.view(), slot)) {
+      ++services_.metrics.mqtt_exclusive_refused;
+      index_.withdraw(indexed(filter.view()));
+      reply.refused.push_back(reply.existed.size());
+      reply.existed.push_back(false);
+      continue;
+    }
     const bool replaced =
         put(filter.view(), routing::Posting(slot, options.qos, options.no_local, options.retain_as_published,
                                             options.subscription_identifier));
@@ -146,6 +154,11 @@ Subscribed Router::put(const Subscribe& request, std::uint64_t as_of) {
   }
   release_if_unused(request.session, slot);
   return reply;
+}
+
+bool Router::is_taken(std::string_view filter, std::uint32_t slot) const {
+  const auto group = mqtt::is_exclusive(filter) ? groups_.find(routing::SharedGroups::number_of(filter)) : std::nullopt;
+  return group && groups_.any(*group, [slot](const routing::Posting& member) { return member.subscriber() != slot; });
 }
 
 bool Router::put(std::string_view filter, const routing::Posting& posting) {
@@ -204,7 +217,7 @@ Rebound Router::rebind(const Rebind& request) {
   auto& subscriber = subscribers_[slot];
   subscriber.actor = request.subscriber;
   subscriber.connected = request.connected;
-  subscriber.busy = false;
+  subscriber.busy = subscriber.is_relayed = false;
   return {};
 }
 

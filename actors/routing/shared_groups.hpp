@@ -25,7 +25,13 @@ namespace braid::routing {
 std::size_t share_loop(std::string_view shared_filter, std::size_t loops);
 
 /// How ready a member is, best first.
-enum class Standing : std::uint8_t { ready, busy, absent, unfit };
+enum class Standing : std::uint8_t { ready, farther, busy, absent, unfit };
+
+/// Where the search for a member begins, and where the next one does.
+struct Turn {
+  std::optional<std::uint64_t> from = {};  ///< any number; nothing: where the last one has left it
+  bool stays = false;                      ///< with who is chosen
+};
 
 class SharedGroups {
  public:
@@ -63,11 +69,12 @@ class SharedGroups {
   /// The member whose turn it is among those of the best standing; null when all are unfit.
   /// `standing(const Posting&)` says how one fares.
   template <class StandingOf>
-  const Posting* choose(std::uint32_t group, StandingOf standing) {
+  const Posting* choose(std::uint32_t group, StandingOf standing, Turn turn = {}) {
     Group& one = groups_[group];
     const std::size_t count = one.members.size();
     std::size_t best = count;
     Standing best_standing = Standing::unfit;
+    if (turn.from) one.turn = *turn.from % count;
     for (std::size_t i = 0, at = one.turn; i < count && best_standing != Standing::ready; ++i, ++at) {
       if (at >= count) at = 0;
       const Standing his = standing(one.members[at]);
@@ -76,7 +83,7 @@ class SharedGroups {
       best_standing = his;
     }
     if (best == count) return nullptr;
-    one.turn = best + 1 < count ? best + 1 : 0;
+    one.turn = turn.stays ? best : best + 1 < count ? best + 1 : 0;
     return &one.members[best];
   }
   /// Whether `fits(const Posting&)` holds for any member.

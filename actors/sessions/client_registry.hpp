@@ -143,6 +143,16 @@ class Registry : public Pinned<ClientRegistry::base> {
   void go_away(Entry& entry);
   void rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound);
   void change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise);
+  /// Only its router knows whether the session may have an exclusive filter, so it is stored behind the answer: no
+  /// start finds two sessions with the same.
+  struct Exclusive {
+    std::size_t place;  ///< in the request to the router
+    StateChange change;
+    Bytes filter;
+  };
+  void settle_exclusives(Entry* entry, const std::vector<Exclusive>& exclusives, const Subscribed& reply,
+                         std::function<void(bool)> stored);
+  void tell_of_session(std::string_view event, const Entry& entry);
   void note(const NoteIds& request, Promise<IdsNoted> promise);
   void take_ids(Lasting& session, const UnreleasedIds& unreleased);
   void retained_sent(const RetainedSent& told);

@@ -9,10 +9,13 @@
 //   DISCONNECT     until the connection is closed the expiry and the will may be those of before
 //   connected      the session, away since the broker died; its will is published when its delay has passed
 #include <functional>
+#include <map>
 
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
 #include "actors/sessions/subscription_requests.hpp"
+#include "config/json.hpp"
 #include "model/tenant.hpp"
 #include "persistence/queue/message_run.hpp"
 #include "runtime/log.hpp"
@@ -42,6 +45,7 @@ void Registry::open(Entry& entry, Claim claim) {
     client.session->number = lasting_session(session_queue(shard.id, shard.next_number++));
     ++services_.lasting_sessions->all;
     ++services_.metrics.mqtt_sessions;
+    tell_of_session("session/created", entry);
   }
   Lasting& session = *client.session;
   session.expiry_s = claim.request.expiry_s;
@@ -113,6 +117,13 @@ void Registry::depart(Entry& entry, const Departure* departure) {
   go_away(entry);
 }
 
+void Registry::tell_of_session(std::string_view event, const Entry& entry) {
+  if (!services_.settings.mqtt_protocol.session_events) return;
+  const std::string_view whole_id = entry.first, tenant = tenant_of_client(whole_id);
+  services_.publish_event(
+      event, Json::Object{{"client_id", whole_id.substr(tenant.empty() ? 0 : tenant.size() + 1)}, {"tenant", tenant}});
+}
+
 std::uint64_t Registry::count_away(int more) {
   services_.metrics.mqtt_away += static_cast<std::uint64_t>(more);
   return services_.lasting_sessions->away += static_cast<std::uint64_t>(more);
@@ -172,6 +183,7 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     return is_shared(filter.view()) ? routing::share_loop(filter.view(), services_.loops) : loop().index().value;
   };
   std::vector<StateChange> changes;
+  std::map<std::size_t, Exclusive> exclusives_by_line;
   SubscriptionRequests<braid::Subscribe> added(services_.loops);
   SubscriptionRequests<braid::Unsubscribe> removed(services_.loops);
   work->reply.lines.resize(request.lines.size());
@@ -194,17 +206,22 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     }
     char* note = session.filters.note(filter.view());
     write_note({options, wants_retained && !(if_new && line.existed)}, note);
-    changes.push_back({key, Bytes::copy({note, subscription_note_bytes})});
+    StateChange change{key, Bytes::copy({note, subscription_note_bytes})};
     auto& part = added.add(i, router_of(filter));
+    if (is_exclusive(filter.view()))
+      exclusives_by_line.emplace(i, Exclusive{part.filters.size(), std::move(change), filter});
+    else
+      changes.push_back(std::move(change));
     part.filters.emplace_back(filter, options);
     part.wants_retained = part.wants_retained || wants_retained;
   }
+  const auto one_stored = [work](bool stored) {
+    work->reply.stored = work->reply.stored && stored;
+    work->finish_one();
+  };
   if (!changes.empty()) {
     ++work->missing;
-    put(shard_of_session(session), std::move(changes), [work](bool stored) {
-      work->reply.stored = work->reply.stored && stored;
-      work->finish_one();
-    });
+    put(shard_of_session(session), std::move(changes), one_stored);
   }
   const auto failed = [work](caf::error) {
     work->reply.stored = false;
@@ -216,11 +233,16 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     part.request.client = client_number(entry->first);
     part.request.tenant = tenant_number_of_client(entry->first);
     part.request.subscriber = request.subscriber;
+    std::vector<Exclusive> exclusives;
+    for (const std::size_t line : part.lines)
+      if (exclusives_by_line.contains(line)) exclusives.push_back(exclusives_by_line.at(line));
     ask(
         this, services_.routers[part.receiver], std::move(part.request),
-        [work, lines = std::move(part.lines)](const Subscribed& reply) {
+        [=, this, client_id = request.client_id, number = session.number,
+         lines = std::move(part.lines)](const Subscribed& reply) {
           for (const std::size_t line : lines) work->reply.lines[line].as_of = reply.as_of;
-          work->finish_one();
+          for (const std::size_t place : reply.refused) work->reply.lines[lines[place]].refused = true;
+          settle_exclusives(find(client_id, number), exclusives, reply, one_stored);
         },
         failed);
   }
@@ -233,6 +255,27 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
   }
   count_kept(*entry);
   work->finish_one();
+}
+
+void Registry::settle_exclusives(Entry* entry, const std::vector<Exclusive>& exclusives, const Subscribed& reply,
+                                 std::function<void(bool)> stored) {
+  if (!entry || exclusives.empty()) return stored(true);
+  Lasting& session = *entry->second.session;
+  std::vector<StateChange> changes;
+  for (const auto& [place, change, filter] : exclusives) {
+    if (std::ranges::binary_search(reply.refused, place)) {
+      session.filters.erase(filter.view());
+      changes.push_back({change.key, std::nullopt});
+      continue;
+    }
+    // The refusal of an earlier request may have taken it out.
+    if (!session.filters.contains(filter.view())) {
+      session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
+      change.value->view().copy(session.filters.note(filter.view()), subscription_note_bytes);
+    }
+    changes.push_back(change);
+  }
+  put(shard_of_session(session), std::move(changes), std::move(stored));
 }
 
 void Registry::retained_sent(const RetainedSent& told) {
@@ -294,6 +337,7 @@ void Registry::end(Entry& entry) {
   if (session->is_away) count_away(-1);
   --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
+  tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
   if (session->will && session->is_away) publish(*session->will, entry.first);
   session->kept.set(this, 0, [] {});
   StateChange change{encode_session_key({'S', session->number}), std::nullopt};

@@ -100,7 +100,7 @@ Publisher::Sealed Publisher::seal(Group& group) {
   Sealed sealed;
   sealed.topic = group.topic;
   sealed.partition = group.partition;
-  std::tie(sealed.batch, sealed.flags) = group.builder.finish_with(group.flags);
+  std::tie(sealed.batch, sealed.flags) = group.builder.finish_with(group.flags, {.epoch = kEpochOfMqtt});
   if (!group.names.empty())
     sealed.once.names =
         Bytes::copy({reinterpret_cast<const char*>(group.names.data()), group.names.size() * sizeof(std::uint64_t)});

@@ -5,6 +5,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "actors/routing/broker_names.hpp"
 #include "actors/topic_bridge/records.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -117,7 +118,7 @@ class Bridge : public Pinned<TopicBridge::base> {
         const auto name = to_topic_name(message.routing_key);
         if (stream)
           add_to_stream(groups, stream, name, message, now, unit);
-        else if (source.stream.empty() && name)
+        else if (source.stream.empty() && name && !name->starts_with(mqtt::kEventsPrefix))
           add_by_name(groups, *name, message, now, unit);
       }
     }

@@ -74,6 +74,7 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const R
   as_it_came.in_topic = key.is_name;
   append_own_header(own, as_it_came);
   headers_.push_back({header::amqp, keep(std::move(own))});
+  if (!message.envelope.empty()) headers_.push_back({header::amqp10, message.envelope});
   constexpr std::uint64_t latest_s = INT64_MAX / 1000;
   if (properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s)
     arrived = Timestamp(static_cast<std::int64_t>(properties.timestamp) * 1000);

@@ -97,7 +97,7 @@ Json Call::ask(const std::string& method, const std::string& path, const Json& b
 Json::Array Call::ask_all(const std::string& path, std::string_view list) {
   Json::Array items;
   for (std::string after;;) {
-    const Json page = ask("GET", with_query(path, "after", after));
+    const Json page = ask("GET", with_query(with_query(path, "limit", "1000"), "after", after));
     for (const Json& item : page.items(list)) items.push_back(item);
     if (page.text("next").empty()) return items;
     if (page.text("next") == after) fail("the broker's list does not end");

@@ -14,17 +14,26 @@ using Run = void(Call& call);
 Run acl_change, acl_list, acl_test, mosquitto_import, acl_export;
 // backup.cpp
 Run backup, restore;
+// ban.cpp
+Run ban_change, ban_list;
 // bench.cpp
 Run bench;
+// check.cpp
+Run check_ready, check_group, check_queue;
 // client.cpp
-Run client_list, client_describe, client_kick, session_list, session_describe, session_delete, trace_message;
+Run client_list, client_describe, client_kick, session_list, session_describe, session_delete, trace_message,
+    trace_start;
 // cluster.cpp
 Run health, health_accept, cluster_status, cluster_join_token, cluster_recover, node_list, node_status, node_drain,
-    node_undrain, node_remove;
+    node_undrain, node_remove, cluster_rebalance, partition_move, partition_transfer;
+// demo.cpp
+Run demo;
 // diagnosis.cpp
 Run doctor, debug_bundle;
 // messages.cpp
 Run produce, consume, tail, mqtt_pub, mqtt_sub, mqtt_retained, amqp_publish, amqp_get, amqp_peek;
+// migrate.cpp
+Run migrate_mosquitto;
 // policy.cpp
 Run policy_set, policy_list, policy_delete, vhost_create, vhost_list, vhost_delete;
 // queue.cpp
@@ -44,6 +53,8 @@ Run user_put, user_list, user_delete, user_token, user_reset;
 
 /// By `--config`, the environment and `--set`. Mistakes in them are printed.
 LoadedSettings load_named_settings(Call& call);
+/// Runs a broker in a temporary directory; `beside(settings)` is called before it starts.
+void run_passing_broker(Call& call, Settings settings, const std::function<void(const Settings&)>& beside);
 /// A position in a partition as the admin port takes it: "@-1h" becomes a time.
 std::string broker_position(const std::string& text);
 /// Of an option that takes NAME=VALUE, with numbers where AMQP wants them.

@@ -53,6 +53,8 @@ std::vector<Command> make_commands() {
                        key};
   const Options listing = with(asking, {no_headers});
   const Options destroying = with(asking, {{"-y, --yes", "Do not ask"}});
+  const Options waiting =
+      with(destroying, {{"--no-wait", "Only begin"}, {"--timeout DURATION", "How long to wait (default 5m)"}});
   const Options sending = with(asking, {{"-H, --header NAME=VALUE...", "Of all of them"},
                                         {"--file FILE", "All of it is one value; - reads the standard input"},
                                         address});
@@ -64,6 +66,11 @@ std::vector<Command> make_commands() {
   const Options receiving = with(showing, {address});
   const Options of_rule =
       with(asking, {{"--from ADDRESS[/BITS]", "Where the client is"}, vhost, {"--exchange NAME", "Of a routing key"}});
+  const Options of_ban = with(asking, {{"--client ID", "With this client identifier"},
+                                       {"--of-user NAME", "Of this user"},
+                                       {"--from ADDRESS", "From this address, or range such as 10.1.0.0/16"},
+                                       {"--client-pattern REGEX", "Whose whole identifier matches"},
+                                       {"--user-pattern REGEX", "Whose whole user name matches"}});
   const Options of_quota = with(
       asking, {{"--user NAME", "* is each that has no quota of its own"}, {"--client-id ID", "Likewise"}, address});
   return {
@@ -75,6 +82,10 @@ std::vector<Command> make_commands() {
       {"dev", "", dev,
        "Run a broker whose data ends with it\nThat is in a temporary directory, whatever storage.path says.",
        "braid dev", of_node},
+      {"demo", "", demo,
+       "Run such a broker with a small plant at work in it, over all three protocols\n"
+       "For a first look at the page and at the commands.",
+       "braid demo", of_node},
       {"produce", "TOPIC [VALUE...]", produce,
        "Write records to a topic, over Kafka's protocol\n"
        "Without values each line of the standard input is one.",
@@ -231,7 +242,9 @@ std::vector<Command> make_commands() {
       {"vhost delete", "NAME", vhost_delete, "Delete a virtual host and everything in it", "braid vhost delete tests",
        destroying},
       {"client list", "", client_list, "List the connections of this node", "braid client list --protocol mqtt",
-       with(listing, {search, {"--protocol mqtt|kafka|amqp", "Only those"}})},
+       with(listing, {search,
+                      {"--protocol mqtt|kafka|amqp", "Only those"},
+                      {"--slow", "Only subscribers that mqtt.slow_after has found"}})},
       {"client describe", "ID", client_describe, "Show a connection, and what waits for it",
        "braid client describe \"$(braid client list --search pump-7 -o name)\"", asking},
       {"client kick", "ID", client_kick, "End a connection",
@@ -253,7 +266,7 @@ std::vector<Command> make_commands() {
                      tenant,
                      {"--no-roles", "Take all of its roles"},
                      {"--no-tenant", "Bind it to none"}})},
-      {"user list", "", user_list, "List the users", "braid user list", listing},
+      {"user list", "", user_list, "List the users", "braid user list", with(listing, {search})},
       {"user token", "NAME", user_token, "Print a new token for a user's scripts; the one before ends",
        "BRAID_TOKEN=$(braid user token ada)", with(asking, {{"--revoke", "End it, and make no other"}})},
       {"user import", "FILE", mosquitto_import, "Take over Mosquitto's password file",
@@ -283,7 +296,8 @@ std::vector<Command> make_commands() {
        "braid acl test ada write topic:orders", with(of_rule, {{"--client-id ID", "For rules with %c"}})},
       {"acl remove", "allow|deny SUBJECT VERBS RESOURCE", acl_change, "Remove a rule",
        "braid acl remove allow ada write 'topic:orders*'", of_rule},
-      {"acl list", "", acl_list, "List the rules", "braid acl list -o json", listing},
+      {"acl list", "", acl_list, "List the rules", "braid acl list -o json",
+       with(listing, {{"--search TEXT", "Only those with this in their subject or resource"}})},
       {"acl import", "FILE", mosquitto_import, "Add the rules of Mosquitto's ACL file",
        "braid acl import mosquitto.acl", asking},
       {"acl export", "", acl_export, "Print MQTT's rules as such a file", "braid acl export > mosquitto.acl", asking},
@@ -294,6 +308,21 @@ std::vector<Command> make_commands() {
       {"quota delete", "RATE...", quota_change, "Take limits away", "braid quota delete consumer_byte_rate --user ada",
        of_quota},
       {"quota list", "", quota_list, "List the quotas", "braid quota list", with(listing, {address})},
+      {"ban add", "", ban_change,
+       "Keep MQTT clients out, and end their connections\n"
+       "Those of whom all is true that is given.",
+       "braid ban add --client pump-7 --for 1h --reason \"floods its topic\"\n"
+       "braid ban add --from 203.0.113.0/24",
+       with(of_ban, {{"--for DURATION", "Default: for ever"}, {"--reason TEXT", "For the list and the log"}})},
+      {"ban list", "", ban_list, "List the bans that hold", "braid ban list", listing},
+      {"ban remove", "", ban_change, "Lift a ban", "braid ban remove --client pump-7", of_ban},
+      {"migrate mosquitto", "FILE", migrate_mosquitto,
+       "Say what of a mosquitto.conf holds here, and take it over\n"
+       "With the files that it includes, its passwords and its rules. Without options it changes nothing.",
+       "braid migrate mosquitto mosquitto.conf --write migrated.yaml\n"
+       "braid migrate mosquitto mosquitto.conf --import",
+       with(asking, {{"--write FILE", "Write the settings to this new file"},
+                     {"--import", "Give the users and rules to a running broker"}})},
       {"settings show", "", settings_show, "Print every setting, its value, and where that comes from",
        "braid settings show --config braid.yaml", with(of_node, {output, no_headers})},
       {"settings diff", "", settings_show, "The same without those that nobody has set",
@@ -320,6 +349,19 @@ std::vector<Command> make_commands() {
       {"health", "", health, "Ask a running broker whether it is well", "braid health", asking},
       {"health accept", "", health_accept, "Accept the loss of damaged data: it is no alarm any more",
        "braid health accept", asking},
+      {"check ready", "", check_ready, "Whether the node takes clients; exit code 3 if not", "braid check ready",
+       asking},
+      {"check group", "GROUP", check_group, "Whether a group keeps up; exit code 3 if not",
+       "braid check group billing --max-lag 1000 --max-age 5m",
+       with(asking, {{"--max-lag N", "Records that it may have yet to read"},
+                     {"--max-age DURATION", "Of the oldest of them"},
+                     {"--min-members N", "That it has to have"}})},
+      {"check queue", "QUEUE", check_queue, "Whether a queue is worked off; exit code 3 if not",
+       "braid check queue jobs --max-messages 1000 --max-age 5m",
+       with(asking, {{"--max-messages N", "Ready and unacknowledged"},
+                     {"--max-age DURATION", "Of the next that is ready"},
+                     {"--min-consumers N", "That it has to have"},
+                     vhost})},
       {"doctor", "", doctor,
        "Look for what usually goes wrong: open files, clock, disk, memory, certificates, addresses\n"
        "A running broker looks at its own machine. If none runs, or settings are named, this machine is looked at "
@@ -334,6 +376,13 @@ std::vector<Command> make_commands() {
        "braid trace message sensors/room1/temp\n"
        "braid trace message jobs.new --exchange events",
        with(listing, {{"-e, --exchange EXCHANGE", "That it is published to"}, vhost})},
+      {"trace start", "[FILTER]", trace_start,
+       "Show each step of messages as it is taken: received, appended, delivered, acknowledged, and by whom\n"
+       "FILTER is one of MQTT's, an exchange or a routing key; Kafka's batches go by its first level, as their topic.\n"
+       "No value is shown. The broker is slower for as long as it runs.",
+       "braid trace start 'sensors/#'\n"
+       "braid trace start --client-id pump-8 --count 1",
+       with(asking, {{"--client-id ID", "Only the steps of this client"}, {"-n, --count N", "End after so many"}})},
       {"log show", "", log_levels, "Show the levels", "braid log show", listing},
       {"log set", "LEVEL...", log_levels,
        "Change levels, until the node's next start\n"
@@ -359,6 +408,10 @@ std::vector<Command> make_commands() {
        "braid restore backups/braid --set storage.path=restored", with(of_node, {output})},
       {"cluster status", "", cluster_status, "Show leader, nodes and problems, as the node that is asked sees them",
        "braid cluster status -o json", asking},
+      {"cluster rebalance", "", cluster_rebalance,
+       "Take `braid partition move` back: the cluster spreads the copies over its racks by itself again\n"
+       "It does not spread the work: one node leads all partitions.",
+       "braid cluster rebalance", asking},
       {"cluster join-token", "", cluster_join_token,
        "Print a token for new nodes; a node alone becomes a cluster\n"
        "They start with it as cluster.join_token.",
@@ -368,14 +421,21 @@ std::vector<Command> make_commands() {
       {"cluster recover", "", cluster_recover, "On a stopped node whose majority is gone for good: go on alone",
        "braid cluster recover --config braid.yaml --force",
        with(of_node, {{"--force", "Do it; without, it says what may be lost"}})},
+      {"partition move", "ID...", partition_move,
+       "Move all partitions and queues to these nodes, and wait until they are there\n"
+       "They are as many as have them now. Single partitions cannot be moved.",
+       "braid partition move 1 2 4", waiting},
+      {"partition transfer", "ID", partition_transfer,
+       "Have a node that is in sync lead all partitions and queues\n"
+       "All clients have to connect again, as when the node that leads is stopped.",
+       "braid partition transfer 2", waiting},
       {"node list", "", node_list, "List the nodes", "braid node list", listing},
       {"node status", "[ID]", node_status,
        "Show a node, and what it waits for\n"
        "Without an ID it is the one that is asked.",
        "braid node status 1", asking},
       {"node drain", "ID", node_drain, "Have the others take over what a node does, and wait until they have",
-       "braid node drain 3",
-       with(destroying, {{"--no-wait", "Only begin"}, {"--timeout DURATION", "How long to wait (default 5m)"}})},
+       "braid node drain 3", waiting},
       {"node undrain", "ID", node_undrain, "Let a drained node work again", "braid node undrain 3", asking},
       {"node remove", "ID", node_remove, "Take a node out for good, dead or alive", "braid node remove 3",
        with(destroying, {{"--force", "Also the data node of shards that have no majority without it"}})},
@@ -424,13 +484,17 @@ constexpr Noun kNouns[] = {
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Say who may do what, over all protocols"},
     {"quota", "Limit how much users and clients may send and take"},
+    {"ban", "Keep MQTT clients out"},
+    {"migrate", "Take over what another broker was set to"},
     {"settings", "Show what can be set and what is; change what all nodes share"},
-    {"trace", "Say where a message would go"},
+    {"check", "Hold a broker to limits, for scripts and monitors"},
+    {"trace", "Say where a message would go, and show where messages do"},
     {"log", "Show and change how much a running node logs"},
     {"metrics", "Say what a broker tells of itself at /metrics"},
     {"debug", "Gather what is needed to help"},
     {"cluster", "See how a cluster is, and let nodes join it"},
     {"node", "List, drain and remove the nodes of a cluster"},
+    {"partition", "Move all partitions to other nodes, or their lead"},
     {"context", "Give brokers names, and choose the one that commands ask"},
 };
 

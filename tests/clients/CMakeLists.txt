@@ -96,7 +96,7 @@ braid_python_suite("amqp crash" MODULES amqp_crash_test)
 braid_python_suite("amqp churn" MODULES amqp_churn_test)
 braid_python_suite("crowded partitions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES crowded_partitions_test
   SETTINGS limits.memory_budget_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
-braid_python_suite(flood MODULES greedy_clients_test.Flood SETTINGS node.loops=1
+braid_python_suite(flood MODULES greedy_clients_test.Flood greedy_clients_test.Inflating SETTINGS node.loops=1
   ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 # Everybody asks for too much at once. `./dev test long greedy` asks for more, and once more in a budget for the largest.
 function(braid_greedy_suite name test)
@@ -121,18 +121,18 @@ endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
 # The commands, and what the broker tells other tools; likewise.
-foreach(part commands_test.Table commands_test.Messages commands_test.Diagnosis backup_test traces_test)
+foreach(part commands_test.Table commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test)
   string(REGEX REPLACE "_test\\.?" " " name ${part})
   string(STRIP ${name} name)
   braid_python_suite("${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part} ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 # The admin port. The crowd is a hundred thousand in an optimized build.
-foreach(part table data rabbitmq crowd)
+foreach(part table data changes rabbitmq crowd)
   braid_python_suite("http ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES http_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
-set_tests_properties("clients: python http crowd" PROPERTIES RUN_SERIAL ON)
+set_tests_properties("clients: python http crowd" "clients: python idle" PROPERTIES RUN_SERIAL ON)
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load.
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
     shards_test.Failover shards_test.Copies any_node_test places_test faults_test.Faults faults_test.Upgrades cuts_test
@@ -154,6 +154,36 @@ braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${
   SETTINGS kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms ENVIRONMENT BRAID_CLUSTER=1)
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
+# AMQP 1.0. `./dev test long conversations` changes more of them at random.
+add_test(NAME "clients: amqp10 packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/prepare.py amqp10 --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: amqp10 packages" PROPERTIES FIXTURES_SETUP clients_amqp10 LABELS clients TIMEOUT 1800)
+braid_python_suite(proton MODULES proton_test)
+braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES proton_access_test)
+braid_python_suite("proton through an entrance" MODULES proton_test.Addresses proton_test.Filters ENVIRONMENT BRAID_CLUSTER=1)
+braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_frames_test.Transactions
+  amqp10_frames_test.Recovery
+  SETTINGS amqp.heartbeat_s=1 amqp.max_message_bytes=1MiB)
+braid_python_suite("amqp10 conversations" MODULES amqp10_frames_test.Fuzz)
+set_tests_properties("clients: python amqp10 conversations" PROPERTIES LABELS "clients;long")
+foreach(language java go cpp)
+  braid_client_suite("amqp10 ${language}" KIND amqp10 SETTINGS amqp.bare_addresses=true amqp.product=RabbitMQ
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/run.sh ${BRAID_CLIENTS_CACHE}/amqp10 ${language})
+endforeach()
+set_tests_properties("clients: amqp10 go" PROPERTIES SKIP_RETURN_CODE 77)
+braid_client_suite("amqp10 node" KIND amqp10 SETTINGS amqp.bare_addresses=true
+  ENVIRONMENT "NODE_PATH=${BRAID_CLIENTS_CACHE}/amqp10/node_modules:${CMAKE_CURRENT_SOURCE_DIR}/node"
+  COMMAND node --test --test-concurrency=1 --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/azure.test.js
+    ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/rhea.test.js)
+# MQTT beyond the specification, on brokers of their own.
+foreach(part every_client extensions bridge)
+  braid_python_suite("mqtt ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES mqtt_${part}_test
+    ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_PAHO_C_PUPPET=$<TARGET_FILE:paho_c_puppet>)
+endforeach()
+set_tests_properties("clients: python mqtt every_client" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
+
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
 
@@ -162,4 +192,6 @@ find_library(PAHO_C paho-mqtt3c REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paho_c/*.cpp)
 add_executable(clients_paho_c ${sources})
 target_link_libraries(clients_paho_c PRIVATE braid_e2e Catch2::Catch2WithMain ${PAHO_C})
+add_executable(paho_c_puppet paho_c/puppet/main.cpp)
+target_link_libraries(paho_c_puppet PRIVATE ${PAHO_C})
 catch_discover_tests(clients_paho_c TEST_PREFIX "clients: " DISCOVERY_MODE PRE_TEST PROPERTIES LABELS clients TIMEOUT 300)

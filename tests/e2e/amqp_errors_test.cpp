@@ -207,7 +207,7 @@ TEST_CASE("connection errors close the connection") {
 }
 
 TEST_CASE("another protocol is answered with ours") {
-  for (const auto& hello : {"AMQP\0\1\0\0"s, "AMQP\3\1\0\0"s, "GET / HTTP/1.1\r\n\r\n"s, "\x10\x0c\0\4MQTT\4\2\0\0"s}) {
+  for (const auto& hello : {"AMQP\1\1\x08\0"s, "GET / HTTP/1.1\r\n\r\n"s, "\x10\x0c\0\4MQTT\4\2\0\0"s}) {
     RawConnection socket(broker().amqp());
     socket.send(hello);
     CHECK(socket.receive(8) == kHeader);

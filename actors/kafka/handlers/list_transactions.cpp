@@ -6,9 +6,9 @@
 #include <set>
 #include <unordered_set>
 
-#include "actors/core/name_pattern.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "config/name_pattern.hpp"
 
 namespace braid::kafka {
 

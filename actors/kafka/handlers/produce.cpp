@@ -5,6 +5,7 @@
 // its coordinator.
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/kafka/delayed_records.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -74,6 +75,45 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   }
 };
 
+/// Gives the delayed records of a batch to their queues. Each record may have a delay of its own, so some at a time.
+struct Delaying : std::enable_shared_from_this<Delaying> {
+  static constexpr std::size_t kAtOnce = 32;
+
+  Session& session;
+  const DelayActor delays;
+  const std::vector<DelayedRecords> parts;
+  const std::function<void(const Appended&)> done;
+  Appended appended;
+  std::size_t asked = 0, answered = 0;
+
+  Delaying(Session& its_session, DelayActor actor, std::vector<DelayedRecords> all,
+           std::function<void(const Appended&)> then)
+      : session(its_session), delays(std::move(actor)), parts(std::move(all)), done(std::move(then)) {}
+
+  void go_on() {
+    for (; appended.error == Errc::none && asked < std::min(parts.size(), answered + kAtOnce); ++asked) {
+      const auto note = [self = shared_from_this(), count = parts[asked].count](const Published& reply) {
+        self->note(reply, count);
+      };
+      ask(&session, delays, parts[asked].request, note, [note](const caf::error&) {
+        note({QueueErrc::shutting_down, {}, {}});
+      });
+    }
+    if (answered == asked) done(appended);
+  }
+
+  void note(const Published& reply, std::uint64_t count) {
+    const bool is_taken = reply.error == QueueErrc::none && reply.refused.empty();
+    (is_taken ? session.services().metrics.delayed_taken : session.services().metrics.delayed_refused) += count;
+    if (!is_taken) {
+      appended.error = Errc::storage_failed;  // which every client tries again
+      appended.reason = "delayed records cannot be stored now, or as many wait as limits.max_delayed_bytes allows";
+    }
+    ++answered;
+    go_on();
+  }
+};
+
 /// Why nothing of the request can be taken.
 ErrorCode check_request(const ProduceRequest& request) {
   if (request.acks != kNoAcks && request.acks != kLeaderAck && request.acks != kAllAcks)
@@ -122,6 +162,7 @@ class Appender {
     TopicRef topic;
     Bytes batch;
     BatchRefusal refusal;
+    std::vector<DelayedRecords> delayed = {};
   };
 
   bool by_id() const { return work_->call.version >= kFirstProduceWithIds; }
@@ -161,7 +202,9 @@ class Appender {
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);
     if (refusal.error != ErrorCode::none) return fail(refusal);
-    if (!wants_other_codec(known_->settings, batch)) {
+    const Settings& settings = work_->session.services().settings;
+    const bool delays = takes_delays(settings.kafka_protocol, known_->name);
+    if (!delays && !wants_other_codec(known_->settings, batch)) {
       if (!known_->settings.compacts()) return send(std::move(batch));
       if (const auto keys = check_keys(batch, inflated_here_bytes))
         return keys->error == ErrorCode::none ? send(std::move(batch)) : fail(*keys);
@@ -169,17 +212,21 @@ class Appender {
     // Inflating and compressing take milliseconds where a batch is large.
     prepared_ = std::make_shared<Preparation>(Preparation{known_.ref(), std::move(batch), {}});
     const std::size_t most = max_inflated_bytes(known_->settings, work_->session.services().budget);
-    return {
-        .elsewhere = [one = prepared_, most] { one->refusal = prepare_for(one->topic->settings, most, one->batch); }};
+    const DelayTerms terms{*known_, data.index, work_->session.loop().wall_clock(), most, settings.limits.max_delay_ms};
+    return {.elsewhere = [one = prepared_, most, delays, terms] {
+      one->refusal = prepare_for(one->topic->settings, most, one->batch);
+      if (delays && one->refusal.error == ErrorCode::none)
+        one->refusal = take_out_delayed(terms, one->batch, one->delayed);
+    }};
   }
 
   Next append_prepared() {
     const std::shared_ptr<Preparation> done = std::move(prepared_);
     if (done->refusal.error != ErrorCode::none) return fail(done->refusal);
-    return send(std::move(done->batch));
+    return send(std::move(done->batch), std::move(done->delayed));
   }
 
-  Next send(Bytes batch) {
+  Next send(Bytes batch, std::vector<DelayedRecords> delayed = {}) {
     // Until it is known better: this is what the request's deadline answers with.
     place().error_code = ErrorCode::request_timed_out;
     place().base_offset = -1;
@@ -188,19 +235,33 @@ class Appender {
     AppendBatch append;
     const std::uint64_t records = count_records(batch);
     if (SpanRecorder* spans = work_->session.services().spans) [[unlikely]]
-      spans->note_batches(SpanRecorder::Step::receive, known_->name, place().index, batch);
+      spans->note_batches(SpanRecorder::Step::receive, work_->session.id(), known_->name, place().index, batch);
     append.batch = std::move(batch);
     append.source = &work_->session;
     auto have = [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
       if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
       work->have(work->response.responses[t].partition_responses[p], partition, appended);
     };
-    if (transaction_ && peek_batch_header(append.batch.span())->is_transactional())
+    if (!delayed.empty())
+      send_and_delay(partition, std::move(append), std::move(delayed), std::move(have));
+    else if (transaction_ && peek_batch_header(append.batch.span())->is_transactional())
       send_in_transaction(std::move(append), std::move(have));
     else
       partition.request(&work_->session, std::move(append), std::move(have));
     ++p_;
     return {};
+  }
+
+  /// In this order, so that nothing waits of a batch that its partition refuses.
+  void send_and_delay(const OpenPartition& partition, AppendBatch append, std::vector<DelayedRecords> delayed,
+                      std::function<void(const Appended&)> have) {
+    append.trusted = true;
+    const auto delaying = std::make_shared<Delaying>(work_->session, work_->session.access().delays(known_),
+                                                     std::move(delayed), std::move(have));
+    partition.request(&work_->session, std::move(append), [delaying](const Appended& appended) {
+      delaying->appended = appended;
+      delaying->go_on();
+    });
   }
 
   template <class Have>

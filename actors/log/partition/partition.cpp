@@ -251,7 +251,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
     const auto& all = topic_->partitions;
     const auto own =
         std::partition_point(all.begin(), all.end(), [this](const auto& each) { return each.id < placement_.id; });
-    services_.spans->note_batches(SpanRecorder::Step::append, topic_->name,
+    services_.spans->note_batches(SpanRecorder::Step::append, 0, topic_->name,
                                   static_cast<std::int32_t>(own - all.begin()), pending.published.batch, 0,
                                   pending.arrived_us);
   }

@@ -48,6 +48,7 @@ PRINTS = {
     "quota list": r"\nuser=ada +producer_byte_rate=1048576.0\n$", "settings show": "log.level +warn +braid.yaml",
     "settings diff": r"^SETTING.*\n(.*(BRAID_|braid.yaml).*\n)+$", "settings explain": "default +64MiB",
     "settings list": "topic_defaults.retention", "settings set": "= 3d", "settings reset": "= 7d", "health": "^ok",
+    "check ready": "^ok\n$", "check queue": r"^ok \| messages=\d", "check group": "^ok",
     "health accept": "accepted 0", "doctor": "advertised address +ok", ("doctor", 1): "disk space",
     "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "clients' addresses\n$", "backup": "backed up", "restore": "restored",
@@ -57,7 +58,8 @@ PRINTS = {
 }
 # These need other nodes, which the tests of the cluster have. Here they get as far as being refused.
 REFUSED = {"cluster recover": (1, "is in no cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
-           "node remove": (4, "no node 3")}
+           "node remove": (4, "no node 3"), "cluster rebalance": (1, "in no cluster"),
+           "partition move": (1, "not founded|replicas"), "partition transfer": (1, "not founded|no node 2")}
 
 
 class Table(CommandCase):
@@ -73,6 +75,7 @@ class Table(CommandCase):
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
+        (self.here / "mosquitto.conf").write_text("listener 1883\npassword_file mosquitto.passwd\nacl_file mosquitto.acl\n")
         self.sh("touch mosquitto.passwd; mosquitto_passwd -b mosquitto.passwd bob secret; braid topic create sensors")
         self.commit("billing", "sensors", 1)
         self.mqtt(client_id="pump-7", lasting=True, version=4).subscribe("sensors/#")
@@ -91,8 +94,12 @@ class Table(CommandCase):
             process.says("waiting for messages")
             self.sh("braid amqp publish jobs first" if "--queue" in example else "braid mqtt pub sensors/new first")
             process.says(" first  ")
+        elif example.startswith("braid trace"):
+            process.says("waiting for messages")
+            self.sh("braid mqtt pub sensors/new first --client-id pump-8")
+            process.says("receive      mqtt   pump-8")
         else:
-            process.says("; ready")
+            process.says("Ctrl-C" if "demo" in example else "; ready")
             process.send_signal(signal.SIGTERM)
             self.ends_well(process)
 
@@ -105,9 +112,11 @@ class Table(CommandCase):
             for number, example in enumerate(command["examples"]):
                 with self.subTest(example):
                     self.assertIn(f"braid {name}", example)
-                    if name in ("serve", "dev", "tail") and "--check" not in example:
+                    if name in ("serve", "dev", "demo", "tail", "trace start") and "--check" not in example:
                         self.run_until_stopped(example)
                         continue
+                    if name == "check group":
+                        self.commit("billing", "sensors", int(self.json("braid topic describe sensors")["partitions"][0]["end"]))
                     code, pattern = REFUSED.get(name, (0, expected.pop((name, number), "")))
                     self.assertRegex(self.sh(example, code), pattern or ".*")
         self.assertEqual(expected, {})
@@ -301,6 +310,56 @@ class Diagnosis(CommandCase):
                            "doctor.json": "open files", "overview.json": "version"}.items():
             self.assertIn(text, parts[name])
         self.sh("BRAID_USER=ada BRAID_PASSWORD=hush-6 braid debug bundle", 1)
+
+    def test_a_check_fails_beyond_its_limit(self):
+        self.start()
+        self.sh("braid queue create q && braid check queue q --max-age 0s && braid amqp publish q 1 2 && braid produce t 1 2 3")
+        self.commit("g", "t", 1)
+        eventually(lambda: self.tries("braid check queue q --max-age 500ms").returncode == 3)
+        for words, code in {"queue q --max-messages 2 --max-age 1h": 0, "queue q --max-messages 1": 3, "queue q --min-consumers 1": 3,
+                            "group g --max-lag 2 --max-age 1h --min-members 0": 0, "group g --max-lag 1": 3, "group g --max-age 500ms": 3,
+                            "group g --min-members 1": 3, "queue none": 4, "group none": 4, f"ready --broker {HOST}:1": 3}.items():
+            self.sh(f"braid check {words}", code)
+        self.assertRegex(self.tries("braid check group g --max-lag 1").stdout, r"^failed: lag is 2 \(--max-lag 1\) \| lag=2 ")
+
+    def test_a_demo_has_traffic_of_all_protocols_and_leaves_another_broker_alone(self):
+        self.start()
+        ports = launch.Ports()
+        free = "".join(f" --set listeners.{name}.port=0" for name in ("mqtt", "kafka", "amqp"))
+        self.sh(f"braid demo {free} --set listeners.http.port={self.broker.ports['http']}", 1)
+        self.assertEqual(self.sh("braid queue list -o name"), "")
+        self.env.update(BRAID_BROKER=f"{HOST}:{ports.numbers[0]}", TMPDIR=str(self.here))
+        demo = self.begin(f"braid demo {free} --set listeners.http.port={ports.numbers[0]}")
+        demo.says(f"http://{HOST}:{ports.numbers[0]}/")
+        traffic = lambda: json.loads(self.sh("curl -s $BRAID_BROKER/api/v1/overview"))["protocols"].values()
+        eventually(lambda: all(each["messages_in"] and each["messages_out"] for each in traffic()))
+        demo.send_signal(signal.SIGINT)
+        self.ends_well(demo)
+        self.assertEqual((list(self.here.glob("braid-dev-*")), "has stopped:" in demo.said()), ([], False))
+
+    def test_the_steps_of_a_message_are_shown_as_they_are_taken(self):
+        self.start()
+        self.sh("braid topic create sensors && braid queue create q && braid binding create amq.topic q -k '#'")
+        self.mqtt(client_id="display").subscribe("#")
+        by_name, by_client = (self.begin(f"braid trace start {words} -o json") for words in ("'sensors/#'", "--client-id display"))
+        steps = lambda process: sorted((it["step"], it["protocol"] or "", it["destination"], it.get("outcome", it.get("offset", "")))
+                                       for it in map(json.loads, process.said().splitlines()[1:]))
+        for process in (by_name, by_client):
+            process.says("waiting for messages")
+        self.mqtt().publish("sensors/1")
+        self.kcat("-C -t sensors -e")
+        channel = self.channel()
+        channel.basic_reject(eventually(lambda: channel.basic_get("q")[0]).delivery_tag)
+        self.mqtt().publish("other")
+        of_display = lambda name: [("acknowledge", "mqtt", name, "accepted"), ("deliver", "mqtt", name, "")]
+        eventually(lambda: steps(by_client) == sorted(of_display("sensors/1") + of_display("other")), lambda: steps(by_client))
+        eventually(lambda: steps(by_name) == sorted([
+            ("receive", "mqtt", "sensors/1", ""), ("append", "", "sensors", 0), ("deliver", "kafka", "sensors", 0), *of_display("sensors/1"),
+            ("deliver", "amqp", "amq.topic", ""), ("acknowledge", "amqp", "amq.topic", "requeued")]), lambda: steps(by_name))
+        by_name.send_signal(signal.SIGSTOP)
+        self.sh("seq 100000 | braid mqtt pub sensors/flood -q 0")
+        by_name.send_signal(signal.SIGCONT)
+        by_name.says("left out: too many at once")
 
     def test_a_trace_says_who_would_get_a_message_and_why_not(self):
         self.start("routes=[{filter: plant/#, topic: sensors}]")

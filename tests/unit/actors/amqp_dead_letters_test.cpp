@@ -166,8 +166,8 @@ TEST_CASE("a delayed message comes when its time has come, over a power failure 
     amqp::MessageRecordEncoder encoder;
     REQUIRE(encoder.add(batch, world.machine.loop(0).wall_clock(),
                         {.exchange = "later", .routing_key = "k", .properties = encoded.view(), .body = {&part, 1}}));
-    const auto done = world.call<Published>(world.own(), world.services(0).amqp_delays,
-                                            amqp::DelayMessages{"/", "later", ms, batch.finish(), true});
+    const auto done = world.call<Published>(world.own(), world.services(0).delays,
+                                            DelayMessages{"/", "later", ms, batch.finish(), true});
     REQUIRE(done.error == QueueErrc::none);
   };
   delay("second", 2000);
@@ -196,16 +196,16 @@ TEST_CASE("a delayed message comes when its time has come, over a power failure 
 }
 
 TEST_CASE("delays are kept to four digits, never shorter") {
-  CHECK(amqp::rounded_delay_ms(0) == 0);
-  CHECK(amqp::rounded_delay_ms(9999) == 9999);
-  CHECK(amqp::rounded_delay_ms(12345) == 12350);
-  CHECK(amqp::rounded_delay_ms(12350) == 12350);
-  CHECK(amqp::rounded_delay_ms(99999) == 100000);
-  CHECK(amqp::rounded_delay_ms(INT64_MAX) == amqp::longest_life_ms);
-  const auto name = amqp::delay_queue_name("/", std::string_view("a\0b", 3), 5);
-  const auto parsed = amqp::parse_delay_queue_name(name);
+  CHECK(rounded_delay_ms(0) == 0);
+  CHECK(rounded_delay_ms(9999) == 9999);
+  CHECK(rounded_delay_ms(12345) == 12350);
+  CHECK(rounded_delay_ms(12350) == 12350);
+  CHECK(rounded_delay_ms(99999) == 100000);
+  CHECK(rounded_delay_ms(INT64_MAX) == amqp::longest_life_ms);
+  const auto name = delay_queue_name({"/", std::string("a\0b", 3), 5, {}});
+  const auto parsed = parse_delay_queue_name(name);
   REQUIRE(parsed);
-  CHECK(parsed->vhost == "/");
-  CHECK(parsed->exchange == std::string_view("a\0b", 3));
-  CHECK_FALSE(amqp::parse_delay_queue_name("amqp:/"));
+  CHECK(parsed->space == "/");
+  CHECK(parsed->destination == std::string_view("a\0b", 3));
+  CHECK_FALSE(parse_delay_queue_name("amqp:/"));
 }

@@ -9,12 +9,12 @@
 
 #include "actors/amqp/completion_window.hpp"
 #include "actors/amqp/direct_reply.hpp"
-#include "actors/amqp/publish_batches.hpp"
-#include "actors/amqp/settlements.hpp"
-#include "actors/amqp/unacknowledged.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/stream_reader.hpp"
+#include "actors/vhosts/traffic/publish_batches.hpp"
+#include "actors/vhosts/traffic/settlements.hpp"
+#include "actors/vhosts/traffic/unacknowledged.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;

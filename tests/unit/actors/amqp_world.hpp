@@ -338,6 +338,7 @@ class AmqpWorld {
       each->queues = queues;
       each->set_routing(routers, {});
     }
+    for (auto* each : all) each->delays = spawn_delays(*each);
     amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()), std::move(*definitions));
     REQUIRE(said(define<amqp::Defined>(amqp::OpenVhost{"/"}).refusal) == "ok");
   }

@@ -73,7 +73,7 @@ TEST_CASE("a definition that is cut is refused, and a damaged one never breaks t
     for (std::uint64_t changes = 1 + random() % 3; changes > 0; --changes)
       damaged[random() % damaged.size()] = static_cast<char>(random());
     if (const auto read = decode_definition(Bytes::copy(damaged))) {
-      CHECK(read->owner <= QueueOwner::kafka);
+      CHECK(read->owner <= QueueOwner::topics);
       CHECK(read->settings.overflow <= Overflow::reject_publish_dead_letter);
       CHECK(read->settings.message_ttl_ms.value_or(0) >= 0);
     }

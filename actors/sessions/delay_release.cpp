@@ -1,0 +1,131 @@
+// Braid, Apache-2.0.
+#include "actors/sessions/delay_release.hpp"
+
+#include <cstring>
+
+#include "actors/sessions/delayed_publishes.hpp"
+#include "actors/sessions/publisher.hpp"
+#include "config/units.hpp"
+#include "runtime/pinned.hpp"
+
+namespace braid {
+namespace {
+
+using ReleaseActor = QueueListener::extend<Takes<MessagesStored>>;
+
+class DelayRelease : public Pinned<ReleaseActor::base> {
+ public:
+  DelayRelease(caf::actor_config& config, Loop& loop, RoutingServices& services)
+      : Pinned(config, loop), services_(services), publisher_(services, 0) {}
+  const char* name() const override { return "delay-release"; }
+
+ protected:
+  behavior_type make_behavior() override {
+    // What comes before MQTT sessions are subscribed again would pass them by.
+    services_.clients_may_come.when_open(guard([this] {
+      ask(
+          this, services_.queues[loop().index().value], ListenToQueues{QueueOwner::topics, ReleaseActor(this)},
+          [](const QueuesDescribed&) {}, [](const caf::error&) {});
+    }));
+    return {[](const QueueGone&) {}, [this](const DeadLetters& waited) { return release(waited); },
+            [this](const MessagesStored& told) {
+              publisher_.stored(told, std::bind_front(&DelayRelease::published, this));
+            }};
+  }
+
+ private:
+  /// Messages that have left their queue together.
+  struct Lot {
+    Promise<DeadLettersRouted> promise;
+    std::size_t missing = 1;
+    std::uint64_t messages = 0;
+    bool is_to_be_repeated = false;
+  };
+  using LotRef = std::shared_ptr<Lot>;
+  struct Awaited {
+    LotRef lot;
+    bool is_retained = false;
+  };
+
+  caf::result<DeadLettersRouted> release(const DeadLetters& waited) {
+    const auto lot = std::make_shared<Lot>(Lot{Promise<DeadLettersRouted>(this)});
+    const auto later = lot->promise.later();
+    const DelayQueue queue = parse_delay_queue_name(waited.name).value_or(DelayQueue{});
+    publisher_.speak_for(0, queue.space);
+    for (const MessageRun& run : waited.runs) {
+      RunWalker walker(run);
+      for (RecordView record; walker.next(record);)
+        queue.destination.empty() ? publish(record, lot) : append(queue.destination, record, lot);
+    }
+    publisher_.flush(this, [this](const auto& receipts, mqtt::ReasonCode reason) {
+      const bool is_busy = reason == mqtt::ReasonCode::quota_exceeded;  // the topic's journal
+      published(receipts, is_busy ? mqtt::ReasonCode::unspecified_error : reason);
+    });
+    published({}, mqtt::ReasonCode::success);
+    finish_part(*lot, false);
+    return later;
+  }
+
+  void publish(const RecordView& record, const LotRef& lot) {
+    const auto message = mqtt::read_delayed(record);
+    if (!message) return;
+    ++lot->messages;
+    auto receipt = mqtt::Acknowledger::none;
+    if (message->qos != mqtt::QoS::at_most_once) {
+      receipt = acknowledger_.open({}, message->qos);
+      awaited_.push_back({lot, message->retain});
+      ++lot->missing;
+    }
+    publisher_.add(message->topic, *message, acknowledger_, receipt, loop().wall_clock());
+    acknowledger_.close(receipt);
+  }
+
+  void published(const std::vector<mqtt::Acknowledger::Receipt>& receipts, mqtt::ReasonCode reason) {
+    for (const auto receipt : receipts) acknowledger_.finish(receipt, reason);
+    acknowledger_.drain([this](const mqtt::Acknowledger::Ready& ready) {
+      using enum mqtt::ReasonCode;
+      // A journal that is busy takes it later. No room among retained messages may last, and subscribers have it.
+      const Awaited one = awaited_.pop_front();
+      finish_part(*one.lot, ready.reason == unspecified_error || ready.reason == server_shutting_down ||
+                                (ready.reason == quota_exceeded && !one.is_retained));
+    });
+  }
+
+  void append(std::string_view topic_id, const RecordView& record, const LotRef& lot) {
+    TopicId id{};
+    std::memcpy(&id, topic_id.data(), std::min(sizeof id, topic_id.size()));
+    const TopicRef topic = services_.directory.find(id);
+    const auto index = static_cast<std::int32_t>(parse_integer(record.key.value_or("")).value_or(-1));
+    const PartitionPlacement* partition = topic ? topic->partition(PartitionIndex{index}) : nullptr;
+    AppendBatch request;
+    request.batch = Bytes::copy(record.value.value_or(""));  // the partition writes into it
+    request.trusted = true;
+    const auto header = read_batch_header(request.batch);
+    if (!partition || !header) return;  // they end with their topic
+    lot->messages += static_cast<std::uint64_t>(header->record_count);
+    ++lot->missing;
+    services_.partitions.request(this, partition->id, std::move(request), [this, lot](const Appended& appended) {
+      finish_part(*lot, appended.error != Errc::none);
+    });
+  }
+
+  void finish_part(Lot& lot, bool is_to_be_repeated) {
+    lot.is_to_be_repeated = lot.is_to_be_repeated || is_to_be_repeated;
+    if (--lot.missing != 0) return;
+    if (!lot.is_to_be_repeated) services_.metrics.delayed_released += lot.messages;
+    lot.promise.deliver({!lot.is_to_be_repeated, {}});
+  }
+
+  RoutingServices& services_;
+  mqtt::Publisher publisher_;
+  mqtt::Acknowledger acknowledger_;
+  Fifo<Awaited> awaited_;  ///< one for each of its receipts
+};
+
+}  // namespace
+
+QueueListener spawn_delay_release(RoutingServices& services) {
+  return spawn_on<DelayRelease>(services.loop, services);
+}
+
+}  // namespace braid
