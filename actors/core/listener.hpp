@@ -24,6 +24,9 @@ using SessionFactory = std::function<void(std::unique_ptr<Stream>, Admission)>;
 
 /// What the listeners of all loops at one port have in common. It outlives their connections.
 struct ListenerTerms {
+  ListenerTerms(NamedListener its_settings, ConnectionGate& its_gate, std::function<bool(const std::string&)> proxies)
+      : settings(std::move(its_settings)), gate(its_gate), is_proxy(std::move(proxies)) {}
+
   NamedListener settings;
   ConnectionGate& gate;
   std::function<bool(const std::string& ip)> is_proxy;  ///< whose PROXY header is believed

@@ -194,7 +194,7 @@ bool Router::match(Routing& routing) {
     const std::uint8_t qos = std::min(posting.qos(), publication->qos);
     if (subscriber.last_record != record_number_) {
       subscriber.last_record = record_number_;
-      pending_of(posting.subscriber()).emplace_back(publication, qos);
+      pending_of(posting.subscriber()).emplace_back().publication = publication;
     }
     auto& delivery = subscriber.pending.back();
     delivery.qos = std::max(delivery.qos, qos);

@@ -32,6 +32,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     for (const Source& source : sources_)
       if (source.parked) services_.partitions.tell(this, source.partition, Unpark{id()});
     sources_.clear();
+    consumer_.session = nullptr;  // it may still hold this one, and then neither would ever be freed
     Pinned::on_exit();
   }
 

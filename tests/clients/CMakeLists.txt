@@ -160,7 +160,7 @@ add_test(NAME "clients: amqp10 packages"
 set_tests_properties("clients: amqp10 packages" PROPERTIES FIXTURES_SETUP clients_amqp10 LABELS clients TIMEOUT 1800)
 braid_python_suite(proton MODULES proton_test)
 braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-  MODULES proton_access_test)
+  MODULES proton_access_test ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 braid_python_suite("proton through an entrance" MODULES proton_test.Addresses proton_test.Filters ENVIRONMENT BRAID_CLUSTER=1)
 braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_frames_test.Transactions
   amqp10_frames_test.Recovery

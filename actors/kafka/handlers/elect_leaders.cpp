@@ -2,7 +2,7 @@
 //
 // ElectLeaders: all partitions have one leader, so to ask for one of them is to ask for all. The preferred one is the
 // first replica, which is another only after a reassignment. An unclean election is never needed, or never safe.
-#include <ranges>
+#include <algorithm>
 
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/fan_out.hpp"
@@ -17,7 +17,9 @@ constexpr std::int16_t kFirstElectLeadersWithError = 1;
 /// That exists; a name with a slip in it should not move all others. Of very many the first ones say enough.
 bool names_any(Session& session, const ElectLeadersRequest& request) {
   if (!request.topic_partitions) return true;
-  return std::ranges::any_of(*request.topic_partitions | std::views::take(kStepsPerSlice), [&](const auto& asked) {
+  const auto& topics = *request.topic_partitions;
+  const auto end = topics.begin() + std::min<std::ptrdiff_t>(std::ssize(topics), kStepsPerSlice);
+  return std::any_of(topics.begin(), end, [&](const auto& asked) {
     const OpenTopic known = session.access().open_topic(Verb::describe, asked.topic.view());
     return !asked.partitions.empty() && (known.partition(asked.partitions.front()) || known.is_denied());
   });

@@ -396,11 +396,13 @@ class Counters(HttpCase):
         kafka_requests.ask(self.kafka("admin"), "AlterClientQuotas", 1, entity_type="user", entity_name="ada", key="producer_byte_rate", value=1e5)
         for _ in range(3):
             self.assertEqual(self.http("POST", "/api/v1/topics/t/messages", {"value": "x" * 100_000}, basic("ada"))[0], 201)
-        self.assertGreater(self.metrics()["quota_pauses_total"], 0)
+        pauses = self.metrics()["quota_pauses_total"]
+        self.assertGreater(pauses, 0)
         publish = lambda size: self.http("POST", "/api/v1/topics/t/messages", {"value": "x" * size}, basic("ada"))[0]
         impatient = threading.Thread(target=publish, args=[400_000])
         impatient.start()
-        eventually(lambda: publish(1) == 429)
+        eventually(lambda: self.metrics()["quota_pauses_total"] > pauses)  # who comes before that waits with it
+        self.assertEqual(publish(1), 429)
         impatient.join()
 
 
