@@ -227,7 +227,8 @@ class GreedyClients(unittest.TestCase):
             medians.append(statistics.median(took_ms))
             print(f"{client.name}: median {medians[-1]:.1f} ms, longest {max(took_ms):.0f} ms, {len(took_ms)} times")
         peak, snapshot_bytes = resident_peak_mib(), max((each.bytes for each in log.snapshots(of_retained)), default=0)
-        print(f"a snapshot of {snapshot_bytes >> 20} MiB", f"resident at most {peak} MiB", *long_handlers(), sep="\n")
+        longest = sorted(metrics('braid_loop_handler_longest_seconds{clock="cpu"'), key=lambda line: -float(line.split()[-1]))
+        print(f"a snapshot of {snapshot_bytes >> 20} MiB", f"resident at most {peak} MiB", *long_handlers(), *longest[:4], sep="\n")
         for case in awaited + repeated:
             for connection in case.result():
                 connection.close()
