@@ -8,5 +8,8 @@ target_link_libraries(braid_apps PRIVATE PkgConfig::HTTPLIB OpenSSL::SSL)
 target_compile_options(braid_apps PRIVATE $<$<CONFIG:Release>:-O1>)
 
 add_executable(braid braid/main.cpp)
-target_link_libraries(braid PRIVATE braid_apps)
+# Of an inline function the linker keeps the first copy, which must not be that of a room with less optimization.
+get_property(optimized GLOBAL PROPERTY BRAID_ROOMS)
+list(REMOVE_ITEM optimized braid_admin braid_apps)
+target_link_libraries(braid PRIVATE ${optimized} braid_apps)
 set_target_properties(braid PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

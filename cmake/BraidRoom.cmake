@@ -56,6 +56,7 @@ function(braid_room name)
     add_library(braid_${name} STATIC ${batches})
     # A twentieth fewer instructions for each message. Tests are quicker built without.
     target_compile_options(braid_${name} PRIVATE $<$<CONFIG:Release>:-O3 -fno-plt>)
+    set_property(GLOBAL APPEND PROPERTY BRAID_ROOMS braid_${name})
     set(scope PUBLIC)
   else()
     add_library(braid_${name} INTERFACE)
