@@ -49,6 +49,8 @@ class Node(launch.Broker):
             return urllib.request.urlopen(f"http://{self.host}:{self.ports['http']}{path}", timeout=PATIENCE_S).status
         except urllib.error.HTTPError as refusal:
             return refusal.code
+        except (ConnectionError, urllib.error.URLError):
+            return None  # a node that loses the shards starts anew, and lets its clients go
 
     def metrics(self):
         return urllib.request.urlopen(f"http://{self.host}:{self.ports['http']}/metrics", timeout=PATIENCE_S).read().decode()

@@ -122,7 +122,7 @@ class Failover(ShardsCase):
         for node in others:
             node.kill()
         self.assertRaises(AMQP_ENDS, channel.basic_publish, "", "work", "who knows", PERSISTENT)
-        eventually(lambda: not one.leads() and one.listens("http") and one.probe("/readyz") == 503)
+        eventually(lambda: not one.leads() and one.probe("/readyz") == 503)
         self.start(others[0])
         self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
 
