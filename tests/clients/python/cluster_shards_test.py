@@ -17,6 +17,15 @@ from tls_case import PATIENCE_S, run
 
 
 class Failover(ShardsCase):
+    def test_a_lost_broker_stays_in_metadata_for_as_long_as_in_kafka(self):
+        asked, _, lost = self.formed()
+        is_named = lambda: f"broker {lost.id} at" in self.kcat(asked, "-L")
+        eventually(is_named)
+        began = time.monotonic()
+        lost.kill()
+        eventually(lambda: not is_named())
+        self.assertGreater(time.monotonic() - began, 7)
+
     def test_kafka_keeps_records_producers_offsets_and_transactions(self):
         nodes = self.formed()
         admin = confluent_kafka.admin.AdminClient(kafka_settings(nodes[1:2]))

@@ -200,6 +200,20 @@ class EveryClient:
         self.client("bot-7", code=BANNED)
         self.client()
 
+    def test_a_ban_of_an_address_ends_in_its_time(self):
+        self.sh(f"braid ban add --from {HOST} --for 1h")
+        self.addCleanup(set_shared, self.broker, "mqtt.bans", None)
+        self.client(code=BANNED)
+        self.set("mqtt.bans", [{"address": HOST, "until": "2001-01-01T00:00:00Z"}])
+        self.client()
+
+    def test_a_listeners_connections_share_a_rate(self):
+        self.set("mqtt.rates", [{"per": "listener", "name": "narrow", "messages": 10}])
+        pair, began = [self.client(port=port_of(self.broker, "narrow")) for _ in range(2)], time.monotonic()
+        for client in pair * 8:
+            client.publish("r")
+        self.assertGreater(time.monotonic() - began, 0.25)
+
     def test_a_flapping_client_is_kept_out(self):
         self.set("mqtt.flapping.connects", "2")
         for code in 0, 0, BANNED:
