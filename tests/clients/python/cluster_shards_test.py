@@ -72,6 +72,7 @@ class Failover(ShardsCase):
         channel.queue_delete("gone")
         channel.connection.close()
         self.assertEqual(amqp_channel(*nodes).basic_get("work")[2], b"b")  # and held
+        time.sleep(0.5)  # acknowledgements are gathered for up to 100 ms, and nobody is told when they are stored
         self.killed(nodes)
         channel = amqp_channel(*nodes)
         channel.basic_publish("jobs", "", "d", PERSISTENT)
