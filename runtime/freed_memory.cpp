@@ -14,7 +14,7 @@
 #include <mutex>
 #include <utility>
 
-#include "runtime/loop.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -27,7 +27,7 @@ constexpr int kKeptBytes = 4 << 20;
 
 constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
 /// Between two looks: while more than half of the budget is resident, and else.
-constexpr std::chrono::milliseconds kOften{20}, kSeldom{1000};
+constexpr std::chrono::milliseconds kOften{20}, kSeldom{kRoundEveryMs};
 
 std::atomic<std::uint64_t> given_up_bytes{0};  ///< since the last time
 
@@ -47,7 +47,9 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
   std::mutex mutex;
   std::condition_variable_any never;
   std::unique_lock lock(mutex);
-  for (Clock::duration rest = kSeldom; !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
+  const auto until_round = [] { return kSeldom - Clock::now().time_since_epoch() % kSeldom; };
+  for (Clock::duration rest = until_round();
+       !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
     const Clock::time_point began = Clock::now();
     const std::uint64_t resident = resident_heap_bytes(statm);
     if (given_up_bytes >= kWorthReturningBytes || resident > budget_bytes - budget_bytes / 8) {
@@ -55,7 +57,7 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
       ::malloc_trim(0);
     }
     // Others wait for it half of the time at most.
-    rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? kOften : kSeldom, Clock::now() - began);
+    rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? kOften : until_round(), Clock::now() - began);
   }
   if (statm >= 0) ::close(statm);
 }

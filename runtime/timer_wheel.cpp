@@ -56,6 +56,7 @@ void TimerWheel::link(std::uint32_t index) {
   Slot& slot = slots_[node.slot];
   node.next = kNone;
   node.previous = slot.last;
+  slot.earliest = slot.last == kNone ? node.due : std::min(slot.earliest, node.due);
   (slot.last == kNone ? slot.first : nodes_[slot.last].next) = index;
   slot.last = index;
   filled_[node.slot / kSlots] |= 1ull << (node.slot % kSlots);
@@ -78,33 +79,32 @@ void TimerWheel::release(std::uint32_t index) {
   --size_;
 }
 
-/// The start of the first slot that is not empty. Slots of a level all lie ahead of now within the current slot of the
-/// level above, so the lowest level that has any holds the nearest.
-std::optional<std::uint64_t> TimerWheel::next_event() const {
-  for (unsigned level = 0; level < kLevels; ++level) {
-    if (filled_[level] == 0) continue;
-    const unsigned shift = level * kBits;
-    const auto digit = static_cast<std::uint64_t>(std::countr_zero(filled_[level]));
-    const unsigned above = shift + kBits;
-    const std::uint64_t prefix = above >= 64 ? 0 : now_ >> above << above;
-    return prefix | digit << shift;
-  }
+/// Slots of a level all lie ahead of now within the current slot of the level above, so the lowest level that has any
+/// holds the nearest.
+std::optional<std::uint16_t> TimerWheel::nearest_slot() const {
+  for (unsigned level = 0; level < kLevels; ++level)
+    if (filled_[level] != 0) return level * kSlots + static_cast<unsigned>(std::countr_zero(filled_[level]));
   return std::nullopt;
 }
 
+std::uint64_t TimerWheel::start_of(std::uint16_t slot) const {
+  const unsigned shift = slot / kSlots * kBits;
+  return slots_[slot].earliest >> shift << shift;
+}
+
 std::optional<std::int64_t> TimerWheel::next_due_ms() const {
-  const auto next = next_event();
-  if (!next) return std::nullopt;
-  return static_cast<std::int64_t>(*next);
+  const auto slot = nearest_slot();
+  if (!slot) return std::nullopt;
+  return static_cast<std::int64_t>(slots_[*slot].earliest);
 }
 
 std::size_t TimerWheel::advance(std::int64_t now_ms) {
   const auto target = now_ms < 0 ? 0 : static_cast<std::uint64_t>(now_ms);
   std::size_t fired = 0;
   while (true) {
-    const auto next = next_event();
-    if (!next || *next > target) break;
-    now_ = std::max(now_, *next);
+    const auto nearest = nearest_slot();
+    if (!nearest || start_of(*nearest) > target) break;
+    now_ = std::max(now_, start_of(*nearest));
     // Deal out the slots that begin now, from the top, so that a timer reaches its level in one pass.
     for (unsigned level = kLevels - 1; level > 0; --level) {
       const unsigned shift = level * kBits;

@@ -27,7 +27,7 @@ class TimerWheel {
   TimerId insert(std::int64_t due_ms, std::function<void()> fire);
   /// False when there is no such timer any more.
   bool cancel(TimerId id);
-  /// When `advance` has to be called next, at the latest; it may find nothing to fire then (a slot is dealt out).
+  /// When `advance` has to be called next, at the latest; it finds nothing to fire only if a timer was cancelled.
   std::optional<std::int64_t> next_due_ms() const;
   /// Fires what is due, in order of time. Callbacks may insert and cancel. Returns how many fired.
   std::size_t advance(std::int64_t now_ms);
@@ -49,13 +49,15 @@ class TimerWheel {
   static constexpr std::uint16_t kFree = UINT16_MAX;
   struct Slot {
     std::uint32_t first = kNone, last = kNone;
+    std::uint64_t earliest = 0;  ///< of the timers that came since it was empty, cancelled ones too
   };
 
   std::uint16_t slot_for(std::uint64_t due) const;
   void link(std::uint32_t index);
   void unlink(std::uint32_t index);
   void release(std::uint32_t index);
-  std::optional<std::uint64_t> next_event() const;
+  std::optional<std::uint16_t> nearest_slot() const;
+  std::uint64_t start_of(std::uint16_t slot) const;
 
   std::uint64_t now_;
   std::array<Slot, kSlots * kLevels> slots_;

@@ -8,6 +8,7 @@
 #include "actors/log/services.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
 #include "security/stored_accounts.hpp"
 
 namespace braid {
@@ -131,7 +132,8 @@ class Keeper : public Pinned<AccountKeeper::base> {
   void refresh_keys() {
     if (services_.settings.security.jwt.keys.empty()) return;
     const auto again = guard([this] {
-      next_refresh_ = after(services_.settings.security.jwt.refresh_interval_ms, [this] { refresh_keys(); });
+      next_refresh_ = after(until_next_round(loop(), services_.settings.security.jwt.refresh_interval_ms),
+                            [this] { refresh_keys(); });
     });
     house_.waiting_threads.run([verifier = house_.verifier.load(), &home = loop(), again] {
       if (const auto read = verifier->refresh_keys(); !read)

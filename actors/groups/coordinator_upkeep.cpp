@@ -11,6 +11,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -212,8 +213,8 @@ void GroupCoordinatorActor::topics_changed(const DirectoryChange& change) {
 void GroupCoordinatorActor::sweep_all() {
   for (auto& [index, shard] : shards_) sweep(shard);
   const std::int64_t retention_ms = services_.settings.kafka_protocol.offsets_retention_ms;
-  next_sweep_ =
-      after(std::clamp<std::int64_t>(retention_ms / 4, 1'000, kLongestSweepInterval_ms), [this] { sweep_all(); });
+  const auto period_ms = std::clamp<std::int64_t>(retention_ms / 4, 1'000, kLongestSweepInterval_ms);
+  next_sweep_ = after(until_next_round(loop(), period_ms), [this] { sweep_all(); });
 }
 
 /// Takes out what has expired and what was committed for topics that are gone, some of it each turn.

@@ -5,6 +5,7 @@
 #include "actors/sessions/publisher.hpp"
 #include "actors/sessions/sys_values.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::mqtt {
 
@@ -24,7 +25,7 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
 
  private:
   void gather() {
-    next_ = after(all_.front()->settings.mqtt_protocol.sys_interval_ms, [this] { gather(); });
+    next_ = after(until_next_round(loop(), all_.front()->settings.mqtt_protocol.sys_interval_ms), [this] { gather(); });
     if (std::exchange(waiting_, true)) return;  // a loop has not answered since the last time; it is asked once
     gather_metrics({all_.begin(), all_.end()}, loop(), guard([this](const NodeFigures& node) {
                      waiting_ = false;

@@ -7,6 +7,7 @@
 
 #include "codecs/tls/engine.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::tls {
 namespace {
@@ -44,7 +45,7 @@ std::shared_ptr<const LoadedFiles> CertificateWatch::in_use() const {
 }
 
 void CertificateWatch::look_later() {
-  loop_.after(settings_.reload_interval_ms, [this] {
+  loop_.after(until_next_round(loop_, settings_.reload_interval_ms), [this] {
     const auto look = std::make_shared<Look>();
     loop_.offload(
         [this, look, now_s = loop_.wall_clock().value / 1000] {

@@ -9,6 +9,7 @@
 #include "actors/transactions/records.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -140,7 +141,7 @@ void TransactionCoordinatorActor::snapshot(Shard& shard) {
 
 void TransactionCoordinatorActor::expire_regularly() {
   const std::int64_t expiration_ms = services_.settings.kafka_protocol.transactional_id_expiration_ms;
-  next_expiry_ = after(std::min(expiration_ms / 4, kLongestExpiryIntervalMs), [this] {
+  next_expiry_ = after(until_next_round(loop(), std::min(expiration_ms / 4, kLongestExpiryIntervalMs)), [this] {
     for (auto& [index, shard] : shards_)
       if (shard.is_ready) loop().post(guard([this, &of = shard] { expire_ids(of, {}); }));
     expire_regularly();

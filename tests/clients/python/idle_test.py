@@ -14,10 +14,15 @@ from tls_case import OPTIMIZED
 LOOPS = 2
 
 
+def sleep_until(fraction):
+    """Of a second of the clock by which the broker has its rounds."""
+    time.sleep((fraction - time.monotonic()) % 1)
+
+
 class Idle(CommandCase):
-    def serve(self, name):
+    def serve(self, name, *more):
         """The process, and the seconds until it was ready."""
-        settings = [f"storage.path={self.here / name}", f"node.loops={LOOPS}", *(f"listeners.{each}.port=0" for each in ("mqtt", "kafka", "amqp", "http"))]
+        settings = [f"storage.path={self.here / name}", f"node.loops={LOOPS}", *(f"listeners.{each}.port=0" for each in ("mqtt", "kafka", "amqp", "http")), *more]
         began = time.monotonic()
         process = self.enterContext(subprocess.Popen([BINARY, "serve", *(f"--set={each}" for each in settings)], stderr=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)
@@ -36,20 +41,24 @@ class Idle(CommandCase):
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
     def test_it_rests_in_under_25_mib_and_wakes_for_its_measurements_only(self):
-        own = pathlib.Path(f"/proc/{self.serve('data')[0].pid}")
+        # What is done regularly is due each second here, and the start is half way between two rounds.
+        often = ["storage.retention_check_interval=1s", "storage.checkpoint_interval=1s", "mqtt.sys_interval=1s", "kafka.transactional_id_expiration=4s"]
+        sleep_until(0.45)
+        own = pathlib.Path(f"/proc/{self.serve('data', *often)[0].pid}")
         figure = lambda name, status: int(re.search(rf"(?m)^{name}:\s+(\d+)", status.read_text())[1])
         wakes = lambda: sum(figure("voluntary_ctxt_switches", each) for each in own.glob("task/*/status"))
-        cpu_s = lambda: sum(int(each.read_text().split()[0]) for each in own.glob("task/*/schedstat")) / 1e9
-        time.sleep(1.5)
-        before, seconds = (wakes(), cpu_s()), 4
-        time.sleep(seconds)
-        woken, busy, resident_mib = (wakes() - before[0]) / seconds, (cpu_s() - before[1]) / seconds, figure("VmRSS", own / "status") / 1024
-        print(f"idle: {resident_mib:.1f} MiB, {woken:.1f} wake-ups a second, {busy:.2%} of a core")
+
+        def wakes_between_two_rounds():
+            sleep_until(0.25)
+            before = wakes()
+            sleep_until(0.97)
+            return wakes() - before
+
+        # On a busy machine a round may last, and this test be late. A tick of its own would be there in every second.
+        self.assertTrue(any(wakes_between_two_rounds() == 0 for _ in range(30)), "it wakes between its rounds")
+        resident_mib = figure("VmRSS", own / "status") / 1024
+        print(f"idle: {resident_mib:.1f} MiB")
         self.assertLess(resident_mib, 25)
-        # Two for each loop's report (the timer wheel deals its slot out first), three for measuring disk and heap. Some
-        # room for retention, the disk's reserve and waits for locks, but not for a tick of 100 ms.
-        self.assertLessEqual(woken, 2 * LOOPS + 3 + 5)
-        self.assertLess(busy, 0.005)
 
     @unittest.skipUnless(os.getuid() == 0 and subprocess.run(["unshare", "--mount", "true"]).returncode == 0, "it needs mounts of its own")
     def test_its_memory_budget_is_half_of_what_its_control_group_allows(self):

@@ -95,20 +95,14 @@ TEST_CASE("The wheel fires what a list of timers fires, in the same order, under
   }
 }
 
-TEST_CASE("Waiting only until the time that the wheel names reaches a far timer in a few steps") {
+TEST_CASE("Waiting only until the time that the wheel names reaches a far timer in one step") {
   TimerWheel wheel(123'456'789);
   bool fired = false;
   const std::int64_t due = 123'456'789 + 7ll * 24 * 3600 * 1000;
   wheel.insert(due, [&] { fired = true; });
-  int wakes = 0;
-  while (!fired && wakes < 100) {
-    const std::int64_t next = *wheel.next_due_ms();
-    REQUIRE(next <= due);
-    wheel.advance(next);
-    ++wakes;
-  }
+  REQUIRE(wheel.next_due_ms() == due);
+  wheel.advance(due);
   CHECK(fired);
-  CHECK(wakes <= 6);
 }
 
 TEST_CASE("Callbacks may set and cancel timers of the wheel that fires them") {
