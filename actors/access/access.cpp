@@ -9,7 +9,7 @@ const SessionQuotas* ConnectionAccess::quotas_for(std::optional<std::string_view
   if (!meter_) meter_ = std::make_unique<Meter>();
   const std::string whole_id = whole_name(tenant(), client_id.value_or(""));
   meter_->quotas.update(*services_.quota_buckets, all, principal().name,
-                        client_id ? std::optional<std::string_view>(whole_id) : std::nullopt);
+                        client_id ? std::optional<std::string_view>(whole_id) : std::nullopt, services_.loop.now_us());
   return &meter_->quotas;
 }
 

@@ -5,6 +5,9 @@ namespace braid {
 
 namespace {
 
+/// Clients choose their ids, and so how many buckets there are.
+constexpr std::size_t kBucketBytes = 160, kMostIdleBucketBytes = 1u << 20;
+
 struct Level {
   bool of_user, of_client;
   bool every_user, every_client;
@@ -38,18 +41,24 @@ std::optional<QuotaChoice> choose_quota(const ClientQuotas& quotas, std::string_
   return std::nullopt;
 }
 
-std::shared_ptr<QuotaBucket> QuotaBuckets::open(const QuotaChoice& choice) {
+std::shared_ptr<QuotaBucket> QuotaBuckets::open(const QuotaChoice& choice, std::int64_t now_us) {
   const std::lock_guard lock(mutex_);
   if (buckets_.size() >= tidy_at_) {
-    std::erase_if(buckets_, [](const auto& entry) { return entry.second.expired(); });
+    std::size_t idle_bytes = 0;
+    std::erase_if(buckets_, [&](const auto& entry) {
+      if (entry.second.use_count() > 1) return false;
+      return entry.second->is_rested(now_us) ||
+             (idle_bytes += kBucketBytes + entry.first.size()) > kMostIdleBucketBytes;
+    });
     tidy_at_ = std::max<std::size_t>(64, buckets_.size() * 2);
   }
-  std::weak_ptr<QuotaBucket>& known = buckets_[choice.bucket];
-  std::shared_ptr<QuotaBucket> bucket = known.lock();
-  if (bucket)
+  std::shared_ptr<QuotaBucket>& bucket = buckets_[choice.bucket];
+  if (bucket.use_count() > 1)
     bucket->set_rate(choice.rate);
+  else if (bucket && bucket->rate() == choice.rate)
+    bucket->forgive(now_us);
   else
-    known = bucket = std::make_shared<QuotaBucket>(choice.rate, window_us_);
+    bucket = std::make_shared<QuotaBucket>(choice.rate, window_us_);
   return bucket;
 }
 
@@ -75,13 +84,13 @@ std::optional<std::int64_t> QuotaBuckets::count_connection_us(const ClientQuotas
 }
 
 void SessionQuotas::update(QuotaBuckets& buckets, const ClientQuotasRef& quotas, std::string_view user,
-                           std::optional<std::string_view> client_id) {
+                           std::optional<std::string_view> client_id, std::int64_t now_us) {
   if (quotas_ == quotas && client_id_ == client_id) return;
   quotas_ = quotas;
   client_id_ = client_id;
   const auto open = [&](std::string_view key) {
     const auto choice = choose_quota(*quotas, user, client_id, key);
-    return choice ? buckets.open(*choice) : nullptr;
+    return choice ? buckets.open(*choice, now_us) : nullptr;
   };
   produce_ = open("producer_byte_rate");
   consume_ = open("consumer_byte_rate");

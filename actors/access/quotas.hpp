@@ -25,6 +25,7 @@ class QuotaBucket {
   /// At most `window_us` of the rate can be drawn at once by who has drawn nothing for long.
   QuotaBucket(double rate, std::int64_t window_us) : rate_(rate), window_us_(window_us) {}
 
+  double rate() const { return rate_.load(std::memory_order_relaxed); }
   void set_rate(double rate) { rate_.store(rate, std::memory_order_relaxed); }
   /// Draws; how long who did has to pause, 0 when not at all.
   std::int64_t draw_us(double amount, std::int64_t now_us) {
@@ -38,6 +39,10 @@ class QuotaBucket {
   /// How long until there is anything to draw; 0 when there is.
   std::int64_t wait_us(std::int64_t now_us) const {
     return std::max<std::int64_t>(used_until_us_.load(std::memory_order_relaxed) - now_us, 0);
+  }
+  /// What is owed beyond a window is forgotten. Not while anybody draws.
+  void forgive(std::int64_t now_us) {
+    if (wait_us(now_us) > window_us_) used_until_us_.store(now_us + window_us_, std::memory_order_relaxed);
   }
   /// It is as a new one would be.
   bool is_rested(std::int64_t now_us) const {
@@ -60,12 +65,13 @@ struct QuotaChoice {
 std::optional<QuotaChoice> choose_quota(const ClientQuotas&, std::string_view user,
                                         std::optional<std::string_view> client_id, std::string_view key);
 
-/// The buckets of the node, by name; they live as long as a session draws from them.
+/// The buckets of the node, by name. They outlive their sessions until they have rested, or who connects anew for each
+/// request would always find a full one.
 class QuotaBuckets {
  public:
   explicit QuotaBuckets(std::int64_t window_ms) : window_us_(window_ms * 1000) {}
   /// From any loop. A bucket that is known gets the rate.
-  std::shared_ptr<QuotaBucket> open(const QuotaChoice&);
+  std::shared_ptr<QuotaBucket> open(const QuotaChoice&, std::int64_t now_us);
 
   static constexpr std::int64_t kLongestConnectionWaitUs = 1'000'000;
   /// How long a new connection from that address has to wait. Nothing, and it does not count, when that is too long.
@@ -74,8 +80,8 @@ class QuotaBuckets {
  private:
   const std::int64_t window_us_;
   std::mutex mutex_;
-  std::map<std::string, std::weak_ptr<QuotaBucket>> buckets_;
-  std::size_t tidy_at_ = 64;  ///< buckets at which those that are gone are dropped
+  std::map<std::string, std::shared_ptr<QuotaBucket>> buckets_;
+  std::size_t tidy_at_ = 64;  ///< buckets at which those that nobody needs are dropped
   /// These outlive connections, which is what they count: until they have rested.
   std::map<std::string, QuotaBucket> addresses_;
   std::size_t tidy_addresses_at_ = 64;
@@ -84,7 +90,8 @@ class QuotaBuckets {
 /// What one session draws from, looked up again when the quotas or the client's name change.
 class SessionQuotas {
  public:
-  void update(QuotaBuckets&, const ClientQuotasRef&, std::string_view user, std::optional<std::string_view> client_id);
+  void update(QuotaBuckets&, const ClientQuotasRef&, std::string_view user, std::optional<std::string_view> client_id,
+              std::int64_t now_us);
   QuotaBucket* produce() const { return produce_.get(); }
   QuotaBucket* consume() const { return consume_.get(); }
   QuotaBucket* mutate() const { return mutate_.get(); }

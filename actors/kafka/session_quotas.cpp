@@ -51,6 +51,16 @@ void Session::hold_back_producer() {
   mute(kNoRoomPauseUs);
 }
 
+/// No more than a window of its quota: the pause for it would outlast the client's patience.
+std::int64_t Session::most_fetched_bytes() {
+  const auto most =
+      static_cast<std::int64_t>(std::min(settings().max_fetch_bytes, services_.budget.largest_request_bytes()));
+  const SessionQuotas* quotas = access_.quotas_for(client_id_);
+  if (!quotas || !quotas->consume()) return most;
+  const double seconds = std::max(static_cast<double>(settings().quota_window_ms) / 1000, 1.0);
+  return static_cast<std::int64_t>(std::min(quotas->consume()->rate() * seconds, static_cast<double>(most)));
+}
+
 void Session::charge_fetch(const FetchResponse& response) {
   const SessionQuotas* quotas = access_.quotas_for(client_id_);
   if (!quotas || !quotas->consume()) return;

@@ -69,11 +69,16 @@ bool AdminCall::allow(Verb verb, const Resource& resource) {
   return false;
 }
 
+bool AdminCall::may_pass_by(const Hooks* hooks) {
+  return !hooks || allow(Verb::alter, kCluster);
+}
+
 bool AdminCall::has_room_to_publish() {
+  if (!may_pass_by(services.store_hooks)) return false;
   // Quotas delay the answer, for which a client need not wait.
   if (const ClientQuotasRef& all = services.directory.quotas(); !all->empty()) {
     SessionQuotas own;
-    own.update(*services.quota_buckets, all, caller.principal().name, std::nullopt);
+    own.update(*services.quota_buckets, all, caller.principal().name, std::nullopt, loop().now_us());
     if (own.produce() && own.produce()->wait_us(loop().now_us()) > kForgivenDebtUs) {
       fail(429, "over_quota", "this user has published more than its quota allows", "try again later");
       return false;
@@ -88,13 +93,6 @@ bool AdminCall::has_room_to_publish() {
 
 void AdminCall::pay(ConnectionAccess& by, bool for_publishing, std::size_t bytes, const Then& then) {
   const Direction direction = for_publishing ? Direction::produce : Direction::consume;
-  // A bucket lives as long as somebody draws from it, and the next request is not to find a full one.
-  if (const ClientQuotasRef& all = services.directory.quotas(); !all->empty() && !std::exchange(has_paid_, true)) {
-    SessionQuotas held;
-    held.update(*services.quota_buckets, all, caller.principal().name, std::nullopt);
-    if (held.produce() || held.consume())
-      at_end([this, held] { loop().after(services.settings.kafka_protocol.quota_window_ms, [held] {}); });
-  }
   by.charge(this, direction, bytes, then);
   if (!by.is_over_quota(direction)) then();
 }

@@ -68,6 +68,8 @@ class AdminCall final : public AdminAgent {
 
   /// False: it is denied, and that is answered.
   bool allow(Verb verb, const Resource& resource);
+  /// Messages of this port pass no hooks, so where there are any they are for administrators. Else that is answered.
+  bool may_pass_by(const Hooks* hooks);
   /// Messages may be published now. Else that is answered.
   bool has_room_to_publish();
   /// Draws from the user's quota, and goes on when that allows it.
@@ -109,7 +111,6 @@ class AdminCall final : public AdminAgent {
   std::shared_ptr<AdminOutlet> outlet_;
   std::function<bool()> may_send_events_;  ///< set when it does
   Then when_drained_;
-  bool has_paid_ = false;
   const std::int64_t began_ms_;
   Timer timer_;
   BudgetShare memory_;

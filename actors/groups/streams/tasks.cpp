@@ -27,8 +27,8 @@ class TaskAssignment {
     for (std::size_t part = 0; !resolved.hindrance && !given_.empty() && part < resolved.tasks.size(); ++part)
       for (std::int32_t partition = 0; partition < resolved.tasks[part]; ++partition) tasks_[{partition, part}];
     for (std::size_t m = 0; m < given_.size(); ++m) {
-      by_load_.emplace(0, m);
-      processes_.insert(process_of(m));
+      turns_.push_back(processes_[process_of(m)]++);
+      by_load_.insert(standing_of(m));
       const StreamsTasks had = as_tasks(*input.members[m].target, topology_);
       for (const auto* role : {&had.active, &had.standby})
         for (const auto& [part, partitions] : *role)
@@ -51,7 +51,12 @@ class TaskAssignment {
       if (task.second.ran_at) offer(task, *task.second.ran_at);
     for (auto& task : tasks_)
       for (const std::size_t m : task.second.stood_by_at) offer(task, m);
-    for (auto& task : tasks_) offer(task, by_load_.begin()->second);
+    // One part after the other, since parts differ in their work: each is spread over all.
+    std::vector<Tasks::value_type*> left;
+    for (auto& task : tasks_)
+      if (task.second.processes.empty()) left.push_back(&task);
+    std::ranges::stable_sort(left, {}, [](const auto* task) { return task->first.second; });
+    for (auto* task : left) offer(*task, by_load_.begin()->member);
   }
 
   void assign_standbys() {
@@ -75,7 +80,7 @@ class TaskAssignment {
     }
     for (auto& task : tasks_)
       while (has_state(task) && task.second.processes.size() < copies)
-        for (auto least = by_load_.begin(); !offer(task, least->second);) ++least;
+        for (auto least = by_load_.begin(); !offer(task, least->member);) ++least;
   }
 
   std::vector<PartitionSetRef> targets() const {
@@ -95,22 +100,29 @@ class TaskAssignment {
     std::vector<ProcessKey> processes;  ///< that have it now
   };
   using Tasks = std::map<std::pair<std::int32_t, std::size_t>, Task>;
+  /// Of members with the same load the processes take turns, so that few tasks do not all go to the threads of one.
+  struct Standing {
+    std::size_t load, turn, member;
+    friend auto operator<=>(const Standing&, const Standing&) = default;
+  };
 
+  Standing standing_of(std::size_t m) const { return {loads_[m], turns_[m], m}; }
   ProcessKey process_of(std::size_t m) const { return input_.members[m].subscription->process; }
   void give(Tasks::value_type& task, std::size_t m, StreamsTasks::ByPart& role) {
     role[task.first.second].push_back(task.first.first);
     task.second.processes.push_back(process_of(m));
-    by_load_.erase({loads_[m], m});
-    by_load_.emplace(++loads_[m], m);
+    by_load_.erase(standing_of(m));
+    ++loads_[m];
+    by_load_.insert(standing_of(m));
   }
 
   const AssignmentInput& input_;
   const StreamsTopology& topology_;
   Tasks tasks_;
   std::vector<StreamsTasks> given_;
-  std::vector<std::size_t> loads_;
-  std::set<std::pair<std::size_t, std::size_t>> by_load_;
-  std::set<ProcessKey> processes_;
+  std::vector<std::size_t> loads_, turns_;
+  std::set<Standing> by_load_;
+  std::map<ProcessKey, std::size_t> processes_;  ///< and how many members each has
 };
 
 }  // namespace

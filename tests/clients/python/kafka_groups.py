@@ -36,9 +36,8 @@ def layout(request, version, name, topic_id):
             "DeleteShareGroupOffsets": (text + one(text), [9, -5])}[request]
 
 
-def ask(connection, request, version, name, topic_id):
-    """The first error of the answer, or 0; None when the connection ends."""
-    fields, errors_at = layout(request, version, name, topic_id.bytes)
+def exchange(connection, request, version, fields):
+    """The answer from its correlation id on; None when the connection ends."""
     key = next(key for key, each in REQUESTS.items() if each == request)
     message = struct.pack(">hhihx", key, version, 1, -1) + fields + b"\0"
     try:
@@ -48,5 +47,11 @@ def ask(connection, request, version, name, topic_id):
         return None
     if not length:
         return None
-    answer = receive(connection, struct.unpack(">i", length)[0])
-    return next(filter(None, (struct.unpack_from(">h", answer, at)[0] for at in errors_at)), 0)
+    return receive(connection, struct.unpack(">i", length)[0])
+
+
+def ask(connection, request, version, name, topic_id):
+    """The first error of the answer, or 0; None when the connection ends."""
+    fields, errors_at = layout(request, version, name, topic_id.bytes)
+    answer = exchange(connection, request, version, fields)
+    return answer and next(filter(None, (struct.unpack_from(">h", answer, at)[0] for at in errors_at)), 0)

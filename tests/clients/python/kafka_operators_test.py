@@ -13,7 +13,7 @@ import confluent_kafka
 import kafka_groups
 import kafka_telemetry
 from broker import HOST, eventually
-from kafka_requests import MESSAGES, ask, exchange, filled, found, log_in
+from kafka_requests import MESSAGES, ask, batch, exchange, filled, found, log_in
 from kafka_telemetry import gauge, metrics, push, subscribe
 from secured import PASSWORD, SecuredCase
 
@@ -121,6 +121,32 @@ class Quotas(OperatorsCase):
         self.assertEqual(self.limit("user", "ada", "request_percentage", None), 0)
         self.assertEqual([pause(limited), pause(limited)], [0, 0])
 
+    def test_who_connects_anew_for_each_request_is_held_to_its_quota_too(self):
+        self.broker.kill()
+        self.start("kafka.quota_window=10m")
+        self.operator = self.kafka("admin")
+        self.topic("t")
+        connections = lambda: self.metrics()['connections{protocol="kafka"}']
+        alone = connections()
+
+        def is_paused():
+            """After about 100 of the window's 600 bytes, over a connection of their own."""
+            eventually(lambda: connections() == alone)
+            with self.kafka("ada") as connection:
+                return ask(connection, "Produce", 9, name="t", acks=1, timeout_ms=30000, records=batch()).throttle_time_ms > 0
+        self.assertEqual(self.limit("user", self.user("ada", "write topic:t"), "producer_byte_rate", 1), 0)
+        self.assertFalse(is_paused())
+        self.assertTrue(any(is_paused() for _ in range(20)))
+
+    def test_a_fetch_brings_no_more_than_the_quota_allows_at_once(self):
+        self.topic("t")
+        for _ in range(50):
+            ask(self.operator, "Produce", 9, name="t", acks=1, timeout_ms=30000, records=batch())
+        self.assertEqual(self.limit("user", self.user("ada", "read topic:t"), "consumer_byte_rate", 10 * len(batch())), 0)
+        fetch = lambda user: len(found(ask(self.kafka(user), "Fetch", 11, topic="t", replica_id=-1, max_bytes=1 << 20, partition_max_bytes=1 << 20,
+                                           forgotten_topics_data=[]), "records")[0]) // len(batch())
+        self.assertEqual([fetch("admin"), fetch("ada")], [50, 10])
+
     def is_served(self, source):
         with socket.create_connection((HOST, self.broker.ports["kafka"]), 30, (source, 0)) as connection:
             return ask(connection, "ApiVersions", 0) is not None
@@ -156,6 +182,14 @@ class Repeats(OperatorsCase):
                               answered("DescribeProducers", 0, "topics", "partition_index", partition_indexes=[0]),
                               answered("OffsetFetch", 7, "topics", "partition_index", group_id="g", partition_indexes=[0]),
                               answered("OffsetFetch", 8, "groups", "partition_index", group_id="g", partition_indexes=[0] * 4) // 3], [3] * 6)
+
+    def test_nor_by_a_consumer_or_share_group(self):
+        self.start()
+        client = self.kafka("admin")
+        for request in ("ConsumerGroupDescribe", "ShareGroupDescribe"):
+            for names, length in ((5, b"\6"), (16_383, b"\x80\x80\1")):
+                answer = kafka_groups.exchange(client, request, 1, length + b"\2g" * (names - 1) + b"\2h\0")
+                self.assertEqual(answer[9] - 1, 3 + 1, (request, names))
 
     def test_nor_by_groups_that_nobody_has(self):
         self.start()

@@ -301,8 +301,25 @@ TEST_CASE("a heartbeat that comes before the coordinator has read its log is no 
   beat.group_id = Text("g");
   beat.generation_id = 1;
   beat.member_id = Text(alone(world.client(), "g"));
-  world.restart();
-  CHECK(world.client().call<HeartbeatResponse>(beat, 3).error_code == ErrorCode::none);
+  // Megabytes, which take many reads.
+  world.create_topic("wide", 250);
+  std::vector<std::pair<std::int32_t, std::int64_t>> all;
+  for (std::int32_t i = 0; i < 250; ++i) all.emplace_back(i, 0);
+  auto large = commit_request(world, "g", "wide", all, beat.member_id.str(), 1);
+  for (auto& partition : large.topics[0].partitions) partition.committed_metadata = Text(std::string(4000, 'x'));
+  for (int i = 0; i < 8; ++i) world.client().call<OffsetCommitResponse>(large, 7);
+  OffsetFetchRequest offsets;
+  offsets.group_id = Text("g");
+  // It was in that moment if the coordinator is still reading when it gets the request behind it.
+  bool was_early = false;
+  for (int starts = 0; starts < 200 && !was_early; ++starts) {
+    world.restart();
+    auto& client = world.client();
+    const auto first = client.send(beat, 3);
+    was_early = client.call<OffsetFetchResponse>(offsets, 5).error_code == ErrorCode::coordinator_load_in_progress;
+    REQUIRE(client.read<HeartbeatResponse>(first, 3).error_code == ErrorCode::none);
+  }
+  CHECK(was_early);
 }
 
 TEST_CASE("members that do not come back after a restart are out after their session") {

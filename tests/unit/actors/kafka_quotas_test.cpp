@@ -105,6 +105,14 @@ TEST_CASE("a bucket lets a window pass and then exactly its rate, also from seve
   CHECK(shared.wait_us(start_us) == 4'000'000);
 }
 
+TEST_CASE("a bucket that nobody holds keeps a window of its debt, until its rate changes") {
+  QuotaBuckets buckets(1000);
+  const std::int64_t now_us = 50'000'000;
+  CHECK(buckets.open({10, "b"}, now_us)->draw_us(100, now_us) == 9'000'000);
+  CHECK(buckets.open({10, "b"}, now_us)->wait_us(now_us) == 1'000'000);
+  CHECK(buckets.open({20, "b"}, now_us)->is_rested(now_us));
+}
+
 TEST_CASE("names of a quota's entity survive their way into the catalog and back") {
   const QuotaEntity entity = {{"client-id", std::string("a,b=c%\0\xff", 8)}, {"user", std::nullopt}};
   CHECK(decode_quota_entity(encode_quota_entity(entity)) == entity);

@@ -37,7 +37,7 @@ TEST_CASE("range gives a member the same partitions of topics that are alike") {
   group.input.assignor = Assignor::range;
   const TopicId left = group.put("left", 5), right = group.put("right", 5);
   for (const char* id : {"a", "b"}) group.add(id, {{}, names_of({"left", "right", "absent"}), {}, {}});
-  group.input.members[0].instance = "z";
+  group.input.members[1].instance = "z";
   group.assign();
   CHECK(group.target(1) == PartitionSet{{left, {0, 1, 2}}, {right, {0, 1, 2}}});
   CHECK(group.target(0) == PartitionSet{{left, {3, 4}}, {right, {3, 4}}});

@@ -88,6 +88,27 @@ TEST_CASE("a Streams group says what its topics lack, and makes the internal one
         std::vector<StreamsWire::TaskIds>{{Text("0"), {0, 1}}, {Text("1"), {0, 1, 2, 3, 4}}});
 }
 
+TEST_CASE("tasks that nobody had are spread: those of each part, and over the processes") {
+  const auto [partitions, threads_each] = GENERATE(std::pair(2, 1), std::pair(1, 2));
+  KafkaWorld world;
+  world.world().run_for(500);
+  const StreamsWire::Topology apart{
+      0, {{Text("0"), {Text("t")}, {}, {}, {}, {}, {}}, {Text("1"), {Text("u")}, {}, {}, {}, {}, {}}}};
+  std::vector<StreamsThread> threads;
+  for (const std::string process : {"p", "q"})
+    for (int i = 0; i < threads_each; ++i)
+      CHECK(threads.emplace_back(world.client(), process + std::to_string(i), process, apart).status() == 1);
+  world.create_topic("t", partitions);
+  world.create_topic("u", partitions);
+  for (int round = 0; round < 3; ++round)
+    for (StreamsThread& thread : threads) thread.beat();
+  std::map<std::string, std::set<std::string>> parts;
+  for (const StreamsThread& thread : threads)
+    for (const auto& tasks : *thread.request.active_tasks) parts[thread.process].insert(tasks.subtopology_id.str());
+  CHECK(std::ssize(parts["p"]) == partitions);
+  CHECK(std::ssize(parts["q"]) == partitions);
+}
+
 TEST_CASE("a topology that cannot be is refused, and so is another one while the group has members") {
   KafkaWorld world;
   world.world().run_for(500);
