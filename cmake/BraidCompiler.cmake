@@ -40,7 +40,7 @@ if(BRAID_SANITIZE)
   add_link_options(-fsanitize=${BRAID_SANITIZE})
 endif()
 
-# With BRAID_FUZZ only the pure rooms and the fuzz targets are built, by clang, under libFuzzer.
+# With BRAID_FUZZ only the fuzz targets and their rooms are built, by clang, under libFuzzer.
 option(BRAID_FUZZ "Build the fuzz targets only" OFF)
 if(BRAID_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)

@@ -274,7 +274,7 @@ void Connection::put_back_pressure() {
   std::uint64_t kept = kept_bytes_ + sessions_.size() * (sizeof(Session) + kEntryBytes) + scratch_.capacity();
   for (const auto& [name, each] : transactions_)
     kept += sizeof each + each.batches.bytes() + each.retirements.capacity() * sizeof(Transaction::Retirement) +
-            each.retired * sizeof(Offset) + each.acquired.capacity() * sizeof(amqp::Held);
+            each.retired * sizeof(Offset) + each.amended_bytes + each.acquired.capacity() * sizeof(amqp::Held);
   kept_.set(this, kept, [this] {
     turn([this] {
       fail({condition::resource_limit_exceeded, "the node is short of memory, and this connection keeps most of it"});
@@ -315,7 +315,13 @@ bool Connection::describe_client(ClientFacts& facts, bool with_details) {
     ClientFacts::Channel seen{.number = channel, .unacknowledged = session->unsettled.size(), .confirms = true};
     for (const auto& [handle, link] : session->links) {
       seen.transactional |= link->kind == Link::Kind::coordinator;
-      if (!link->is_outbound || link->kind != Link::Kind::messages) continue;
+      if (link->kind != Link::Kind::messages) continue;
+      if (!link->is_outbound) {
+        if (facts.senders.size() < ClientFacts::kMostDetails)
+          facts.senders.push_back(
+              {link->name, link->in.node ? address_of(*link->in.node) : "", link->in.is_stopped ? 0 : link->credit});
+        continue;
+      }
       ++seen.consumers;
       if (facts.consumers.size() < ClientFacts::kMostDetails)
         facts.consumers.push_back({link->name, link->out.queue_name, channel, link->credit, !link->out.sends_settled});

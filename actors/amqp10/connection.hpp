@@ -17,6 +17,13 @@
 #include "codecs/frame_writer.hpp"
 #include "runtime/connection_actor.hpp"
 
+namespace braid {
+class HookedMessage;
+namespace ext {
+enum class Verdict : std::uint8_t;
+}
+}  // namespace braid
+
 namespace braid::amqp10 {
 
 using ConnectionHandle = Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>, Takes<DrainSession>>;
@@ -199,6 +206,15 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void remember(Link& link, const Arrival& arrival, bool is_storing);
   void forget_remembered(Session& session, std::uint32_t first, std::uint32_t last);
 
+  // connection_hooks.cpp: both ways through the hooks of extensions
+  struct Judging;
+  /// `is_batch`: each data section of `encoded` is a message.
+  void publish_hooked(Link& link, const Arrival& arrival, const Node& node, std::string_view encoded, bool is_batch);
+  void judge_on(Link& link, const std::shared_ptr<Judging>& judging);
+  void store_judged(Link& link, const Judging& judging);
+  /// False: the client does not get it. Else `stored` is what it gets, until the next call.
+  bool hook_delivery(const Link& link, amqp::MessageRecord& stored);
+
   // connection_publish.cpp: messages in
   void take_transfer(Link& link, const Transfer& transfer, std::string_view payload);
   void take_delivery(Link& link, const Arrival& arrival, std::string_view encoded);
@@ -245,7 +261,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
 
   // connection_settle.cpp: outcomes and transactions
   void take_disposition(Session& session, const Disposition& disposition);
-  void settle(const amqp::Held& held, Settlement settlement);
+  void settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment = {});
   void sync_settlements(const std::vector<Transaction::Retirement>& retirements, std::function<void(bool)> then);
   void confirm_settlements();
   void check_timeouts(Session& session);
@@ -262,6 +278,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   struct Call;
   using CallRef = std::shared_ptr<const Call>;
   void take_request(Link& link, const Arrival& arrival, const Message& request);
+  Link* find_reply_link(const Link& requests, std::string_view reply_to);
   void manage(const CallRef& call);
   void declare_queue(const CallRef& call, const std::string& name, bool passive);
   void declare_exchange(const CallRef& call, const std::string& name);
@@ -298,8 +315,9 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
 
   std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
   std::unordered_map<LinkNumber, Link*> links_;
-  std::map<std::pair<bool, std::string_view>, Link*> names_;  ///< of links that are attached, by direction
-  std::uint64_t next_number_ = 1;                             ///< of sessions, links and transactions
+  std::map<std::pair<bool, std::string_view>, Link*> names_;    ///< of links that are attached, by direction
+  std::map<std::string, LinkNumber, std::less<>> reply_links_;  ///< by Outbound::reply_address
+  std::uint64_t next_number_ = 1;                               ///< of sessions, links and transactions
   std::vector<LinkNumber> due_, postponed_, browsing_;
   std::unique_ptr<Attaching> attaching_;
 
@@ -310,6 +328,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::uint64_t flights_ = 0, in_flight_bytes_ = 0;
   std::uint64_t overdrawn_bytes_ = 0;  ///< have come on links that were told that they have no credit
   std::function<void()> after_publishes_;
+  Bytes revised_properties_, revised_body_, revised_envelope_;  ///< by hooks, of the message that was composed last
+  bool is_withheld_ = false;                                    ///< likewise
 
   const std::vector<QueueHost>* hosts_ = nullptr;  ///< since the first consumer that was allowed
   amqp::MessageRecordReader record_reader_;

@@ -8,6 +8,7 @@
 // claims what matches. So what one selector passes over is still there for everybody else.
 #include "actors/amqp10/connection.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/hooks/hooks.hpp"
 
 namespace braid::amqp10 {
 
@@ -45,9 +46,11 @@ void Connection::take_credit(Link& link, std::uint32_t credit, bool drain) {
   link.credit = credit;
   out.drain = drain ? Drain::wanted : Drain::no;
   out.scan.has_news |= drain || out.reads == Reads::copies;
-  // Less than the queue was given: it gives that back, unless it has messages for it.
+  // Less than the queue was given. Its host has this before the client has an echo, so what is published behind that
+  // is not sent here, only to go back as if it had been delivered.
   if (credit < out.promised && out.reads == Reads::queue)
-    send(access_.queue_host(out.loop), GrantCredit{out.queue, id(), link.number, 0, 0, true});
+    send(access_.queue_host(out.loop),
+         GrantCredit{.queue = out.queue, .session = id(), .consumer = link.number, .revokes = out.promised - credit});
 }
 
 void Connection::deliver(const DeliverMessages& message) {
@@ -60,7 +63,7 @@ void Connection::deliver(const DeliverMessages& message) {
   Link* link = find(message.consumer);
   if (!link || link->is_detached || link->session.is_ending || link->out.is_resuming) return;
   Outbound& out = link->out;
-  out.promised -= message.messages + message.unused;
+  out.promised -= message.messages + message.unused + message.revoked;
   if (out.reads == Reads::queue) out.owed_bytes += message.bytes;
   if (message.unused > 0 && out.drain == Drain::asked && !out.scans()) out.drain = Drain::exhausted;
   out.scan.has_news |= message.wants;
@@ -74,7 +77,7 @@ void Connection::deliver(const DeliverMessages& message) {
 
 void Connection::park(Link& link, MessageRun run) {
   link.out.parked_count += run.count;
-  link.out.parked_bytes += run.records.pinned();
+  link.out.parked_bytes += run.records.pinned() + run.amendment.size();
   link.out.parked.push_back(std::move(run));
 }
 
@@ -125,11 +128,12 @@ void Connection::write_run(Link& link) {
   RecordView record;
   amqp::MessageRecord stored;
   std::uint32_t walked = 0;
-  bool is_too_large = false, has_ended = false;
+  bool is_too_large = false, has_ended = false, is_shut = false;
   for (; walked < run.count && link.credit > 0 && session.can_send() && steps_ < kStepsOfTurn; ++walked) {
     if ((has_ended = !walker.next(record))) break;
     const Written composed = compose(link, run, record, stored);
-    if (!out.filter.empty() && !out.scans() && !matches(link, record, composed)) {
+    if ((is_shut = is_withheld_ && services_.delivery_hooks->withholds_all())) break;
+    if (is_withheld_ || (!out.filter.empty() && !out.scans() && !matches(link, record, composed))) {
       note_sent();
       settle(held_of(link, run, sent.first, 1), Settlement::acknowledge);
       ++sent.first.value;
@@ -149,7 +153,10 @@ void Connection::write_run(Link& link) {
                                 ? DeliveryTag::of_message(DeliveryTag::place_of(out.queue, run.priority, record),
                                                           static_cast<std::uint32_t>(session.next_delivery))
                                 : next_tag(link);
-    write_message(link, tag, scratch_.view(), is_copied ? Bytes::literal(stored.body) : walker.share(stored.body),
+    write_message(link, tag, scratch_.view(),
+                  is_copied                                           ? Bytes::literal(stored.body)
+                  : stored.body.data() == revised_body_.view().data() ? revised_body_
+                                                                      : walker.share(stored.body),
                   composed.footer);
     ++sent.count;
   }
@@ -157,9 +164,10 @@ void Connection::write_run(Link& link) {
   if (has_ended) walked = run.count;
   MessageRun rest = walker.rest(walked);
   out.parked_count -= walked;
-  if (rest.count == 0) out.parked_bytes -= run.records.pinned();
+  if (rest.count == 0) out.parked_bytes -= run.records.pinned() + run.amendment.size();
   rest.count == 0 ? out.parked.pop_front() : void(run = std::move(rest));
   if (is_too_large) fail(link, {condition::message_size_exceeded, "a message is larger than this link takes"});
+  if (is_shut) fail(link, {condition::not_allowed, "an extension that has to see each message is stopped"});
 }
 
 /// What is sent settled is accepted: at once, or with the transaction that acquires it.
@@ -187,7 +195,9 @@ DeliveryTag Connection::next_tag(const Link& link) const {
 /// Into `scratch_`: all that stands before the payload.
 Written Connection::compose(const Link& link, const MessageRun& run, const RecordView& record,
                             amqp::MessageRecord& stored) {
-  record_reader_.read(record, stored);
+  record_reader_.read(record, run.amendment, stored);
+  if (services_.delivery_hooks) [[unlikely]]
+    is_withheld_ = !hook_delivery(link, stored);
   Outgoing message{stored.exchange,    stored.routing_key,   stored.properties, stored.envelope,
                    stored.body.size(), stored.dead_lettered, !run.redelivered,  run.deliveries};
   if (link.out.reads == Reads::stream) message.stream_offset = record.offset.value;

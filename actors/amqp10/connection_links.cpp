@@ -145,6 +145,8 @@ void Connection::fail(Link& link, const Error& error) {
 void Connection::release(Link& link) {
   Session& session = link.session;
   if (find_named(link.is_outbound, link.name) == &link) names_.erase({link.is_outbound, link.name});
+  if (const auto at = reply_links_.find(link.out.reply_address); at != reply_links_.end() && at->second == link.number)
+    reply_links_.erase(at);
   const Link::Kind kind = std::exchange(link.kind, Link::Kind::nothing);
   if (kind == Link::Kind::messages && link.is_outbound) stop_consuming(link);
   if (kind == Link::Kind::coordinator)

@@ -82,9 +82,15 @@ struct Connection::Call {
   Value body() const { return encoded_body.empty() ? Value() : Value::of(encoded_body); }
 };
 
+/// RabbitMQ's clients pair links by their name. Of Azure's, some reply to a link's name and some to its target.
+Link* Connection::find_reply_link(const Link& requests, std::string_view reply_to) {
+  if (Link* paired = find_named(true, requests.name)) return paired;
+  const auto found = reply_links_.find(reply_to);
+  return found == reply_links_.end() ? find_named(true, reply_to) : find(found->second);
+}
+
 void Connection::take_request(Link& link, const Arrival& arrival, const Message& request) {
-  Link* replies = find_named(true, link.name);
-  if (!replies) replies = find_named(true, request.property(Property::reply_to).text());
+  Link* replies = find_reply_link(link, request.property(Property::reply_to).text());
   if (!replies || replies->kind != link.kind)
     return reject(link, arrival, {condition::precondition_failed, "no link is attached for the reply"});
   if (replies->out.replies.size() >= kMostWaitingReplies)

@@ -152,6 +152,7 @@ void Connection::take_open(const Open& open) {
       if (!vhost_) return fail({condition::not_found, amqp::no_vhost(name).text});
       phase_ = Phase::running;
       is_counted_ = true;
+      access_.announce(container_);
       ++services_.metrics.amqp_connections;
       write_open();
       watch();

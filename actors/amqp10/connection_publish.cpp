@@ -109,6 +109,7 @@ void Connection::publish(Link& link, const Arrival& arrival, std::string_view en
         queue_request(node.key), [this, &link, arrival, kept = Bytes::copy(encoded)](const amqp::QueueDefined& made) {
           made.refusal ? reject(link, arrival, error_of(*made.refusal)) : publish(link, arrival, kept.view(), false);
         });
+  if (services_.store_hooks) return publish_hooked(link, arrival, node, encoded, false);
   std::size_t parts = 0;
   auto error = store(link, arrival, node, message, parts);
   conclude(link, arrival, node, parts, std::move(error));
@@ -117,6 +118,7 @@ void Connection::publish(Link& link, const Arrival& arrival, std::string_view en
 void Connection::publish_batch(Link& link, const Arrival& arrival, const Message& batch) {
   if (batch.body.size() > kMostBatchBytes)
     return reject(link, arrival, {condition::message_size_exceeded, "a batch has 1 MiB at most"});
+  if (services_.store_hooks) return publish_hooked(link, arrival, *link.in.node, batch.body, true);
   std::size_t parts = 0;
   std::optional<Error> error;
   for (std::string_view sections = batch.body; !sections.empty() && !error;) {

@@ -9,6 +9,8 @@
 
 #include "actors/amqp10/connection.hpp"
 #include "actors/core/spans.hpp"
+#include "codecs/amqp10/amendment.hpp"
+#include "persistence/queue/amendments.hpp"
 
 namespace braid::amqp10 {
 
@@ -30,6 +32,9 @@ void Connection::take_disposition(Session& session, const Disposition& dispositi
   if (!has_outcome && !disposition.settled) return;
   Transaction* transaction = state.transaction ? find_transaction(*state.transaction) : nullptr;
   if (state.transaction && !transaction) return fail(session, {condition::unknown_transaction, "no such transaction"});
+  const bool is_amended = state.annotations.encoded().size() <= Amendments::most_bytes_of_one;
+  const Bytes amendment = is_amended ? amendment_of(state.annotations) : Bytes();
+  if (transaction) transaction->amended_bytes += amendment.pinned();
   // The last delivery that had this id.
   const std::uint32_t ago = static_cast<std::uint32_t>(session.next_delivery) - disposition.first;
   const std::uint64_t first = session.next_delivery - ago, last = first + (disposition.last - disposition.first);
@@ -43,22 +48,31 @@ void Connection::take_disposition(Session& session, const Disposition& dispositi
                                          settlement == Settlement::acknowledge ? "accepted"
                                          : settlement == Settlement::reject    ? "rejected"
                                                                                : "requeued");
-    if (!transaction) settle(held, settlement);
+    if (!transaction) settle(held, settlement, amendment);
     // The host will say so too, but perhaps behind a drain.
     if (link.out.reads == Outbound::Reads::selection)
       link.out.scan.has_returns |= settlement == Settlement::requeue || settlement == Settlement::requeue_uncounted;
     if (!transaction && disposition.settled) return;
     Transaction::Retirement retirement{session.channel, session.serial, held, settlement, disposition};
     retirement.disposition.state.transaction.reset();
+    retirement.disposition.state.annotations = {};  // they lie in the frame
     if (transaction) transaction->retired += held.count;
+    if (transaction) retirement.amendment = amendment;
+    // Who settles second waits for the broker's word, and Azure's client does not discharge before it has one.
+    if (transaction && !disposition.settled && link.in.settles_second)
+      write(session.channel, Disposition{false, static_cast<std::uint32_t>(held.first_tag),
+                                         static_cast<std::uint32_t>(held.last_tag()), false, state});
     (transaction ? transaction->retirements : unconfirmed_).push_back(retirement);
   });
 }
 
-void Connection::settle(const amqp::Held& held, Settlement settlement) {
+void Connection::settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment) {
   if (held.loop == amqp::stream_loop) return;
   if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
-  settlements_.add(held, settlement);
+  if (amendment.empty()) return settlements_.add(held, settlement);
+  send_what_waits();
+  const Settle::Range range{held.queue, held.consumer, held.first, held.count, held.priority, settlement};
+  send(access_.queue_host(held.loop), Settle{id(), {range}, amendment});
 }
 
 /// `then(bool)`: whether these are on the disk.
@@ -161,7 +175,7 @@ void Connection::commit(Link& link, const Arrival& arrival, Transaction transact
                     {condition::resource_limit_exceeded,
                      "a queue did not take a message; others may be stored, and no outcome is applied"});
     }
-    for (const Transaction::Retirement& each : rest->retirements) settle(each.held, each.settlement);
+    for (const Transaction::Retirement& each : rest->retirements) settle(each.held, each.settlement, each.amendment);
     ++waits_;
     sync_settlements(rest->retirements, [this, &link, arrival, rest](bool are_stored) {
       --waits_;

@@ -237,8 +237,14 @@ void Connection::accept_attach(Link::Kind kind) {
   if (link.is_outbound && kind == Link::Kind::messages) {
     has_consumed_ = true;
     ++consumers_;
+    access_.announce_subscription(link.out.queue_name);
     ++services_.metrics.amqp_consumers;
     if (link.out.timeout_ms > 0 && !std::exchange(has_timeouts_, true)) watch();
+  }
+  if (Terminus target;
+      link.is_outbound && kind != Link::Kind::messages && decode(attach.target, target) && target.address) {
+    reply_links_[link.out.reply_address = *target.address] = link.number;
+    link.fixed_bytes += 2 * target.address->size();
   }
   touch(link);
 

@@ -87,7 +87,8 @@ struct Outbound {
   std::uint64_t parked_bytes = 0;
   std::uint64_t owed_bytes = 0;  ///< of the host's window
   std::uint64_t unsettled = 0;
-  std::list<Bytes> replies;  ///< of a service
+  std::list<Bytes> replies;   ///< of a service
+  std::string reply_address;  ///< of such a link: its target's
 
   enum class Drain : std::uint8_t { no, wanted, asked, exhausted };
   Drain drain = Drain::no;
@@ -176,14 +177,16 @@ struct Transaction {
     amqp::Held held;
     Settlement settlement;
     Disposition disposition;  ///< as the client said it, without the transaction
+    Bytes amendment = {};     ///< in a transaction
   };
   LinkNumber coordinator = 0;
   amqp::PublishBatches batches;
   std::vector<Retirement> retirements;
   std::vector<amqp::Held> acquired;  ///< that were sent unsettled
   std::uint64_t retired = 0;         ///< messages
-  std::uint64_t partial = 0;         ///< deliveries that are not whole; one that ends with its link never is
-  bool is_doomed = false;            ///< a message of it was refused
+  std::uint64_t amended_bytes = 0;
+  std::uint64_t partial = 0;  ///< deliveries that are not whole; one that ends with its link never is
+  bool is_doomed = false;     ///< a message of it was refused
 };
 
 }  // namespace braid::amqp10

@@ -411,6 +411,7 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
     promise.deliver(std::move(gone));
   }
   unstored_bytes_ -= row.unstored_bytes;
+  count_amendments(row, 0);
   defined_.set(defined_.bytes() - row.defined_bytes());
   if (is_session_queue(id))
     shard.sessions.erase(id.value);

@@ -101,6 +101,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint64_t ready = 0, bytes = 0;        ///< likewise
     std::uint64_t unstored_bytes = 0;          ///< of its log, in memory and nowhere else, about
     std::uint64_t trim_at_bytes = kTrimBytes;  ///< when there are so many, what was acknowledged of them goes
+    std::uint64_t amended_bytes = 0;           ///< as they are counted
     bool had_consumers = false;
     std::int64_t used_ms = 0;  ///< for QueueSettings::expires_ms
     Timer expiry;
@@ -205,6 +206,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void grant(const GrantCredit& grant);
   void get(const GetMessage& request, Promise<MessageGot> promise);
   void settle(const Settle& settle);
+  /// Of what is left of a range, so many that are about to be settled.
+  void amend(Row& row, const Settle& settle, const Settle::Range& part);
+  void count_amendments(Row& row, std::uint64_t bytes);
   /// How far a Settle has been followed.
   struct SettlePlace {
     std::size_t range = 0;
@@ -289,7 +293,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   const std::uint64_t most_cached_bytes_;
   std::uint64_t loaded_bytes_ = 0;
   std::uint64_t unstored_bytes_ = 0;  ///< of all rows
-  DefinedMemory defined_;             ///< the rows themselves
+  std::uint64_t amended_bytes_ = 0;   ///< likewise
+  DefinedMemory defined_;             ///< the rows themselves, and their amendments
   std::vector<std::uint32_t> sizes_;  ///< of the messages that are being published
   std::list<Arriving> arriving_;
 };

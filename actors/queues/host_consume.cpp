@@ -6,6 +6,7 @@
 
 #include "actors/log/health/health_watch.hpp"
 #include "actors/queues/host.hpp"
+#include "cluster/shards/lane.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -52,6 +53,13 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   active.consumers.insert(key);
   row->had_consumers = true;
   used(*row);
+  // Ahead of what is published from now on (persistence/queue/position.hpp); a queue that never had a message too.
+  if (active.queue.consumers() == 1 && row->is_stored() && !is_session_queue(row->id)) {
+    if (!active.queue.first(0)) active.queue.restore(0, {});
+    active.rewrite = true;
+    mark_dirty(*row);
+    flush();
+  }
   schedule_pump(*row);
   ConsumeStarted started{QueueErrc::none, active.queue.is_active(key)};
   if (is_session_queue(row->id)) started.received = active.queue.received(0);
@@ -113,6 +121,7 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
     return erase(row, [](Errc) {});
   used(row);
   if (row.active->consumers.empty()) watch_expiry(row);
+  if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->rewrite = true;  // how far it has got
   mark_dirty(row);
   schedule_pump(row);
 }
@@ -120,8 +129,14 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
 void QueueHostActor::grant(const GrantCredit& grant) {
   Row* row = find(grant.queue);
   if (!row || !row->active) return;
-  row->active->queue.grant({grant.session, grant.consumer}, grant.messages, grant.bytes);
-  if (grant.drain) row->active->queue.drain({grant.session, grant.consumer});
+  Queue& queue = row->active->queue;
+  const ConsumerKey key{grant.session, grant.consumer};
+  if (const std::uint32_t revoked = grant.revokes > 0 ? queue.revoke(key, grant.revokes) : 0)
+    if (const auto session = sessions_.find(grant.session); session != sessions_.end())
+      send(session->second.handle,
+           DeliverMessages{.queue = row->id, .consumer = grant.consumer, .runs = {}, .revoked = revoked});
+  queue.grant(key, grant.messages, grant.bytes);
+  if (grant.drain) queue.drain(key);
   schedule_pump(*row);
 }
 
@@ -166,20 +181,44 @@ bool QueueHostActor::settle_some(const Settle& settle, SettlePlace& place) {
       schedule_pump(*row);
     }
     const ConsumerKey key{settle.session, range.consumer};
+    const std::size_t per_step = settle.amendment.empty() ? kSettledPerStep : 1;
     while (place.messages < range.count) {
       const std::size_t steps = gate_.steps_left();
       if (steps == 0) return false;
       const auto count =
-          static_cast<std::uint32_t>(std::min<std::size_t>(range.count - place.messages, steps * kSettledPerStep));
-      gate_.spend(1 + count / kSettledPerStep);
+          static_cast<std::uint32_t>(std::min<std::size_t>(range.count - place.messages, steps * per_step));
+      gate_.spend(1 + count / per_step);
       const Offset first(range.first.value + place.messages);
       place.messages += count;
+      if (!settle.amendment.empty()) amend(*row, settle, {range.queue, range.consumer, first, count, range.priority});
       if (!row->active->queue.settle(key, range.priority, first, count, range.settlement)) continue;
       forget(row->id, key);
       break;
     }
   }
   return true;
+}
+
+void QueueHostActor::amend(Row& row, const Settle& settle, const Settle::Range& part) {
+  // An older leader would take the queue's state for damaged.
+  if (services_.lane && services_.lane->options().version.is_before(cluster::version_of_amendments)) {
+    BRAID_LOG_LIMITED(warning, "queues", {{"queue", row.queue.name}},
+                      "the annotations that a message was given back with are not kept: first upgrade all nodes");
+    return;
+  }
+  Queue& queue = row.active->queue;
+  const std::uint64_t most = most_cached_bytes_ / 4;
+  if (!queue.amend({settle.session, part.consumer}, part.priority, part.first, part.count, settle.amendment,
+                   most - std::min(most, amended_bytes_)))
+    BRAID_LOG_LIMITED(warning, "queues", {{"queue", row.queue.name}},
+                      "there is no room for the annotations that a message was given back with");
+  count_amendments(row, queue.amended_bytes());
+}
+
+void QueueHostActor::count_amendments(Row& row, std::uint64_t bytes) {
+  const std::uint64_t before = std::exchange(row.amended_bytes, bytes);
+  amended_bytes_ += bytes - before;
+  defined_.set(defined_.bytes() + bytes - before);
 }
 
 // -- pumping ----------------------------------------------------------------------------------------------------------

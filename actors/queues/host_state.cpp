@@ -8,6 +8,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
 #include "model/internal_topics.hpp"
+#include "persistence/queue/position.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -22,6 +23,15 @@ constexpr std::size_t kWakeSlice = 200;
 constexpr std::size_t kFlushSlice = 1000;
 /// Numbers of queues that a slice of a snapshot looks at; most of them may have gone.
 constexpr std::size_t kSnapshotStep = 10'000;
+
+/// As they go to the log. A session's messages are delivered behind their sync, and need no more than the truth.
+std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everything) {
+  auto changes = queue.changes(everything);
+  if (queue.consumers() == 0 || is_session_queue(id)) return changes;
+  for (Queue::Change& change : changes)
+    if (!change.page) change.value = with_all_delivered(*change.value);
+  return changes;
+}
 
 }  // namespace
 
@@ -140,6 +150,7 @@ void QueueHostActor::start() {
       restore(row, queue, sound);
       row.ready = queue.ready();
       row.bytes = queue.bytes();
+      count_amendments(row, queue.amended_bytes());
       // Held: dead letters that have to arrive. In sessions nothing happens by itself.
       if (!is_session_queue(id) && (row.ready > 0 || queue.held() > 0)) waking_.push_back(id);
       if (sound) {
@@ -255,7 +266,8 @@ void QueueHostActor::flush() {
     if (!row || !row->active) continue;
     Active& active = *row->active;
     active.dirty = false;
-    const auto changes = active.queue.changes(std::exchange(active.rewrite, false));
+    const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false));
+    if (row->amended_bytes > 0) count_amendments(*row, active.queue.amended_bytes());
     if (!row->is_stored() || changes.empty()) continue;
     Batch& batch = batches[row->shard->id];
     batch.queues.push_back(id);
@@ -360,7 +372,7 @@ bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& sl
     slice.add({encode_key({'D', id}), encode_definition(row->queue)});
     if (place.only_definitions) continue;
     if (row->active) {
-      for (const Queue::Change& change : row->active->queue.changes(true)) slice.add(to_state(id, change));
+      for (const Queue::Change& change : changes_to_keep(id, row->active->queue, true)) slice.add(to_state(id, change));
     } else {
       for (const Queue::Change& change : row->saved) slice.add(to_state(id, change));
     }

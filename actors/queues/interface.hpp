@@ -62,6 +62,8 @@ struct DeliverMessages {
   bool wants = false;  ///< there is something for it: credit is welcome, and this is not said again until it comes
   // To one that drains or claims, `unused` too. To one that selects, `wants` for whatever has become ready, and:
   bool returned = false;  ///< some of that lies before what it has seen
+  /// The answer to GrantCredit::revokes. Unlike `unused` it says nothing of what the queue has.
+  std::uint32_t revoked = 0;
 };
 /// The consumer is no more: its queue was deleted. Nothing it holds needs to be settled.
 struct ConsumerCancelled {
@@ -238,6 +240,8 @@ struct GrantCredit {
   std::uint32_t messages = 0;
   std::uint64_t bytes = 0;
   bool drain = false;  ///< of the credit that it has now, what finds nothing comes back (DeliverMessages::unused)
+  /// So much of its credit is no more, before anything that comes behind this can use it.
+  std::uint32_t revokes = 0;
 };
 /// For a consumer that selects: those of the messages that are still ready are delivered to it, the others are
 /// `unused`.
@@ -272,6 +276,7 @@ struct Settle {
   };
   std::uint64_t session = 0;
   std::vector<Range> ranges;
+  Bytes amendment = {};  ///< for all of them, as far as there is room (persistence/queue/amendments.hpp)
 };
 /// Answered when all that was settled before it is on the disk (transactions, an ordered end).
 struct SyncSettlements {};

@@ -4,7 +4,7 @@
 //
 //   'D' queue                  its definition: name, owner, rules, and what the protocol keeps with it
 //   'P' queue priority         how far its messages are acknowledged (Queue::Change without a page)
-//   'C' queue priority page    what is acknowledged past that
+//   'C' queue priority page    what is acknowledged past that; or, with Amendments::page_bit, a message's amendment
 //
 // Numbers in keys are big-endian, so that a dump of the log sorts.
 #pragma once

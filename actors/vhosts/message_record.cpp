@@ -7,6 +7,7 @@
 #include "actors/core/record_headers.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/topic_names.hpp"
+#include "codecs/amqp10/amendment.hpp"
 #include "model/utf8.hpp"
 
 namespace braid::amqp {
@@ -97,6 +98,18 @@ void MessageRecordReader::read(const RecordView& record, MessageRecord& message)
   if (own) return;
   message.exchange = "amq.topic";  // where the others' messages enter
   convert(record, message);
+}
+
+/// All of it or nothing, so that readers of both versions see the same.
+void MessageRecordReader::amend(const Bytes& amendment, MessageRecord& message) {
+  ByteWriter out;
+  if (!amqp10::amend_properties(out, message.properties, amendment)) return;
+  const std::size_t properties_bytes = out.size();
+  if (!message.envelope.empty() && !amqp10::amend_envelope(out, message.envelope, message.body.size(), amendment))
+    return;
+  amended_ = out.finish();
+  message.properties = amended_.view().substr(0, properties_bytes);
+  message.envelope = amended_.view().substr(properties_bytes);
 }
 
 void MessageRecordReader::convert(const RecordView& record, MessageRecord& message) {

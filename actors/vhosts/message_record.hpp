@@ -60,11 +60,19 @@ class MessageRecordReader {
  public:
   /// Any record can be read; `message` is good until the next call and as long as the record.
   void read(const RecordView& record, MessageRecord& message);
+  /// With what consumers have added to it (MessageRun::amendment).
+  void read(const RecordView& record, const Bytes& amendment, MessageRecord& message) {
+    read(record, message);
+    if (!amendment.empty()) [[unlikely]]
+      amend(amendment, message);
+  }
 
  private:
+  void amend(const Bytes& amendment, MessageRecord& message);
   void convert(const RecordView& record, MessageRecord& message);
   ByteWriter converted_{0};
   std::string key_;
+  Bytes amended_;  ///< properties and envelope
 };
 
 /// The value of `braid.amqp` for a message.

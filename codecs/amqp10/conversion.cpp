@@ -17,8 +17,6 @@ using amqp::PropertyFlag;
 
 /// RabbitMQ's word, in the property `type`, for a payload that is encoded sections.
 constexpr std::string_view kEncodedBody = "amqp-1.0";
-/// With the other properties they have to fit into a frame of AMQP 0-9-1.
-constexpr std::size_t kMostHeaderBytes = 120u << 10;
 
 std::string uuid_text(std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -212,14 +210,6 @@ Header header_of(const amqp::BasicProperties& properties) {
   return header;
 }
 
-bool is_said_by_broker(std::string_view annotation) {
-  return annotation == "x-exchange" || annotation == "x-routing-key" || annotation == "x-stream-offset";
-}
-
-bool tells_of_death(std::string_view name) {
-  return name == "x-death" || name.starts_with("x-first-death-") || name.starts_with("x-last-death-");
-}
-
 /// Of a message that has an envelope, the fields are looked at for its deaths only.
 void write_annotations(Writer& to, const Outgoing& message, const Envelope* envelope,
                        const std::vector<amqp::Field>& fields) {
@@ -275,6 +265,14 @@ void write_bare_head(Writer& to, const amqp::BasicProperties& from, const std::v
 }
 
 }  // namespace
+
+bool is_said_by_broker(std::string_view annotation) {
+  return annotation == "x-exchange" || annotation == "x-routing-key" || annotation == "x-stream-offset";
+}
+
+bool tells_of_death(std::string_view name) {
+  return name == "x-death" || name.starts_with("x-first-death-") || name.starts_with("x-last-death-");
+}
 
 void put_entries(amqp::TableWriter& to, const Value& map) {
   for (Items items(map); !items.empty();)
@@ -337,7 +335,7 @@ void PropertiesOfMessage::convert_headers(const Message& message) {
     if (is_field_name(key) && key.text().starts_with("x-"))
       put_value(headers(), key.text() == "x-cc" ? "CC" : key.text(), value);
   }
-  if (!headers_ || headers_->table().encoded().size() > kMostHeaderBytes) return;
+  if (!headers_ || headers_->table().encoded().size() > max_header_bytes) return;
   properties_.headers = headers_->table();
   properties_.set(PropertyFlag::headers);
 }

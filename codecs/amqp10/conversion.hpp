@@ -11,6 +11,13 @@
 
 namespace braid::amqp10 {
 
+/// With the other properties they have to fit into a frame of AMQP 0-9-1.
+inline constexpr std::size_t max_header_bytes = 120u << 10;
+
+/// Of annotations: those of each delivery, and those of a dead letter.
+bool is_said_by_broker(std::string_view annotation);
+bool tells_of_death(std::string_view name);
+
 /// The entries of a well-formed map. Left out: keys that are no text of up to 255 bytes, and decimals.
 void put_entries(amqp::TableWriter& to, const Value& map);
 /// As a map with strings for keys.

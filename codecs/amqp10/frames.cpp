@@ -176,6 +176,7 @@ bool decode(const Value& from, State& into) {
   Fields fields(outcome);
   into.delivery_failed = fields.flag();
   into.undeliverable_here = fields.flag();
+  into.annotations = fields.typed(Type::map);
   return !fields.failed();
 }
 

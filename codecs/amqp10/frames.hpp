@@ -95,6 +95,7 @@ struct State {
   bool delivery_failed = false, undeliverable_here = false;
   std::optional<std::string_view> transaction = {};  ///< that it is in, or that was declared
   const Error* error = nullptr;                      ///< why it is rejected; only written
+  Value annotations = {};                            ///< of `modified`; only read
 };
 
 struct Disposition {

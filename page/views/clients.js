@@ -80,6 +80,19 @@ const oneClient = (id) =>
         ),
         panel('Reads', null, table([['Filter or queue', code]], client.reads ?? [], 'No subscription and no queue.')),
       ),
+      client.sends &&
+        panel(
+          'Sends',
+          null,
+          table(
+            [
+              ['Link', (sender) => sender.link],
+              ['To', ({ address }) => (address ? code(address) : 'where each message says')],
+              ['Credit', ({ credit }) => number(credit), 'figure minor'],
+            ],
+            client.sends,
+          ),
+        ),
     ],
   );
 

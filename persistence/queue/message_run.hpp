@@ -23,6 +23,7 @@ struct MessageRun {
   std::uint8_t priority = 0;
   bool redelivered = false;      ///< given to a consumer before
   std::uint16_t deliveries = 0;  ///< counted returns so far (`x-delivery-count`)
+  Bytes amendment = {};          ///< of its only message (amendments.hpp); few have one
 };
 
 /// Steps through a run; RecordView::offset is the message's offset in its queue.

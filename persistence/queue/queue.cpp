@@ -15,6 +15,11 @@ constexpr std::int64_t kMaxWindow = INT64_MAX / 4;
 /// What was appended just now is kept for consumers that keep up, up to here; behind it they read the log.
 constexpr std::uint64_t kFedBytes = 256u << 10;
 
+bool has_left(const QueueCursor& cursor, Offset offset) {
+  if (offset < cursor.first() || offset >= cursor.end()) return true;
+  return !cursor.is_returned(offset) && !cursor.holder(offset) && cursor.first_ready(offset) != offset;
+}
+
 }  // namespace
 
 Queue::Level& Queue::level(std::uint8_t priority) {
@@ -65,6 +70,12 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
   level.cursor.extend(stored.end);
   level.delivered = std::min(delivered, stored.end);
   for (const auto& [page, value] : stored.pages) {
+    if (page & Amendments::page_bit) {
+      const Offset offset(static_cast<std::int64_t>(page & ~Amendments::page_bit));
+      level.amendments.restore(offset, value);
+      sound = sound && offset < stored.end;
+      continue;
+    }
     sound = level.cursor.restore_page(page, value) && sound;
     level.kept_pages.insert(page);
   }
@@ -373,6 +384,15 @@ void Queue::drain(const ConsumerKey& key) {
     on_demand_.push_back(consumer->number);
 }
 
+std::uint32_t Queue::revoke(const ConsumerKey& key, std::uint32_t messages) {
+  Consumer* consumer = find_consumer(key);
+  if (!consumer) return 0;
+  const auto revoked = static_cast<std::uint32_t>(std::min<std::uint64_t>(messages, consumer->credit));
+  consumer->credit -= revoked;
+  if (consumer->credit == 0) delist(*consumer);
+  return revoked;
+}
+
 Queue::Refusal Queue::get(const ConsumerKey& key, bool no_ack, std::uint64_t token) {
   if (settings_.single_active_consumer) return Refusal::single_active;
   if (by_key_.size() >= kMaxHolders) return Refusal::too_many;
@@ -430,6 +450,26 @@ bool Queue::settle(const ConsumerKey& key, std::uint8_t priority, Offset first, 
   if (yielding_ && consumer->held == 0) choose_active();
   enlist(*consumer);
   return release(*consumer);
+}
+
+bool Queue::amend(const ConsumerKey& key, std::uint8_t priority, Offset first, std::uint32_t count,
+                  const Bytes& amendment, std::uint64_t room) {
+  const Consumer* consumer = find_consumer(key);
+  Level* level = find_level(priority);
+  if (!consumer || !level) return true;
+  const std::uint64_t most = std::min<std::uint64_t>(amended_bytes() + room, Amendments::most_bytes_of_queue);
+  for (Offset at = first; at.value < first.value + count; ++at.value)
+    if (level->cursor.holder(at) == consumer->number &&
+        !level->amendments.merge(at, amendment, most - std::min(most, amended_bytes())))
+      return false;
+  return true;
+}
+
+std::uint64_t Queue::amended_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& level : levels_)
+    if (level) bytes += level->amendments.memory_bytes();
+  return bytes;
 }
 
 std::vector<Offset> Queue::received(std::uint8_t priority) {
@@ -549,6 +589,12 @@ std::vector<Queue::Change> Queue::changes(bool everything) {
       changes.push_back({level.priority, *level.kept_pages.begin(), std::nullopt});
       level.kept_pages.erase(level.kept_pages.begin());
     }
+    if (level.amendments.empty()) continue;
+    level.amendments.forget_if([&](Offset offset) { return has_left(cursor, offset); });
+    level.amendments.each_change(everything, [&](Offset offset, std::optional<Bytes> value) {
+      changes.push_back(
+          {level.priority, Amendments::page_bit | static_cast<std::uint64_t>(offset.value), std::move(value)});
+    });
   }
   return changes;
 }
@@ -598,7 +644,7 @@ std::uint64_t Queue::memory_bytes() const {
     if (!level) continue;
     bytes += sizeof(Level) - sizeof(QueueCursor) + level->cursor.memory_bytes();
   }
-  return bytes + loaded_bytes();
+  return bytes + loaded_bytes() + amended_bytes();
 }
 
 }  // namespace braid

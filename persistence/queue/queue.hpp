@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "model/errors.hpp"
+#include "persistence/queue/amendments.hpp"
 #include "persistence/queue/cursor.hpp"
 #include "persistence/queue/message_reader.hpp"
 #include "persistence/queue/message_run.hpp"
@@ -134,6 +135,11 @@ class Queue {
   void grant(const ConsumerKey& key, std::uint32_t messages, std::uint64_t bytes);
   /// What its credit does not find in the queue is given back (Delivery::unused).
   void drain(const ConsumerKey& key);
+  /// Takes back up to so much of its credit, at once; returns how much.
+  std::uint32_t revoke(const ConsumerKey& key, std::uint32_t messages);
+  /// Adds to those of the messages that it holds, by `room` bytes of memory at most. False: not all of them have it.
+  bool amend(const ConsumerKey& key, std::uint8_t priority, Offset first, std::uint32_t count, const Bytes& amendment,
+             std::uint64_t room);
   /// One message for `key`, answered in an output with the token.
   Refusal get(const ConsumerKey& key, bool no_ack, std::uint64_t token);
   /// True when the queue does not know this consumer (any more): it is not subscribed, and that was the last it held.
@@ -150,7 +156,7 @@ class Queue {
 
   /// At or behind `from`; the end of that priority when there is none.
   Offset first_ready(std::uint8_t priority, Offset from) const;
-  /// Fills in whether a ready message was delivered before, and how often it came back.
+  /// Fills in whether a ready message was delivered before, how often it came back, and with what amendment.
   void tell_past(MessageRun& one) const;
   /// One that is ready leaves, as if it was acknowledged; `bytes` of its body. False when it is not ready.
   bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes);
@@ -185,6 +191,8 @@ class Queue {
   std::uint64_t loaded_bytes() const;
   /// Lets go of them; what is wanted will be read again.
   void unload();
+  /// What amendments take; those of messages that have left go with `changes`.
+  std::uint64_t amended_bytes() const;
   /// For a queue that has consumers and nothing to do.
   void compact();
 
@@ -203,6 +211,7 @@ class Queue {
   struct Level {
     std::uint8_t priority = 0;
     QueueCursor cursor;
+    Amendments amendments;
     Offset delivered{0};  ///< messages before here were delivered before the restart, or may have been
     Offset kept_first{-1}, kept_next{-1}, kept_end{-1};  ///< as the durable form has them
     std::set<std::uint64_t> kept_pages;

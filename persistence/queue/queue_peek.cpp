@@ -14,6 +14,7 @@ void Queue::tell_past(MessageRun& one) const {
   one.redelivered =
       one.first < level.cursor.next() || one.first < level.delivered || level.cursor.is_returned(one.first);
   one.deliveries = level.cursor.deliveries(one.first);
+  one.amendment = level.amendments.of(one.first);
 }
 
 bool Queue::take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes) {

@@ -178,6 +178,10 @@ MessageRun Queue::take(Head& head, std::uint32_t messages, std::uint64_t bytes, 
   std::int64_t behind =
       std::min(first.value + std::int64_t{std::min(messages, head.ready.count)}, reader.batch_end().value);
   if (!head.ready.returned && first < level.delivered) behind = std::min(behind, level.delivered.value);
+  if (!level.amendments.empty()) [[unlikely]] {
+    behind = std::min(behind, level.amendments.run_end(first).value);
+    run.amendment = level.amendments.of(first);
+  }
   const Bytes& batch = reader.batch();
   const std::uint32_t begin = head.message.begin;
   std::uint32_t end = begin;
@@ -354,10 +358,12 @@ void Queue::send_dead(QueueOutput& out) {
     run.priority = range.priority;
     run.redelivered = true;
     run.deliveries = level.cursor.deliveries(range.first);
+    run.amendment = level.amendments.of(range.first);
     const std::uint32_t begin = message.begin;
     std::uint32_t end = message.end;
+    const Offset behind = std::min(reader.batch_end(), level.amendments.run_end(range.first));
     const auto most = static_cast<std::uint32_t>(
-        std::min<std::int64_t>({range.count, kDeadMessages, reader.batch_end().value - range.first.value}));
+        std::min<std::int64_t>({range.count, kDeadMessages, behind.value - range.first.value}));
     for (run.count = 1; run.count < most; ++run.count) {
       const Offset next(range.first.value + run.count);
       if (level.cursor.deliveries(next) != run.deliveries || reader.find(next, message) != MessageReader::Look::found)

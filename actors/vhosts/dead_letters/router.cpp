@@ -224,7 +224,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       RecordView record;
       MessageRecord message;
       while (walker.next(record)) {
-        reader_.read(record, message);
+        reader_.read(record, run.amendment, message);
         each(message, place++);
       }
     }

@@ -123,6 +123,14 @@ class QpidJmsTest {
   }
 
   @Test
+  void aConsumerIsSentNoMoreThanItsPrefetch() throws JMSException {
+    send(session, queue, "a", "b", "c");
+    Session pulling = connect(Broker.URL + "?jms.prefetchPolicy.all=0", null).createSession();
+    assertEquals("a", next(pulling.createConsumer(queue)));
+    assertEquals(List.of("b", "c"), rest(session.createConsumer(queue)));
+  }
+
+  @Test
   void aTopicReachesEachSubscriberAndASharedOneOnce() throws JMSException {
     send(session, topic, "nobody");
     MessageConsumer all = session.createConsumer(topic), some = session.createConsumer(topic, "text <> 'a'");
@@ -180,6 +188,18 @@ class QpidJmsTest {
     send(transacted, queue, "later");
     transacted.commit();
     assertEquals(List.of("committed", "later"), rest(connection.createSession().createConsumer(queue)));
+  }
+
+  @Test
+  void aConsumerKeepsItsSelectorBehindKill9AndGetsWhatWasNotAcknowledged() throws Exception {
+    connections.remove(0).close();
+    Session lasting = connect("failover:(" + Broker.URL + ")", null).createSession(Session.CLIENT_ACKNOWLEDGE);
+    MessageConsumer consumer = lasting.createConsumer(queue, "text <> 'other'");
+    send(lasting, queue, "before");
+    assertEquals("before", next(consumer));
+    Broker.crash();
+    send(lasting, queue, "other", "behind");
+    assertEquals(List.of("before", "behind"), List.of(next(consumer), next(consumer)));
   }
 
   @Test

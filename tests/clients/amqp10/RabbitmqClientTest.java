@@ -1,13 +1,15 @@
 // Braid, Apache-2.0.
 //
-// RabbitMQ's Java client of AMQP 1.0: management, outcomes, streams with filters, and its recovery behind kill -9.
+// RabbitMQ's Java client of AMQP 1.0: management, outcomes, credit, filters, and its recovery behind kill -9.
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.junit.jupiter.api.Assertions.*;
 
 import com.rabbitmq.client.amqp.*;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
+import com.rabbitmq.qpid.protonj2.client.Client;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -82,6 +84,49 @@ class RabbitmqClientTest {
     assertNull(came.poll(200, MILLISECONDS));
     consumer.unpause();
     assertEquals("later", next());
+  }
+
+  @Test
+  void annotationsComeBackWithAMessageAndGoOnWithADeadLetter() throws Exception {
+    String source = management.queue().exclusive(true).deadLetterExchange("").deadLetterRoutingKey(queue).declare().name();
+    management.queue(queue).declare();
+    connection.consumerBuilder().queue(source).messageHandler((context, message) -> {
+      if (message.firstAcquirer()) context.requeue(Map.of("x-opt-tries", 1));
+      else context.discard(Map.of("x-opt-why", "tried " + message.annotation("x-opt-tries")));
+    }).build();
+    consumer().messageHandler((context, message) -> came.add(message.annotation("x-opt-why") + ", " + message.annotation("x-opt-tries"))).build();
+    Publisher publisher = connection.publisherBuilder().queue(source).build();
+    publish(publisher, publisher.message());
+    assertEquals("tried 1, 1", next());
+  }
+
+  @Test
+  void aConsumerOfAQueueGetsWhatItSelectsWithinItsCredit() throws Exception {
+    management.queue(queue).declare();
+    Publisher publisher = connection.publisherBuilder().queue(queue).build();
+    for (int i = 0; i < 10; i++) publish(publisher, publisher.message(("" + i).getBytes()).property("n", i));
+    consumer().initialCredits(2).messageHandler((context, message) -> came.add(new String(message.body())))
+        .stream().filter().sql("n > 4").stream().builder().build();
+    assertEquals(List.of("5", "6"), List.of(next(), next()));
+    assertEquals(8, management.queueInfo(queue).messageCount());
+  }
+
+  /** The client has no transactions; the ProtonJ2 inside of it has. */
+  @Test
+  void itsEngineCommitsAndRollsBack() throws Exception {
+    management.queue(exchange).declare();
+    try (Client client = Client.create()) {
+      var session = client.connect(Broker.HOST, Integer.parseInt(System.getenv("BRAID_AMQP"))).openSession();
+      var sender = session.openSender("/queues/" + exchange);
+      for (String text : List.of("undone", "committed")) {
+        session.beginTransaction();
+        sender.send(com.rabbitmq.qpid.protonj2.client.Message.create(text.getBytes()));
+        if (text.equals("undone")) session.rollbackTransaction();
+        else session.commitTransaction();
+      }
+    }
+    consumer().queue(exchange).build();
+    assertEquals("committed", next());
   }
 
   @Test

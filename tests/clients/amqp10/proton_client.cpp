@@ -1,18 +1,25 @@
 // Braid, Apache-2.0.
 //
 // Qpid Proton for C++: sends within its credit, and receives ten at a time by draining, through a selector. Each
-// message is released once before it is accepted.
+// message is released once before it is accepted. Then it connects again by itself behind kill -9.
+#include <arpa/inet.h>
+#include <unistd.h>
+
 #include <iostream>
 #include <proton/connection.hpp>
+#include <proton/connection_options.hpp>
 #include <proton/container.hpp>
 #include <proton/delivery.hpp>
 #include <proton/message.hpp>
 #include <proton/messaging_handler.hpp>
 #include <proton/receiver_options.hpp>
+#include <proton/reconnect_options.hpp>
 #include <proton/source_options.hpp>
 #include <proton/tracker.hpp>
 #include <proton/types.hpp>
 #include <set>
+#include <utility>
+#include <vector>
 
 namespace {
 
@@ -62,11 +69,64 @@ class Client : public proton::messaging_handler {
   std::set<int> released_, taken_;
 };
 
+/// The broker is ready again when this returns.
+void crash_broker() {
+  const sockaddr_in address{AF_INET, htons(std::atoi(std::getenv("BRAID_CONTROL"))), {htonl(INADDR_LOOPBACK)}};
+  const int control = ::socket(AF_INET, SOCK_STREAM, 0);
+  char answer = 0;
+  if (::connect(control, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+      ::write(control, "crash\n", 6) != 6 || ::read(control, &answer, 1) != 1 || answer != 'o')
+    throw std::runtime_error("the broker is not back");
+  ::close(control);
+}
+
+/// Leaves a message unsettled, and has the broker killed.
+class Survivor : public proton::messaging_handler {
+ public:
+  explicit Survivor(std::string address) : address_(std::move(address)) {}
+  bool has_passed() const { return came_ == std::vector<std::string>{"before", "before", "behind"}; }
+
+ private:
+  void on_container_start(proton::container& container) override {
+    container.connect(address_, proton::connection_options(*this).reconnect({}));
+  }
+  void on_connection_open(proton::connection& connection) override {
+    if (connection.reconnected()) return;
+    sender_ = connection.open_sender("proton-cpp-kept");
+    send("before");
+  }
+  void on_tracker_accept(proton::tracker& tracker) override {
+    if (std::exchange(is_receiving_, true)) return;
+    tracker.connection().open_receiver("proton-cpp-kept", proton::receiver_options().auto_accept(false));
+  }
+  void on_message(proton::delivery& delivery, proton::message& message) override {
+    came_.push_back(proton::get<std::string>(message.body()));
+    if (came_.size() == 1) return crash_broker();
+    delivery.accept();
+    came_.size() == 2 ? send("behind") : delivery.connection().close();
+  }
+  void send(const std::string& text) {
+    proton::message message(text);
+    message.durable(true);
+    sender_.send(message);
+  }
+
+  const std::string address_;
+  proton::sender sender_;
+  bool is_receiving_ = false;
+  std::vector<std::string> came_;
+};
+
+template <class Handler>
+bool passes(const char* name, const char* address) {
+  Handler handler(address);
+  proton::container(handler).run();
+  std::cout << name << (handler.has_passed() ? " passed\n" : " failed\n");
+  return handler.has_passed();
+}
+
 }  // namespace
 
 int main(int, char** arguments) {
-  Client client(arguments[1]);
-  proton::container(client).run();
-  std::cout << (client.has_passed() ? "passed\n" : "failed\n");
-  return client.has_passed() ? 0 : 1;
+  return passes<Client>("messages", arguments[1]) && passes<Survivor>("recovery", arguments[1]) ? 0 : 1;
 }

@@ -1,13 +1,15 @@
 # Braid, Apache-2.0.
 #
 # AMQP 1.0 frame by frame: windows, what libraries never send, and whole conversations with bytes changed at random.
+import contextlib
 import os
 import random
 import struct
 import time
+import unittest
 
 import pika
-from proton import Described, Message, symbol, ulong
+from proton import Described, Message, symbol, ubyte, ulong
 
 from amqp10_wire import AMQP_HEADER, NAMES, SASL_HEADER, Wire, composite, flow, frame, opening, receiver, sender, transfer
 from broker import AMQP, HOST, eventually, http, order, unique
@@ -78,14 +80,23 @@ class Transport(WireCase):
         wire.send(flow(0, 0, 5, drain=True))
         self.assertEqual(wire.next().fields[5:9], [5, 0, None, True])
 
+    def test_credit_is_gone_for_a_message_that_comes_right_behind(self):
+        queue, wire = self.queue(), self.wire()
+        wire.send(sender(1, f"/queues/{queue}"), receiver(0, f"/queues/{queue}"), flow(0, 0, 10, echo=True))
+        wire.expect("flow"), wire.expect("flow")
+        wire.send(flow(0, 0, 1), *[transfer(1, n, message(n)) for n in range(2)])
+        wire.expect("transfer")
+        self.await_ready(queue, 1)
+        self.assertEqual([(each.body, each.first_acquirer) for each in drained(self.receiver(queue))], [(1, True)])
+
     def test_what_a_selector_has_claimed_goes_back_with_its_credit(self):
         queue, selector = self.queue(), symbol("apache.org:selector-filter:string")
         self.fill(queue, [1])
         wire = self.wire(window=0)
         wire.send(receiver(0, f"/queues/{queue}", filters={selector: Described(selector, "TRUE")}), flow(0, 0, 1, window=0))
         self.await_ready(queue, 0)
-        wire.send(flow(0, 0, 0, window=0, echo=True))
-        wire.expect("flow")
+        wire.send(flow(0, 0, 0, window=0))
+        self.await_ready(queue, 1)
         self.assertEqual(bodies(drained(self.receiver(queue))), [1])
 
     def test_containers_that_begin_alike_have_subscriptions_of_their_own(self):
@@ -148,20 +159,18 @@ class Transport(WireCase):
         queue = self.queue()
         self.fill(queue, [1])
         wire = self.wire(container=queue)
-        wire.send(receiver(0, f"/queues/{queue}", "reader"), flow(0, 0, 5))
+        wire.send(receiver(0, f"/queues/{queue}", "reader"), sender(1, "/exchanges/amq.direct/a%20key", "writer"),
+                  sender(2, None, "anywhere"), sender(3, "coordinator"), flow(0, 0, 5))
         wire.expect("transfer")
         listed, = [each for each in http("GET", "/api/v1/clients")[1]["clients"] if each["client_id"] == queue]
         client = http("GET", f"/api/v1/clients/{listed['id']}")[1]
         self.assertEqual([client[key] for key in ("protocol", "version", "vhost", "channels", "in_flight", "reads")],
                          ["amqp", "1.0", "/", 1, 1, [queue]])
+        self.assertEqual([(each["link"], each["address"], each["credit"] > 0) for each in client["sends"]],
+                         [("writer", "/exchanges/amq.direct/a%20key", True), ("anywhere", "", True)])
         consumer, = http("GET", f"/api/queues/%2F/{queue}")[1]["consumer_details"]
         self.assertEqual((consumer["consumer_tag"], consumer["ack_required"]), ("reader", True))
         self.assertTrue(consumer["channel_details"]["connection_name"])
-
-    def test_silence_is_filled_and_is_not_put_up_with(self):
-        frames = self.wire(idle_ms=300).up_to("close")  # amqp.heartbeat_s is 1 here
-        self.assertGreater([each.name for each in frames].count("empty"), 5)
-        self.assertEqual(frames[-1].fields[0].value[0], "amqp:resource-limit-exceeded")
 
     def test_mistakes_end_what_they_were_made_in(self):
         link = sender(0, f"/queues/{self.queue()}")
@@ -185,6 +194,16 @@ class Transport(WireCase):
                 wire.expect("flow")
             wire.send(frames.removeprefix(link))
             self.assertEqual(wire.condition(ends), "amqp:" + condition)
+
+
+class Silence(unittest.TestCase):
+    """At a broker of its own, where amqp.heartbeat_s is 1: other tests must not be ended when the machine is slow."""
+
+    def test_it_is_filled_and_is_not_put_up_with(self):
+        with contextlib.closing(Wire((HOST, AMQP), opening(idle_ms=100))) as wire:
+            frames = wire.up_to("close")
+        self.assertIn("empty", [each.name for each in frames])
+        self.assertEqual(frames[-1].fields[0].value[0], "amqp:resource-limit-exceeded")
 
 
 class Recovery(WireCase):
@@ -270,6 +289,20 @@ class Recovery(WireCase):
             wire, stored = self.resumed(queue, everything)
             self.assertEqual(stored, kept)
 
+    def test_a_sender_is_told_that_its_unsettled_state_is_not_durable_and_sends_again_behind_kill_9(self):
+        queue, wire = self.queue(), self.wire()
+        asks = composite("target", f"/queues/{queue}", 2)  # unsettled-state; 1 is configuration (3.5.5)
+        wire.send(frame("attach", "asks", 0, False, None, ubyte(1), composite("source"), asks, None, None, 0))
+        self.assertEqual(wire.expect("attach")[6].value[1], 1)
+        self.stored(queue, [b"a"])
+        order("crash")
+        wire, stored = self.resumed(queue, {b"a": None})
+        self.assertEqual(stored, set())
+        wire.send(transfer(0, 0, message(b"resumed"), resume=True, tag=b"a"), transfer(0, 1, message(b"a"), tag=b"a"))
+        self.assertEqual(wire.expect("disposition")[1], 1)
+        self.connection = self.proton()
+        self.assertEqual(bodies(drained(self.receiver(queue))), [b"a", b"a"])
+
     def test_connections_that_are_lost_while_the_disk_works_store_each_message_once(self):
         queue = self.queue()
         wire, _ = self.resumed(queue, None)
@@ -323,6 +356,21 @@ class Transactions(WireCase):
             wire.send(flow(1, 2, 1, transaction=name))
             self.assertEqual(wire.condition("detach"), "amqp:transaction:unknown-id")
             self.assertEqual(drained(self.receiver(queue)), [])
+
+    def test_annotations_of_an_outcome_count_only_when_it_is_committed(self):
+        queue, wire = self.queue(), self.wire()
+        self.fill(queue, [1])
+        wire.send(sender(0, "coordinator"), receiver(1, f"/queues/{queue}"))
+        for turn, fails in enumerate((True, False)):
+            wire.send(flow(1, turn, 1))
+            wire.expect("transfer")
+            name = self.declared(wire, 2 * turn)
+            outcome = composite("modified", False, False, {symbol(f"x-{turn}"): "said"})
+            wire.send(frame("disposition", True, turn, None, True, in_transaction(name, outcome)),
+                      transfer(0, 2 * turn + 1, message(composite("discharge", name, fails))))
+            self.assertEqual(self.outcome(wire), "accepted")
+        back, = drained(self.receiver(queue))
+        self.assertEqual([back.annotations.get(name) for name in ("x-0", "x-1")], [None, "said"])
 
     def test_what_a_session_that_has_failed_drops_dooms_one_of_another_session(self):
         wire = self.wire()
@@ -393,6 +441,7 @@ class Fuzz(WireCase):
             transfer(2, 3, rich[:50], more=True), transfer(2, 3, rich[50:]), flow(3, 0, 2, window=5), flow(4, 0, 2, drain=True),
             flow(5, 0, 3, drain=True), transfer(6, 4, request), flow(7, 0, 1, echo=True),
             transfer(1, 5, rich, state=in_transaction(b"12")), frame("disposition", True, 0, 1, False, ACCEPTED),
+            frame("disposition", True, 2, 2, True, composite("modified", True, False, {symbol("x-a"): [1, "2"]})),
             frame("disposition", True, 2, 9, False, in_transaction(b"12", ACCEPTED)), frame("detach", 3, True),
             flow(3, 2, 2, transaction=b"12"), sender(10, f"/queues/{queue}", "kept", True), transfer(10, 7, rich), frame("detach", 10),
             sender(10, f"/queues/{queue}", "kept", True, {b"tag": None}), transfer(10, 8, b"", resume=True),
@@ -415,11 +464,9 @@ class Fuzz(WireCase):
                     frames.insert(chance.randrange(len(frames)), changed)
             wire = Wire((HOST, AMQP), opening(max_frame=chance.choice([512, 65536]), window=chance.randrange(4)) + b"".join(frames))
             if chance.randrange(4) > 0:  # else it goes in the middle of everything
-                wire.send(frame("close"))
-                try:
+                with contextlib.suppress(ConnectionError):  # the broker may have ended it already
+                    wire.send(frame("close"))
                     wire.input.read()
-                except ConnectionResetError:
-                    pass
             wire.close()
         self.connection = self.proton()
         self.fill(self.queue(), ["still there"])

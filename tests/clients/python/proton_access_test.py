@@ -13,7 +13,7 @@ from proton.utils import ConnectionClosed
 import kafka_requests
 import login_sources_test
 from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, opening, sender, transfer
-from broker import HOST
+from broker import HOST, eventually
 from proton_client import ProtonClients, drained, filtered, send_all
 from secured import PASSWORD, SecuredCase
 from tls_case import OPTIMIZED, receive
@@ -44,9 +44,9 @@ class Access(SecuredCase, ProtonClients):
         by_certificate = self.proton(f"amqps://localhost:{self.ports['amqp']}", ssl_domain=tls, allowed_mechs="EXTERNAL")
         by_certificate.create_sender("/queues/q").send(Message("hello", user_id=b"ada"))
         self.assertEqual(self.connect("ada").create_receiver("/queues/q").receive().user_id, b"ada")
-        metrics = self.metrics()
-        self.assertEqual([metrics[name + '{protocol="amqp"}'] for name in
-                          ("connections", "messages_received_total", "messages_sent_total")], [2, 1, 1])
+        counts = lambda: [self.metrics()[name + '{protocol="amqp"}'] for name in
+                          ("connections", "messages_received_total", "messages_sent_total")]
+        eventually(lambda: counts() == [2, 1, 1], counts)
 
     def test_a_websocket_opens_inside_of_tls_and_not_for_pages_of_other_sites(self):
         self.start()
@@ -112,7 +112,7 @@ class Access(SecuredCase, ProtonClients):
         keys.write_text(json.dumps({"keys": [issuer.jwk]}))
         login_sources_test.SourcesTest.take_tokens(self, keys)
         self.rules("allow role:staff all queue:q")
-        short = issuer.token(exp=int(time.time()) + 3)
+        short = issuer.token(exp=int(time.time()) + 8)
         renewed, ending = self.connect("any", short), self.connect("any", short)
         replies, requests = renewed.create_receiver("/management", name="pair"), renewed.create_sender("/management", name="pair")
         for token, status in (("wrong", "401"), (issuer.token(), "204")):

@@ -1,15 +1,16 @@
 # Braid, Apache-2.0.
 #
-# AMQP 1.0 as Qpid Proton sees it: messages, outcomes, credit, addresses, filters, and crashes.
+# AMQP 1.0 as Qpid Proton sees it: messages, outcomes, credit, addresses, filters, transactions and crashes.
 import time
 import uuid
 
 import pika
 from proton import UNDESCRIBED, Array, Data, Delivery, Link, Message, byte, int32, symbol, ulong
-from proton.reactor import AtMostOnce, Copy
+from proton.handlers import MessagingHandler, TransactionHandler
+from proton.reactor import AtMostOnce, Container, Copy
 from proton.utils import ConnectionClosed
 
-from broker import eventually, http, order, unique
+from broker import AMQP, HOST, eventually, http, order, unique
 from proton_client import Option, ProtonCase, bodies, drained, filtered, send_all
 
 
@@ -102,6 +103,75 @@ class Messages(ProtonCase):
         self.fill(queue, ["x" * 5000])
         self.assert_refused("amqp:link:message-size-exceeded", drained, self.receiver(queue, Option(max_message_size=1000)))
         self.await_ready(queue, 1)
+
+
+class Annotations(ProtonCase):
+    """Those of the outcome `modified`."""
+
+    def modify(self, receiver, annotations, undeliverable=False):
+        """The oldest that is unsettled; the broker settles it when it is on the disk."""
+        delivery = receiver.fetcher.unsettled.popleft()
+        delivery.local.annotations = {symbol(name): value for name, value in annotations.items()}
+        delivery.local.undeliverable = undeliverable
+        delivery.update(Delivery.MODIFIED)
+        receiver.connection.wait(lambda: delivery.settled)
+
+    def own(self, messages):
+        return [{name: value for name, value in each.annotations.items() if name.startswith("x-opt")} for each in messages]
+
+    def test_they_are_merged_and_stay_with_their_message_over_kill_9(self):
+        queue = self.queue()
+        self.fill(queue, [Message(n, durable=True, annotations={symbol("x-opt-a"): "sent", symbol("x-opt-b"): "sent"}) for n in range(3)])
+        receiver = self.receiver(queue)
+        drained(receiver, 1)
+        self.modify(receiver, {"x-opt-a": [1, 2], "x-opt-c": "first"})
+        drained(receiver, 3)
+        self.modify(receiver, {"x-opt-c": symbol("second"), "x-routing-key": "forged", "x-death": "forged", "plain": 1})
+        self.modify(receiver, {})
+        self.modify(receiver, {"x-opt-d": 2})
+        sent = {"x-opt-a": "sent", "x-opt-b": "sent"}
+        expected = [sent | {"x-opt-a": [1, 2], "x-opt-c": "second"}, sent, sent | {"x-opt-d": 2}]
+        selector = filtered(sql="m.[x-opt-d] = 2")
+        self.assertEqual(bodies(drained(self.receiver(queue, Copy(), selector))), [2])
+        order("crash")
+        self.connection = self.proton()
+        came = drained(self.receiver(queue))
+        self.assertEqual((bodies(came), self.own(came)), ([0, 1, 2], expected))
+        self.assertEqual({name: value for name, value in came[0].annotations.items() if not name.startswith("x-opt")},
+                         {"x-exchange": "", "x-routing-key": queue})
+
+    def test_they_are_headers_to_0_9_1_and_route_a_dead_letter(self):
+        dead = self.queue()
+        self.channel.queue_bind(dead, "amq.match", arguments={"x-match": "all-with-x", "x-opt-why": dead})
+        queue = self.queue(dead_letter_exchange="amq.match")
+        self.channel.basic_publish("", queue, b"old", pika.BasicProperties(headers={"own": 1}))
+        self.fill(queue, [{"new": 1}, "back"])
+        receiver = self.receiver(queue)
+        drained(receiver)
+        for is_dead in True, True, False:
+            self.modify(receiver, {"x-opt-why": dead}, is_dead)
+        self.assertEqual(self.channel.basic_get(queue)[1].headers, {"x-opt-why": dead})
+        self.await_ready(dead, 2)
+        letters = drained(self.receiver(dead))
+        self.assertEqual((bodies(letters), self.own(letters)), ([b"old", {"new": 1}], [{"x-opt-why": dead}] * 2))
+        self.assertEqual(letters[0].properties, {"own": 1})
+
+    def test_a_queue_has_so_much_room_for_them_and_has_it_again(self):
+        queue, large = self.queue(), {"x-opt-large": "x" * 4000}
+        self.fill(queue, range(300))
+        receiver = self.receiver(queue)
+        drained(receiver)
+        self.modify(receiver, {"x-opt-large": "x" * 5000})
+        for _ in range(299):
+            self.modify(receiver, large)
+        kept = [bool(each) for each in self.own(drained(receiver))]
+        self.assertEqual(kept, [False] + [True] * 245 + [False] * 54)  # 1 MiB
+        for _ in range(299):
+            receiver.fetcher.unsettled.popleft().update(Delivery.ACCEPTED)
+        self.modify(receiver, {})
+        drained(receiver)
+        self.modify(receiver, large)
+        self.assertEqual(self.own(drained(receiver)), [large])
 
 
 class Addresses(ProtonCase):
@@ -254,12 +324,87 @@ class Operators(ProtonCase):
         queue = self.queue(consumer_timeout=100)
         self.fill(queue, [1])
         receiver = self.receiver(queue)
-        receiver.receive()
-        self.assert_refused("amqp:precondition-failed", receiver.receive)
+        self.assert_refused("amqp:precondition-failed", lambda: [receiver.receive() for _ in range(2)])
         self.await_ready(queue, 1)
 
 
+class Reactor(MessagingHandler, TransactionHandler):
+    """A program of Proton's event loop, which connects again by itself. It is over when its connection is closed."""
+
+    def __init__(self, source, target):
+        super().__init__(prefetch=0, auto_accept=False)
+        self.addresses, self.seen = (f"/queues/{source}", f"/queues/{target}"), []
+
+    def on_start(self, event):
+        self.container, self.connection = event.container, event.container.connect(f"{HOST}:{AMQP}")
+        self.receiver = event.container.create_receiver(self.connection, self.addresses[0])
+        self.sender = event.container.create_sender(self.connection, self.addresses[1])
+        event.container.schedule(90, self)
+
+    def on_timer_task(self, event):
+        self.container.stop()
+
+    def on_connection_closed(self, event):
+        self.container.stop()
+
+    def run(self):
+        Container(self).run()
+        return self.seen
+
+
+class Transactions(ProtonCase):
+    def test_a_message_is_passed_on_in_one_that_is_aborted_and_in_one_that_is_committed(self):
+        class Mover(Reactor):
+            def on_connection_opened(self, event):
+                self.container.declare_transaction(self.connection, self)
+
+            def on_transaction_declared(self, event):
+                self.transaction = event.transaction
+                self.receiver.flow(1)
+
+            def on_message(self, event):
+                self.seen.append(event.message.body)
+                self.transaction.accept(event.delivery)
+                self.transaction.send(self.sender, Message(len(self.seen), durable=True))
+
+            def on_settled(self, event):
+                if event.link == self.sender:
+                    self.transaction.abort() if len(self.seen) == 1 else self.transaction.commit()
+
+            on_transaction_aborted = on_connection_opened
+
+            def on_transaction_committed(self, event):
+                self.connection.close()
+
+        source, target = self.queue(), self.queue()
+        self.fill(source, ["moved", "stays"])
+        self.assertEqual(Mover(source, target).run(), ["moved", "moved"])
+        self.assertEqual([bodies(drained(self.receiver(queue))) for queue in (source, target)], [["stays"], [2]])
+
+
 class Crashes(ProtonCase):
+    def test_the_event_loop_attaches_its_links_again_and_gets_what_was_unsettled(self):
+        class Survivor(Reactor):
+            def on_link_opened(self, event):
+                if event.link == self.receiver:
+                    self.receiver.flow(1)
+
+            def on_message(self, event):
+                self.seen.append(event.message.body)
+                if len(self.seen) == 1:
+                    return order("crash")
+                self.accept(event.delivery)
+                self.sender.send(Message("behind", durable=True))
+
+            def on_accepted(self, event):
+                self.connection.close()
+
+        source, target = self.queue(), self.queue()
+        self.fill(source, ["unsettled"])
+        self.assertEqual(Survivor(source, target).run(), ["unsettled"] * 2)
+        self.connection = self.proton()
+        self.assertEqual([bodies(drained(self.receiver(queue))) for queue in (source, target)], [[], ["behind"]])
+
     def test_kill_9_loses_nothing_that_was_accepted_and_brings_nothing_back_that_was_settled(self):
         queue, accepted, settled = self.queue(), set(), set()
         for turn in range(3):

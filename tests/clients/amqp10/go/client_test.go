@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// RabbitMQ's Go client of AMQP 1.0, which stands on Azure's go-amqp: management, outcomes, streams, and recovery.
+// RabbitMQ's Go client of AMQP 1.0, which stands on Azure's go-amqp: management, outcomes, credit, streams,
+// and recovery.
 package amqp10
 
 import (
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/Azure/go-amqp"
 	rmq "github.com/rabbitmq/rabbitmq-amqp-go-client/pkg/rabbitmqamqp"
 )
 
@@ -60,10 +62,20 @@ func TestManagementAndOutcomes(t *testing.T) {
 	binding := must(management.Bind(ctx, &rmq.ExchangeToQueueBindingSpecification{SourceExchange: "go", DestinationQueue: "go queue", BindingKey: "a.*"}))
 	publisher := must(connection.NewPublisher(ctx, &rmq.ExchangeAddress{Exchange: "go", Key: "a.b"}, nil))
 	consumer := must(connection.NewConsumer(ctx, "go queue", &rmq.ConsumerOptions{InitialCredits: 1}))
-	isAccepted(ctx, publisher, "one")
-	isAccepted(ctx, publisher, "two")
-	check(expect(ctx, t, consumer, "one").Requeue(ctx))
-	check(expect(ctx, t, consumer, "one").Discard(ctx, nil))
+	if !isAccepted(ctx, publisher, "one") || !isAccepted(ctx, publisher, "two") {
+		t.Fatal("not accepted")
+	}
+	first := expect(ctx, t, consumer, "one")
+	if ready := must(management.QueueInfo(ctx, "go queue")).MessageCount(); ready != 1 {
+		t.Fatalf("%d are ready beside a consumer with a credit of one", ready)
+	}
+	check(first.Requeue(ctx))
+	check(expect(ctx, t, consumer, "one").RequeueWithAnnotations(ctx, amqp.Annotations{"x-opt-why": "busy"}))
+	again := expect(ctx, t, consumer, "one")
+	if again.Message().Annotations["x-opt-why"] != "busy" {
+		t.Fatal("its annotations are", again.Message().Annotations)
+	}
+	check(again.Discard(ctx, nil))
 	check(expect(ctx, t, consumer, "two").Accept(ctx))
 	check(consumer.Close(ctx))
 	check(management.Unbind(ctx, binding))
@@ -81,6 +93,10 @@ func TestStreamWithSqlAndRecovery(t *testing.T) {
 	publisher := must(connection.NewPublisher(ctx, &rmq.QueueAddress{Queue: "go-stream"}, nil))
 	isAccepted(ctx, publisher, "other")
 	isAccepted(ctx, publisher, "mine before")
+	must(connection.Management().DeclareQueue(ctx, &rmq.QuorumQueueSpecification{Name: "go-kept"}))
+	isAccepted(ctx, must(connection.NewPublisher(ctx, &rmq.QueueAddress{Queue: "go-kept"}, nil)), "unsettled")
+	survivor := must(connection.NewConsumer(ctx, "go-kept", nil))
+	expect(ctx, t, survivor, "unsettled")
 	control := must(net.Dial("tcp", address("BRAID_CONTROL")))
 	must(control.Write([]byte("crash\n")))
 	must(io.ReadAll(control))
@@ -89,6 +105,7 @@ func TestStreamWithSqlAndRecovery(t *testing.T) {
 			break
 		}
 	}
+	check(expect(ctx, t, survivor, "unsettled").Accept(ctx))
 	isAccepted(ctx, publisher, "mine behind")
 	consumer := must(connection.NewConsumer(ctx, "go-stream", &rmq.StreamConsumerOptions{
 		Offset: &rmq.OffsetFirst{}, StreamFilterOptions: &rmq.StreamFilterOptions{SQL: "text LIKE 'mine%'"}}))

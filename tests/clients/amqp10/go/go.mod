@@ -2,9 +2,9 @@ module amqp10
 
 go 1.23.0
 
-require github.com/rabbitmq/rabbitmq-amqp-go-client v0.4.0
-
 require (
-	github.com/Azure/go-amqp v1.5.0 // indirect
-	github.com/google/uuid v1.6.0 // indirect
+	github.com/Azure/go-amqp v1.5.0
+	github.com/rabbitmq/rabbitmq-amqp-go-client v0.4.0
 )
+
+require github.com/google/uuid v1.6.0 // indirect
