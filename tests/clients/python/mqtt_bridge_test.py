@@ -113,10 +113,14 @@ listener {{port}} {HOST}
         self.bridge_to(f"{HOST}:{hq.ports['mqtt']}", {"mqtt.bridge_topics": [{"bridge": "hq", "filter": "a", "remote_prefix": "$delayed/1/"}]})
         self.state_is("1")
         near, payloads = self.paho(), [letter * 600 for letter in "abc"]
-        for payload in payloads:
-            near.publish("a", payload)
-        self.assertEqual(set(far.until(payloads[-1])), set(payloads[:-1]))
-        self.assertGreaterEqual(self.metric("mqtt_bridge_failures_total"), 1)
+
+        def one_was_refused():  # unless the first has left before the last comes
+            for payload in payloads:
+                near.publish("a", payload)
+            self.assertEqual(set(far.until(payloads[-1])), set(payloads[:-1]))
+            return self.metric("mqtt_bridge_failures_total") >= 1
+
+        eventually(one_was_refused)
 
     def test_full_windows_both_ways_do_not_wait_for_each_other(self):
         hq = self.enterContext(socket.create_server((HOST, 0)))

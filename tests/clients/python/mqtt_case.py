@@ -2,9 +2,12 @@
 #
 # What the tests of MQTT beyond the specification share: brokers with settings of their own, and the programs that stand
 # before and behind them.
+import contextlib
 import json
+import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import urllib.request
 
@@ -40,6 +43,17 @@ def metric(broker, name):
     with urllib.request.urlopen(f"http://{HOST}:{broker.ports['http']}/metrics") as answer:
         rows = dict(line.rsplit(" ", 1) for line in answer.read().decode().splitlines() if line.startswith("braid_"))
     return float(rows["braid_" + name])
+
+
+@contextlib.contextmanager
+def standing_still(process):
+    threads = lambda: pathlib.Path(f"/proc/{process.pid}/task").glob("*/stat")
+    process.send_signal(signal.SIGSTOP)
+    try:
+        eventually(lambda: all(it.read_text().rpartition(") ")[2][0] == "T" for it in threads()), "it stands still")
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
 
 
 class Server:

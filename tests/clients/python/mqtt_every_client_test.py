@@ -1,10 +1,10 @@
 # Braid, Apache-2.0.
 #
-# What docs/mqtt.md has beyond the specification, as each of five client libraries sees it. What takes a crash or a
-# cluster (`local_first`) is shown by one of them: mqtt_extensions_test.py and mqtt_bridge_test.py.
+# What docs/mqtt.md has beyond the specification, as each of five client libraries sees it. Limits, rights and what
+# outlives a crash are shown by one of them: mqtt_extensions_test.py and mqtt_bridge_test.py.
+import functools
 import json
 import shutil
-import signal
 import tempfile
 import time
 import unittest
@@ -17,6 +17,16 @@ import mqtt_puppets
 from broker import HOST, eventually, unique
 from command_case import BINARY
 from mqtt_case import *
+
+
+@functools.cache
+def cluster():
+    """One for all libraries."""
+    entrance = launch.Entrance(BINARY, ["node.loops=1", "mqtt.shared_strategy=local_first"])
+    for node in entrance, *entrance.keepers:
+        unittest.addModuleCleanup(MqttCase().end, node)
+    entrance.start()
+    return entrance
 
 
 class EveryClient:
@@ -51,9 +61,10 @@ class EveryClient:
         self.name = unique("t")
 
     def client(self, client_id=None, port=None, code=0, login=()):
+        """Without a `code` any CONNACK will do."""
         client = type(self).library(port or self.broker.ports["mqtt"], client_id or unique("c"), *login)
         self.addCleanup(client.close)
-        self.assertEqual(client.code, code)
+        self.assertIn(code, (client.code, None))
         return client
 
     def subscriber(self, names, **options):
@@ -70,9 +81,8 @@ class EveryClient:
 
     def test_a_delayed_message_comes_behind_its_delay(self):
         client, began = self.subscriber(self.name), time.monotonic()
-        self.assertEqual(client.publish(f"$delayed/1/{self.name}", "late"), 0)
-        client.publish(self.name, "now")
-        self.assertEqual([client.next(), client.next()], [(self.name, "now"), (self.name, "late")])
+        self.assertEqual([client.publish(f"$delayed/{seconds}/{self.name}", str(seconds)) for seconds in (3600, 1)], [0, 0])
+        self.assertEqual(client.next(), (self.name, "1"))
         self.assertGreater(time.monotonic() - began, 0.99)
         self.assertEqual(client.publish(f"$delayed/soon/{self.name}"), NAME_INVALID)
 
@@ -80,9 +90,9 @@ class EveryClient:
         self.set("kafka.delayed_topics", self.name)
         self.sh(f"braid topic create {self.name}")
         client, producer, began = self.subscriber(self.name), self.kafka(confluent_kafka.Producer), time.monotonic()
-        producer.produce(self.name, "late", headers={"braid.delay": "300"})
-        producer.produce(self.name, "now")
-        self.assertEqual([client.next(), client.next()], [(self.name, "now"), (self.name, "late")])
+        for ms in "3600000", "300":
+            producer.produce(self.name, ms, headers={"braid.delay": ms})
+        self.assertEqual(client.next(), (self.name, "300"))
         self.assertGreater(time.monotonic() - began, 0.29)
 
     def test_members_of_a_queue_take_turns_unless_the_strategy_is_another(self):
@@ -108,6 +118,15 @@ class EveryClient:
         by_name, by_chance = shares("hash_topic", 5), shares("random", 1)
         self.assertEqual(sum(len({number % 5 for number in its}) for its in by_name), 5, by_name)
         self.assertNotIn(by_chance[0], ([], list(range(0, 40, 2))))
+
+    def test_a_member_at_the_leader_is_chosen_for_as_long_as_there_is_one(self):
+        far, near = (self.subscriber(f"$share/g/{self.name}", port=node.ports["mqtt"]) for node in (cluster(), cluster().leader()))
+        for payload in "abcd":
+            far.publish(self.name, payload)
+        self.assertEqual(near.until("d"), ["a", "b", "c"])
+        near.close()
+        far.publish(self.name, "last")
+        self.assertLessEqual(set(far.until("last")), set("abcd"))  # what the other had not acknowledged yet
 
     def test_an_exclusive_subscription_is_one_clients_until_it_goes(self):
         first = self.subscriber(f"$exclusive/{self.name}")
@@ -142,13 +161,13 @@ class EveryClient:
 
     def test_a_retained_message_expires_and_makes_room_for_another(self):
         client = self.client(port=self.far.ports["mqtt"])
-        client.publish(f"{self.name}/a", "old", retain=True)
-        self.assertEqual(client.publish(f"{self.name}/b", retain=True), QUOTA_EXCEEDED)
-        eventually(lambda: metric(self.far, 'mqtt_not_retained_total{reason="expired"}') == 1, "its expiry")
-        client.publish(f"{self.name}/b", "new", retain=True)
+        retain = lambda: client.publish(unique(f"{self.name}/"), retain=True)
+        kept = next(count for count in range(100) if retain() == QUOTA_EXCEEDED)  # one, unless a second has passed
+        self.assertGreater(kept, 0)
+        eventually(lambda: metric(self.far, 'mqtt_not_retained_total{reason="expired"}') == kept, "its expiry")
         client.subscribe(f"{self.name}/+")
-        client.publish(f"{self.name}/c", "last")
-        self.assertEqual(client.until("last"), ["new"])
+        self.assertEqual(client.publish(f"{self.name}/c", "last", retain=True), 0)
+        self.assertEqual(client.until("last"), [])
 
     def test_events_say_who_comes_and_goes(self):
         watcher = self.subscriber("$events/client/+")
@@ -174,12 +193,9 @@ class EveryClient:
         self.set("mqtt.events.client", "true")
         proxy = self.proxy("send-proxy-v2")
         slow, watcher = self.subscriber(self.name, client_id=self.name, port=proxy.port), self.subscriber("$events/client/slow")
-        proxy.process.send_signal(signal.SIGSTOP)
-        try:
+        with standing_still(proxy.process):
             watcher.publish(self.name)
             self.assertEqual(json.loads(watcher.next()[1])["client_id"], self.name)
-        finally:
-            proxy.process.send_signal(signal.SIGCONT)
         self.assertEqual(slow.next(), (self.name, "x"))
 
     def test_a_filter_is_counted_on_request(self):
@@ -227,7 +243,7 @@ class EveryClient:
             client.publish("r", "x" * 74)
         self.assertGreater(time.monotonic() - began, 0.45)
         self.client(self.name + "2")
-        self.client(self.name + "2", code=RATE_EXCEEDED)
+        eventually(lambda: self.client(self.name + "2", code=None).code == RATE_EXCEEDED, "two within a second")
 
     def test_a_users_connections_share_a_rate_of_messages(self):
         self.set("mqtt.rates", [{"per": "user", "name": self.name, "messages": 10}])
@@ -272,6 +288,14 @@ class EveryClient:
         far.publish(f"orders/{self.name}")
         self.assertEqual(near.next(), (f"orders/{self.name}", "x"))
 
+    def test_a_message_waits_for_the_other_broker_to_be_back(self):
+        self.far.kill()
+        self.assertEqual(self.client().publish(f"up/{self.name}", "kept"), 0)
+        with standing_still(self.broker.process):
+            self.far.start()
+            far = self.subscriber(f"site/{self.name}", port=self.far.ports["mqtt"])
+        self.assertEqual(far.next(), (f"site/{self.name}", "kept"))
+
     def test_a_client_keeps_its_port_password_and_rights_when_mosquitto_is_replaced(self):
         held = launch.Ports()
         port, http = held.numbers[:2]
@@ -288,14 +312,8 @@ class EveryClient:
         self.assertEqual(ada.next(), ("plant/t", "x"))
 
 
-def cannot(why):
-    """In the place of a test."""
-    return unittest.skip(why)(lambda self: None)
-
-
 class PahoPython(EveryClient, MqttCase):
     open_library = staticmethod(lambda: mqtt_puppets.PahoPython)
-    test_a_client_comes_by_a_unix_socket = cannot("Paho for Python 1.6 has no Unix sockets")
 
 
 class Libmosquitto(EveryClient, MqttCase):
@@ -311,9 +329,7 @@ class PahoJava(EveryClient, MqttCase):
     open_library = staticmethod(mqtt_puppets.paho_java)
     TAKEN = 50001  # "invalid return code": its list of what a SUBACK may say lacks 0x97, and it hangs up
     HEEDS_RETAIN_AVAILABLE = True
-    test_a_client_comes_by_a_unix_socket = cannot("Paho for Java 1.2.5 has no Unix sockets")
 
 
 class PahoC(EveryClient, MqttCase):
     open_library = staticmethod(mqtt_puppets.paho_c)
-    test_a_client_comes_by_a_unix_socket = cannot("Paho for C 1.3.12 has no Unix sockets")

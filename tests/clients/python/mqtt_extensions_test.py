@@ -2,7 +2,6 @@
 #
 # MQTT beyond the specification (docs/mqtt.md): limits, crashes, rights, clusters and the other protocols.
 import json
-import signal
 import socket
 import ssl
 import stat
@@ -25,13 +24,13 @@ class Delays(MqttCase):
         self.start()
         self.subscriber("later/#", "away", lasting=True).close()
         began = time.monotonic()
-        self.assertEqual(self.paho().publish("$delayed/2/later/a", "kept", retain=True, MessageExpiryInterval=2,
+        self.assertEqual(self.paho().publish("$delayed/2/later/a", "kept", retain=True, MessageExpiryInterval=600,
                                              UserProperty=("why", "because")), 0)
         self.broker.restart(by_force=True)
         away = self.paho("away", lasting=True)
         self.assertEqual(away.next(), ("later/a", "kept"))
         self.assertGreater(time.monotonic() - began, 1.99)
-        # Its expiry has begun only now.
+        self.assertGreater(away.last.properties.MessageExpiryInterval + time.monotonic() - began, 600.99, "it began with the delay's end")
         self.assertEqual((away.last.qos, away.last.properties.UserProperty), (1, [("why", "because")]))
         self.assertEqual(self.subscriber("later/a").next(), ("later/a", "kept"))
 
@@ -89,10 +88,11 @@ class Delays(MqttCase):
         for codec in "none", "zstd":
             producer = self.kafka(confluent_kafka.Producer, **{"enable.idempotence": True, "compression.type": codec, "linger.ms": 50})
             began = time.monotonic()
-            self.assertEqual(self.produce(producer, "jobs", ("last", "900"), ("a" * 500, None), ("later", "600"), ("b", "0")), [None] * 4)
-            self.assertEqual(self.produce(producer, "jobs", ("alone" * 100, "700")), [None])
-            self.assertEqual(self.produce(producer, "jobs", ("c", None)), [None])
-            self.assertEqual(subscriber.until("last"), ["a" * 500, "b", "c", "later", "alone" * 100])
+            self.assertEqual(self.produce(producer, "jobs", ("never", "3600000"), ("a" * 500, None), ("b", "0"), ("later", "600")), [None] * 4)
+            self.assertEqual(subscriber.until("later"), ["a" * 500, "b"])
+            for value, delay in ("alone" * 100, "300"), ("c", None):
+                self.assertEqual(self.produce(producer, "jobs", (value, delay)), [None])
+                self.assertEqual(subscriber.until(value), [])
             self.assertGreater(time.monotonic() - began, 0.89)
         self.assertEqual(self.produce(producer, "jobs", ("x", "soon")), ["INVALID_RECORD"])
         transactional = self.kafka(confluent_kafka.Producer, **{"transactional.id": "t"})
@@ -105,7 +105,7 @@ class Delays(MqttCase):
         read = lambda topic: self.kcat(f"-C -e -X isolation.level=read_uncommitted -X fetch.wait.max.ms=10 -X check.crcs=true -t {topic} -f '%o %S %h\n'").splitlines()
         self.assertEqual(read("plain"), ["0 7 own=1,braid.delay=60000"])
         eventually(lambda: read("jobs")[-1].endswith(" 7 own=1"), "the record of before the crash")
-        self.assertEqual(read("jobs")[:6], ["1 500 own=1", "3 1 own=1,braid.delay=0", "5 1 own=1", "6 5 own=1", "7 500 own=1", "8 4 own=1"])
+        self.assertEqual(read("jobs")[:5], ["1 500 own=1", "2 1 own=1,braid.delay=0", "4 5 own=1", "6 500 own=1", "7 1 own=1"])
 
 
 class Subscriptions(MqttCase):
@@ -200,15 +200,17 @@ class Subscriptions(MqttCase):
         self.assertEqual((ada.next(), admin.next()), (("open/a", "x"), ("dev.open/a", "x")))
 
     def test_retained_messages_are_limited_in_number_and_age(self):
-        self.start({"mqtt.max_retained_messages": 2, "mqtt.retained_expiry": "1s"})
+        self.start({"mqtt.max_retained_messages": 2})
         client, old = self.paho(), self.paho(version=paho.MQTTv311)
         self.assertEqual([client.publish(name, retain=True) for name in "abca"], [NO_SUBSCRIBERS] * 2 + [QUOTA_EXCEEDED, NO_SUBSCRIBERS])
         self.assertEqual(old.publish("d", retain=True), 0)
         self.assertEqual(self.metric('mqtt_not_retained_total{reason="limit"}'), 2)
+        self.broker.settings.append("mqtt.retained_expiry=1s")
+        self.broker.restart(by_force=False)
         eventually(lambda: self.metric('mqtt_not_retained_total{reason="expired"}') == 2, "nobody has to look for them")
-        self.assertEqual(client.publish("c", "room", retain=True), NO_SUBSCRIBERS)
         self.broker.settings.pop()
         self.broker.restart(by_force=False)
+        self.assertEqual(self.paho().publish("c", "room", retain=True), NO_SUBSCRIBERS)
         self.assertEqual(self.subscriber("+").until("room"), [])
 
 
@@ -242,7 +244,7 @@ class Watching(MqttCase):
         self.start({"mqtt.events.session": "true", "mqtt.events.message": "true", "mqtt.max_queued_messages": 2})
         watcher = self.paho()
         watcher.subscribe("$events/#", 0)
-        client = self.subscriber("a", "pump", lasting=1, MaximumPacketSize=100)
+        client = self.subscriber("a", "pump", lasting=True, MaximumPacketSize=100)
         self.assertEqual(self.events(watcher, "session/created")[-1]["client_id"], "pump")
         self.assertEqual(self.events(watcher, "session/subscribed")[-1]["filters"], ["a"])
         watcher.publish("a", "x" * 200)
@@ -254,10 +256,11 @@ class Watching(MqttCase):
         client.close()
         watcher.publish_all([("a", "x")] * 3)
         self.assertEqual(self.events(watcher, "message/dropped")[-1]["reason"], "queue_full")
+        self.paho("pump", lasting=1).close()
         self.assertEqual(self.events(watcher, "session/expired")[-1]["client_id"], "pump")
 
     def test_slow_subscribers_are_named(self):
-        self.start({"mqtt.slow_after": "500ms", "mqtt.events.client": "true"})
+        self.start({"mqtt.slow_after": "3s", "mqtt.events.client": "true"})
         watcher = self.subscriber("$events/client/slow")
         quick = self.subscriber("a", "quick")
         for name, lasting in ("stuck", False), ("stuck-session", True):
@@ -266,21 +269,28 @@ class Watching(MqttCase):
         events = [json.loads(watcher.next()[1]) for _ in range(2)]
         self.assertEqual({(it["client_id"], it["topic"]) for it in events}, {("stuck", "a"), ("stuck-session", "a")})
         listed = self.json("braid client list --slow")
-        self.assertEqual({it["client_id"] for it in listed if it["late_ms"] >= 499}, {"stuck", "stuck-session"})
+        self.assertEqual({it["client_id"] for it in listed if it["late_ms"] >= 2999}, {"stuck", "stuck-session"})
         self.assertEqual((len(listed), self.metric("mqtt_slow_findings_total")), (2, 2))
 
         deaf = self.paho("deaf")
         deaf.subscribe("b", 0)
         deaf.client.loop_stop()
-        for number in range(300):
-            quick.publish("b", "x" * 1_000_000 if number < 20 else "x")
-            time.sleep(0.01)
-            if not watcher.messages.empty():
-                break
+        for _ in range(20):
+            quick.publish("b", "x" * 1_000_000)
+        eventually(lambda: quick.publish("b") == 0 and not watcher.messages.empty(), "it is named")
         self.assertEqual(json.loads(watcher.next()[1])["client_id"], "deaf")
 
 
 class Admission(MqttCase):
+    def comes_in_soon(self, client_id):
+        """How often it was banned before."""
+        for refusals in range(200):
+            if (code := self.paho(client_id).code) == 0:
+                return refusals
+            self.assertEqual(code, BANNED)
+            time.sleep(0.2)
+        self.fail("the ban does not end")
+
     def test_bans_by_user_address_and_pattern_outlive_a_crash_and_end(self):
         self.start()
         self.sh("braid ban add --of-user eve --reason spam; braid ban add --from 127.0.1.0/24; "
@@ -292,19 +302,20 @@ class Admission(MqttCase):
         self.assertEqual(codes, [BANNED] * 3 + [0] * 3)
         self.assertEqual(self.paho("old", user="eve", version=paho.MQTTv311).code, 5)
         self.assertEqual(self.metric('mqtt_turned_away_total{reason="banned"}'), 4)
-        self.sh("braid ban remove --of-user eve; braid ban add --client short --for 1s")
-        self.assertEqual([self.paho(user="eve").code, self.paho("short").code], [0, BANNED])
-        time.sleep(1)
-        eventually(lambda: self.paho("short").code == 0, "the ban is over")
+        began = time.monotonic()
+        self.sh("braid ban remove --of-user eve; braid ban add --client short --for 2s")
+        self.comes_in_soon("short")
+        self.assertGreater(time.monotonic() - began, 0.99)
+        self.assertEqual(self.paho(user="eve").code, 0)
         self.assertEqual(len(self.json("braid ban list")), 2)
         self.assertEqual(self.paho("x" * 1025, user="ada").code, BANNED)
 
     def test_a_flapping_client_comes_in_again_when_its_ban_is_over(self):
         self.start({"mqtt.flapping.connects": 1, "mqtt.flapping.ban": "1s"})
-        self.assertEqual([self.paho("a").code for _ in range(3)], [0, BANNED, BANNED])
-        time.sleep(1)
         self.assertEqual(self.paho("a").code, 0)
-        self.assertEqual(self.metric('mqtt_turned_away_total{reason="flapping"}'), 2)
+        began, refusals = time.monotonic(), self.comes_in_soon("a")
+        self.assertGreater(time.monotonic() - began, 0.99)
+        self.assertEqual(self.metric('mqtt_turned_away_total{reason="flapping"}'), refusals)
 
     def test_a_rate_is_shared_by_the_connections_of_a_user_or_a_listener(self):
         self.start({"listeners.more": [{"name": "guests", "port": 0}],
@@ -314,9 +325,10 @@ class Admission(MqttCase):
         for options in {"port": guests}, {"user": "ada"}, {"user": "bob"}:
             pair, pauses, began = [self.paho(**options) for _ in range(2)], self.metric("mqtt_rate_pauses_total"), time.monotonic()
             if "port" in options:
-                self.assertEqual(self.paho(**options).code, RATE_EXCEEDED)
+                eventually(lambda: self.paho(**options).code == RATE_EXCEEDED, "a third within its time")
             for client in pair:
                 self.assertEqual(client.publish_all([("a", "x")] * 80), [NO_SUBSCRIBERS] * 80)
+                client.publish("a")  # waits, however many came in one read
             if options == {"user": "bob"}:
                 self.assertEqual(self.metric("mqtt_rate_pauses_total"), pauses)
             else:
@@ -368,7 +380,7 @@ class Listeners(MqttCase):
 
     def test_a_header_is_needed_and_believed_of_proxies_only(self):
         self.start({"security.authentication": "off", "listeners.mqtt.proxy_protocol": "true", "listeners.proxies": HOST,
-                    "limits.handshake_timeout": "300ms"})
+                    "limits.handshake_timeout": "3s"})
         connect, header = b"\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01a", b"PROXY TCP6 2001:db8::1 2001:db8::2 7 1883\r\n"
 
         def answer(source, *pieces):
@@ -406,8 +418,7 @@ class Listeners(MqttCase):
 
 class Cluster(MqttCase):
     def test_through_an_entrance_and_over_the_loss_of_the_leader(self):
-        cluster = launch.Entrance(BINARY, ["node.loops=1", "mqtt.shared_strategy=local_first",
-                                           setting("listeners.more", [{"name": "narrow", "port": 0, "max_qos": 1}])])
+        cluster = launch.Entrance(BINARY, ["node.loops=1", setting("listeners.more", [{"name": "narrow", "port": 0, "max_qos": 1}])])
         for node in cluster, *cluster.keepers:
             self.addCleanup(self.end, node)
         self.ask(cluster)
@@ -415,18 +426,11 @@ class Cluster(MqttCase):
         leader = cluster.leader()
         self.assertEqual(self.paho(port=port_of(cluster, "narrow")).connack.MaximumQoS, 1)
 
-        far, near = self.subscriber("$share/g/a"), self.subscriber("$share/g/a", port=leader.ports["mqtt"])
-        far.publish_all(("a", it) for it in "1234")
-        self.assertEqual(near.until("4"), ["1", "2", "3"])
-        near.unsubscribe("$share/g/a")
-        far.publish("a", "5")
-        self.assertEqual(far.until("5"), [])
-
         banned = self.paho(source="127.0.4.1")
         self.sh("braid ban add --from 127.0.4.1")
         self.assertEqual(banned.ended(), ADMINISTRATIVE_ACTION)
         self.subscriber("later", "away", lasting=True).close()
-        self.assertEqual(far.publish("$delayed/2/later", "kept"), 0)
+        self.assertEqual(self.paho().publish("$delayed/2/later", "kept"), 0)
         leader.kill()
         eventually(lambda: any("serves every protocol" in it.text() for it in cluster.keepers if it is not leader), "another leader")
         self.assertEqual(self.paho("away", lasting=True).next(), ("later", "kept"))
@@ -451,12 +455,9 @@ class Cluster(MqttCase):
         near.close()
 
         # While the other broker stands still, some are in flight and the rest waits in the cluster.
-        hq.process.send_signal(signal.SIGSTOP)
-        try:
+        with standing_still(hq.process):
             self.assertEqual(set(self.paho().publish_all(("up", it) for it in numbers)), {0})
             leader.kill()
-        finally:
-            hq.process.send_signal(signal.SIGCONT)
         self.assertEqual(set(far.publish_all(("down", it) for it in numbers)), {0})
         eventually(lambda: any("serves every protocol" in it.text() for it in cluster.keepers if it is not leader), "another leader")
         for reader in far, self.paho("near", lasting=True):

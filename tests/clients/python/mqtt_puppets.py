@@ -7,12 +7,13 @@
 #   each is followed by:   answer REASON_CODE
 #   at any time:   message TOPIC PAYLOAD | ended REASON_CODE
 #
-# Where a library has Unix sockets, a path may stand for the port. `retain` (at QoS 0) is only for those that send
-# the flag though the broker has said no.
+# The path of a Unix socket may stand for the port; the Pahos, which in these versions dial only TCP, are handed the
+# socket. `retain` (at QoS 0) is only for those that send the flag though the broker has said no.
 import ctypes
 import os
 import pathlib
 import queue
+import socket
 import subprocess
 import threading
 
@@ -92,6 +93,10 @@ class PahoPython(Connection):
         if lasting:
             connect["SessionExpiryInterval"] = 3600 if lasting is True else lasting
         more = {"clean_start": not lasting, "properties": properties(PacketTypes.CONNECT, **connect)} if is_5 else {}
+        if isinstance(port, str):
+            near = socket.socket(socket.AF_UNIX)
+            near.connect(port)
+            client._create_socket_connection, port = lambda: near, 1
         client.connect("localhost" if tls else HOST, port, bind_address=source, **more)
         client.loop_start()
         self.code = self.answer()

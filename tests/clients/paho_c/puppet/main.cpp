@@ -2,6 +2,10 @@
 //
 // Eclipse Paho for C, moved by lines on the standard input: python/mqtt_puppets.py says how.
 #include <MQTTClient.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -11,6 +15,9 @@
 #include <string>
 
 namespace {
+
+/// Of the connection that is being made, if it is to a Unix socket.
+std::string socket_path;
 
 struct Puppet {
   std::string name;
@@ -35,12 +42,14 @@ int arrived(void* puppet, char* topic, int, MQTTClient_message* message) {
   return 1;
 }
 
-void connect(Puppet& puppet, const std::string& port, const std::string& client_id, const std::string& user,
-             const std::string& password) {
+void log_in(Puppet& puppet, const std::string& port, const std::string& client_id, const std::string& user,
+            const std::string& password) {
   MQTTClient_createOptions creation = MQTTClient_createOptions_initializer;
   creation.MQTTVersion = MQTTVERSION_5;
-  MQTTClient_createWithOptions(&puppet.client, ("tcp://127.0.0.1:" + port).c_str(), client_id.c_str(),
-                               MQTTCLIENT_PERSISTENCE_NONE, nullptr, &creation);
+  socket_path = port.starts_with('/') ? port : "";
+  const std::string url = "tcp://127.0.0.1:" + (socket_path.empty() ? port : "1");
+  MQTTClient_createWithOptions(&puppet.client, url.c_str(), client_id.c_str(), MQTTCLIENT_PERSISTENCE_NONE, nullptr,
+                               &creation);
   MQTTClient_setCallbacks(puppet.client, &puppet, nullptr, arrived, nullptr);
   MQTTClient_setPublished(puppet.client, &puppet, [](void* self, int, int, MQTTProperties*, MQTTReasonCodes code) {
     say(self, "answer " + std::to_string(code));
@@ -58,6 +67,17 @@ void connect(Puppet& puppet, const std::string& port, const std::string& client_
 
 }  // namespace
 
+/// In the place of the C library's: Paho has `unix://` only from 1.3.14 on, so its socket is exchanged as it dials.
+extern "C" int connect(int descriptor, const sockaddr* address, socklen_t size) {
+  if (socket_path.empty()) return static_cast<int>(::syscall(SYS_connect, descriptor, address, size));
+  sockaddr_un path{AF_UNIX, {}};
+  socket_path.copy(path.sun_path, sizeof path.sun_path - 1);
+  const int near = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+  ::dup2(near, descriptor);
+  ::close(near);
+  return static_cast<int>(::syscall(SYS_connect, descriptor, &path, sizeof path));
+}
+
 int main() {
   std::map<std::string, Puppet> puppets;
   for (std::string line; std::getline(std::cin, line);) {
@@ -65,7 +85,7 @@ int main() {
     std::istringstream(line) >> name >> verb >> first >> second >> third >> fourth;
     Puppet& puppet = puppets.try_emplace(name, Puppet{name}).first->second;
     if (verb == "connect") {
-      connect(puppet, first, second, third, fourth);
+      log_in(puppet, first, second, third, fourth);
     } else if (verb == "subscribe") {
       answer(puppet, MQTTClient_subscribe5(puppet.client, first.c_str(), std::stoi(second), nullptr, nullptr));
     } else if (verb == "publish") {
