@@ -105,10 +105,12 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, Offset from)
              Offset next = from;
              for (std::size_t i = 0; i < read.batches.size(); ++i) {
                take(*reading, read.batches[i]);
-               next = Offset(read.base_offsets[i].value + 1);
+               // Notes that the journal has moved are several in one batch.
+               const auto header = read_batch_header(read.batches[i]);
+               next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
              }
              // What cannot be read any more is passed over: these messages may come twice.
-             if (read.batches.empty()) next = std::max(Offset(from.value + 1), read.readable_from);
+             if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
              read_on(reading, next);
            });
 }
@@ -116,8 +118,9 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, Offset from)
 void PublishNames::take(Reading& reading, const Bytes& batch) {
   auto walker = BatchWalker::open(batch, batch.size());
   RecordView record;
+  const Offset start = reading.log.state(names_partition(reading.log.shard())).log_start;
   while (walker && walker->next(record)) {
-    if (!record.value) continue;
+    if (!record.value || record.offset < start) continue;
     std::vector<std::uint64_t> names(record.value->size() / sizeof(std::uint64_t));
     std::memcpy(names.data(), record.value->data(), names.size() * sizeof(std::uint64_t));
     if (record.key) {

@@ -11,6 +11,7 @@
 // before PUBCOMP goes out (actors/log/publish_names.hpp).
 #include <algorithm>
 
+#include "actors/hooks/hooks.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "persistence/queue/message_run.hpp"
@@ -55,14 +56,24 @@ void Session::consume() {
         if (started.error != QueueErrc::none)
           return end(ReasonCode::unspecified_error, "the session's queue cannot be read");
         // What was received is in the window, too [MQTT-3.3.4-9].
-        for (const Offset offset : started.received) {
-          lasting_->window.begin(offset, Outbound::State::wants_pubcomp);
-          encode_acknowledgement(out(), level_, PacketType::pubrel, StoredWindow::packet_id(offset));
-        }
+        for (const Offset offset : started.received) lasting_->window.begin(offset, Outbound::State::wants_pubcomp);
         const std::size_t open = lasting_->window.size();
-        lasting_->credit += receive_maximum_ > open ? static_cast<std::uint32_t>(receive_maximum_ - open) : 0;
-        tell_queue();
-        flush();
+        const auto resume = [this, open, received = started.received](const SettlementsSynced& reply) {
+          if (phase_ != Phase::connected) return;
+          if (reply.error != QueueErrc::none)
+            return end(ReasonCode::unspecified_error, "what the client received cannot be stored");
+          for (const Offset offset : received)
+            if (const PacketId id = StoredWindow::packet_id(offset); lasting_->window.find(id))
+              encode_acknowledgement(out(), level_, PacketType::pubrel, id);
+          lasting_->credit += receive_maximum_ > open ? static_cast<std::uint32_t>(receive_maximum_ - open) : 0;
+          tell_queue();
+          flush();
+        };
+        if (started.received.empty() || services_.settings.mqtt_protocol.session_durability == Durability::memory)
+          return resume({});
+        // The connection before may have ended while that was on its way to the disk.
+        ask(this, access_.host_of(lasting_->queue), SyncSettlements{}, resume,
+            [this](caf::error) { end(ReasonCode::unspecified_error, "the queue host is gone"); });
       },
       [this](caf::error) { end(ReasonCode::unspecified_error, "the queue host is gone"); });
 }
@@ -97,15 +108,19 @@ void Session::send_stored() {
 
 void Session::send_stored(const Lasting::Message& message) {
   const Delivery& delivery = message.delivery;
-  const auto& publication = *delivery.publication;
+  const Publication* shown = delivery.publication.get();
   if (delivery.retain && lasting_->retained_waiting != 0) --lasting_->retained_waiting;
   OutboundPublish publish;
-  publish.topic = publication.topic.view();
+  publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) {
     // A connection that is about to end leaves it for the next.
     if (!access_.rights().is_revoked()) settle(message.offset, Settlement::acknowledge);
     return;
   }
+  if (services_.delivery_hooks) [[unlikely]]
+    if (!(shown = hook_delivery(*shown, publish.topic)))
+      return services_.delivery_hooks->withholds_all() ? void() : settle(message.offset, Settlement::acknowledge);
+  const Publication& publication = *shown;
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
   publish.subscription_identifiers = delivery.subscription_identifiers;
@@ -314,15 +329,21 @@ void Session::note_released() {
   if (lasting_->completed.empty() && lasting_->released.empty()) return;
   NoteIds request{access_.whole_id(), state_.number, {}, std::exchange(lasting_->released, {})};
   const std::vector<PacketId> completed = std::exchange(lasting_->completed, {});
+  std::vector<PacketId> unknown = request.released;
+  std::sort(unknown.begin(), unknown.end());
   request.released.insert(request.released.end(), completed.begin(), completed.end());
   ++lasting_->answering;
   ask(
       this, access_.registry(), std::move(request),
-      [this, completed](const IdsNoted& reply) {
+      [this, completed, unknown](const IdsNoted& reply) {
         --lasting_->answering;
         if (phase_ != Phase::connected) return;
         if (!reply.stored) return end(ReasonCode::unspecified_error, "a PUBREL could not be stored");
-        for (const PacketId id : completed) encode_acknowledgement(out(), level_, PacketType::pubcomp, id);
+        for (const PacketId id : completed)
+          encode_acknowledgement(out(), level_, PacketType::pubcomp, id,
+                                 std::binary_search(unknown.begin(), unknown.end(), id)
+                                     ? ReasonCode::packet_identifier_not_found
+                                     : ReasonCode::success);
         flush();
         put_back_pressure();
       },

@@ -152,7 +152,12 @@ void Session::go_on_leaving() {
     case Leaving::publishing:
       if (is_publishing()) return;
       acknowledger_.drain([this](const Acknowledger::Ready& ready) {
-        if (ready.qos == QoS::exactly_once && is_failure(ready.reason)) state_.unreleased.erase(ready.packet_id);
+        if (ready.qos != QoS::exactly_once || !is_failure(ready.reason)) return;
+        // No PUBREC has gone out, so it comes again; its name says then how far it came.
+        if (UnreleasedIds::Publish* publish = lasting_ ? state_.unreleased.find(ready.packet_id) : nullptr)
+          publish->uncertain = true;
+        else
+          state_.unreleased.erase(ready.packet_id);
       });
       settle_will();
       if (lasting_) {

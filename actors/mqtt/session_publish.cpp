@@ -93,8 +93,14 @@ void Session::acknowledge_ready() {
   if (lasting_ && lasting_->noting) return;
   bool failed = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
-    if (failed) return;
     ReasonCode reason = ready.reason;
+    // It may be stored, and its name with it. A PUBREC would free the identifier, and behind a crash the next message
+    // under it would be taken for this one. So it stays, and the client sends it again.
+    if (lasting_ && ready.qos == QoS::exactly_once && reason == ReasonCode::unspecified_error) {
+      if (UnreleasedIds::Publish* publish = state_.unreleased.find(ready.packet_id)) publish->uncertain = true;
+      failed = true;
+      return;
+    }
     // What is too large for its topic today is so tomorrow. MQTT 5 has no such reason here; before it the client, cut
     // off, would send the message again for ever (3.1.1: [MQTT-3.3.5-2]).
     if (reason == ReasonCode::packet_too_large) reason = v5() ? ReasonCode::quota_exceeded : ReasonCode::success;
@@ -105,6 +111,8 @@ void Session::acknowledge_ready() {
       if (ready.repeated && !state_.unreleased.find(ready.packet_id)) reason = ReasonCode::unspecified_error;
       if (!is_failure(reason)) state_.unreleased.acknowledge(ready.packet_id);
     }
+    // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
+    if (failed) return;
     if (is_failure(reason) && !v5()) {
       // MQTT 3 has no word for it: without an acknowledgement the client sends the message again, later.
       failed = true;
@@ -122,8 +130,10 @@ void Session::handle(const Pubrel& pubrel) {
     return end_after_protocol_error(ReasonCode::protocol_error,
                                     "a PUBREL for a publish that no PUBREC was sent for [MQTT-4.3.3-4]");
   const bool known = state_.unreleased.erase(pubrel.packet_id);
-  // Not before that is stored: the client may use the identifier for another message then.
-  if (known && lasting_) return lasting_->completed.push_back(pubrel.packet_id);
+  // Not before that is stored: the client may use the identifier for another message then. One that is not known may
+  // have been released by the connection before, and not be stored yet.
+  if (lasting_ && !known) lasting_->released.push_back(pubrel.packet_id);
+  if (lasting_) return lasting_->completed.push_back(pubrel.packet_id);
   encode_acknowledgement(out(), level_, PacketType::pubcomp, pubrel.packet_id,
                          known ? ReasonCode::success : ReasonCode::packet_identifier_not_found);
 }

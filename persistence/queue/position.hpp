@@ -1,0 +1,23 @@
+// Braid, Apache-2.0.
+//
+// A delivery does not wait for the position that says so to be written. So the position of a queue that has consumers
+// says that everything may have been delivered, whatever comes: after a crash `redelivered` is set too often, as with
+// RabbitMQ, rather than too seldom.
+#pragma once
+
+#include "model/byte_io.hpp"
+
+namespace braid {
+
+/// Of a position as `Queue::changes` writes it: where the queue begins, how far it has delivered, and more.
+inline Bytes with_all_delivered(const Bytes& position) {
+  ByteReader in(position);
+  ByteWriter out(position.size() + 10);
+  out.varint(in.varint());
+  in.varint();
+  out.varint(INT64_MAX);
+  out.raw(position.view().substr(position.size() - in.remaining()));
+  return out.finish();
+}
+
+}  // namespace braid
