@@ -122,8 +122,9 @@ void MemberLink::report(const Lane* lane, LaneStatus status) {
 std::optional<LaneStatus> MemberLink::lanes() const {
   const std::lock_guard lock(mutex_);
   if (reports_.empty() || reports_.size() != lanes_.size()) return std::nullopt;
-  LaneStatus all = reports_.begin()->second;
-  for (auto other = std::next(reports_.begin()); other != reports_.end(); ++other) all.add(other->second);
+  // In the order of the lanes, not of their addresses: a seed has to replay.
+  LaneStatus all = reports_.at(lanes_.front());
+  for (std::size_t i = 1; i < lanes_.size(); ++i) all.add(reports_.at(lanes_[i]));
   return all;
 }
 

@@ -108,6 +108,7 @@ Logger& logger_of(Format format) {
 constexpr std::string_view kLevelNames[] = {"trace", "debug", "info", "warn", "error", "off"};
 std::mutex levels_mutex;
 Levels levels;
+std::function<std::string()> line_stamp;  ///< only a simulation has one, and that has no second thread at work
 
 /// `enabled` has looked at the lowest level that any component has.
 bool is_wanted(Level level, std::string_view component) {
@@ -211,6 +212,10 @@ std::string_view name_of(Level level) {
   return kLevelNames[static_cast<std::size_t>(level)];
 }
 
+void stamp_lines(std::function<std::string()> stamp) {
+  line_stamp = std::move(stamp);
+}
+
 std::string recent_lines() {
   return logger_of(output_format.load(std::memory_order_relaxed)).recent->text();
 }
@@ -228,6 +233,8 @@ bool parse_format(std::string_view name, Format& format) {
 }
 
 void write(Level level, std::string_view component, Fields fields, std::string_view text) {
+  if (line_stamp)
+    return fmt::print(stderr, "{} {:7} {}\n", line_stamp(), name_of(level), text_line(component, fields, text));
   const Format format = output_format.load(std::memory_order_relaxed);
   logger_of(format).lines.log(spdlog_level(level),
                               (format == Format::json ? json_line : text_line)(component, fields, text));

@@ -20,6 +20,10 @@ Levels change_levels(const std::function<void(Levels&)>& change);
 /// As the settings have it.
 std::string_view name_of(Level level);
 
+/// For a simulation: lines are text, and begin with what this yields in place of the time. Null: as before. While no
+/// other thread logs.
+void stamp_lines(std::function<std::string()> stamp);
+
 /// The last that were written, a quarter of a megabyte at most.
 std::string recent_lines();
 

@@ -31,7 +31,7 @@ constexpr std::size_t kMostInvitations = 100;
 
 class Member final : public Pinned<caf::event_based_actor>, cluster::MemberRequests {
  public:
-  Member(caf::actor_config& config, Loop& loop, const Settings& settings, NodeNetwork& network, MemberOptions options)
+  Member(caf::actor_config& config, Loop& loop, const Settings& settings, MemberNetwork& network, MemberOptions options)
       : Pinned(config, loop), own_(settings), in_force_(settings), network_(network), options_(std::move(options)) {}
   const char* name() const override { return "member"; }
 
@@ -508,7 +508,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   const Settings& own_;
   Settings in_force_;
-  NodeNetwork& network_;
+  MemberNetwork& network_;
   MemberOptions options_;
   std::shared_ptr<cluster::CatalogReplica> replica_;
   cluster::ReplicaStatus status_;
@@ -539,7 +539,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
 }  // namespace
 
-void spawn_member(Loop& loop, const Settings& settings, NodeNetwork& network, MemberOptions options) {
+void spawn_member(Loop& loop, const Settings& settings, MemberNetwork& network, MemberOptions options) {
   options.link->show({{}, options.place.address, {}, options.duty == Duty::waiting ? "the catalog is being read" : ""});
   spawn_on<Member>(loop, settings, network, std::move(options));
 }

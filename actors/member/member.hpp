@@ -35,6 +35,6 @@ struct MemberOptions {
 };
 
 /// `settings` and `network` outlive the loop's turning.
-void spawn_member(Loop& loop, const Settings& settings, NodeNetwork& network, MemberOptions options);
+void spawn_member(Loop& loop, const Settings& settings, MemberNetwork& network, MemberOptions options);
 
 }  // namespace braid::member

@@ -1,24 +1,23 @@
 // Braid, Apache-2.0.
 //
-// The network between nodes: the loop's, behind TLS in which both ends have proved themselves. It outlives the turning
-// of its loop.
+// The network between nodes: the loop's, behind TLS in which both ends have proved themselves.
 #pragma once
 
+#include "actors/member/member_network.hpp"
 #include "actors/member/trust.hpp"
 #include "actors/tls/acceptor.hpp"
 
 namespace braid::member {
 
-class NodeNetwork final : public Network {
+class NodeNetwork final : public MemberNetwork {
  public:
   /// Blocks. The error is a sentence about the files of `cluster.tls`.
   static Result<std::unique_ptr<NodeNetwork>, std::string> open(Loop& loop, const Settings& settings);
 
-  /// For a cluster that has none yet.
-  const cluster::NodeAuthority& drafted_authority() const { return drafted_; }
+  const cluster::NodeAuthority& drafted_authority() const override { return drafted_; }
   /// `Trust::refresh`, beside the loop. Nobody is dialled meanwhile, so a node that has just read its catalog shows a
   /// certificate.
-  void refresh(const cluster::Facts& facts, bool is_open);
+  void refresh(const cluster::Facts& facts, bool is_open) override;
 
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                         Accepted accepted) override;

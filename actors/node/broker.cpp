@@ -5,30 +5,16 @@
 // what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
 #include "actors/node/broker.hpp"
 
-#include <sys/prctl.h>
-#include <sys/resource.h>
-#include <sys/stat.h>
-
-#include <condition_variable>
 #include <cstdio>
-#include <cstdlib>
-#include <future>
-#include <latch>
 
 #include "actors/log/disk_watch.hpp"
 #include "actors/member/place.hpp"
 #include "actors/node/data_directory.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/process.hpp"
 #include "config/address.hpp"
 #include "config/check.hpp"
-#include "config/log_components.hpp"
-#include "runtime/freed_memory.hpp"
-#include "runtime/log_control.hpp"
-#include "runtime/machine_facts.hpp"
-#include "runtime/memory_reserve.hpp"
-#include "runtime/node_runtime.hpp"
-#include "runtime/signals.hpp"
-#include "runtime/start_pages.hpp"
+#include "runtime/log.hpp"
 
 namespace braid {
 namespace {
@@ -36,18 +22,6 @@ namespace {
 using cluster::Duty;
 
 constexpr std::size_t kShortSecretBytes = 16;
-
-void configure_log(const Settings& settings) {
-  auto level = log::Level::info;
-  auto format = log::Format::text;
-  log::parse_level(settings.log_level, level);
-  log::parse_format(settings.log_format, format);
-  log::configure(level, format);
-  log::change_levels([&](log::Levels& levels) {
-    for (const auto& [component, name] : parse_log_components(settings.log_components).value_or({}))
-      log::parse_level(name, levels.components[component]);
-  });
-}
 
 /// Not through the log, which may be off, and is kept and sent to places.
 void show_first_password(const std::string& password) {
@@ -57,24 +31,41 @@ void show_first_password(const std::string& password) {
 }
 
 /// Blocks until what `begin` is given has been called, or dropped.
-void wait_for(const std::function<void(std::function<void()>)>& begin) {
-  auto called = std::make_shared<std::promise<void>>();
-  const auto waiting = called->get_future();
-  begin([called = std::move(called)] { called->set_value(); });
-  waiting.wait();
+void wait_for(Process& process, const std::function<void(std::function<void()>)>& begin) {
+  const auto is_over = std::make_shared<std::atomic<bool>>(false);
+  const auto end = [is_over, &process](void* = nullptr) {
+    if (!is_over->exchange(true)) process.wake();
+  };
+  begin([end, when_dropped = std::shared_ptr<void>(nullptr, end)] { end(); });
+  while (!*is_over) process.wait_for_wake();
+}
+
+void run_on_loop(Process& process, Loop& loop, const std::function<void()>& work) {
+  wait_for(process, [&](auto done) {
+    loop.post([&work, done] {
+      work();
+      done();
+    });
+  });
 }
 
 class Chores {
  public:
+  explicit Chores(Process& process) : process_(process) {}
+
   /// From any thread.
   void add(std::function<void()> chore) {
     const std::lock_guard lock(mutex_);
     waiting_.push_back(std::move(chore));
-    added_.notify_one();
+    process_.wake();
   }
   void do_next() {
     std::unique_lock lock(mutex_);
-    added_.wait(lock, [this] { return !waiting_.empty(); });
+    while (waiting_.empty()) {
+      lock.unlock();
+      process_.wait_for_wake();
+      lock.lock();
+    }
     const auto chore = std::move(waiting_.front());
     waiting_.pop_front();
     lock.unlock();
@@ -82,14 +73,15 @@ class Chores {
   }
 
  private:
+  Process& process_;
   std::mutex mutex_;
-  std::condition_variable added_;
   std::deque<std::function<void()>> waiting_;
 };
 
 /// Actors must not outlive what they work with, on whatever way out.
 struct NodeThreads {
-  NodeRuntime runtime;
+  Process& process;
+  std::unique_ptr<Loops> loops;
   std::shared_ptr<cluster::MemberLink> link{};
   std::optional<Node> node{};
   std::unique_ptr<Signals> signals{};
@@ -97,36 +89,38 @@ struct NodeThreads {
 
   ~NodeThreads() {
     if (link) link->lead_to(nullptr);
-    if (signals) runtime.run_on(0, [this] { signals.reset(); });
-    runtime.stop();
+    if (signals) run_on_loop(process, loops->first(), [this] { signals.reset(); });
+    loops->stop();
   }
 };
 struct MemberThread {
-  NodeRuntime runtime{{.loops = 1}};
-  std::unique_ptr<member::NodeNetwork> network;
+  std::unique_ptr<Loops> loops;
+  std::unique_ptr<member::MemberNetwork> network;
   cluster::ReplicaOptions place;
 
-  ~MemberThread() { runtime.stop(); }
+  explicit MemberThread(Process& process) : loops(process.make_loops(1)) {}
+  ~MemberThread() { loops->stop(); }
 };
 
 class Broker {
  public:
-  explicit Broker(const Settings& settings) : settings_(settings) {}
+  Broker(const Settings& settings, Process& process) : settings_(settings), process_(process) {}
 
   int run() {
     bool in_time = true;
     do {
-      NodeThreads threads{NodeRuntime({.loops = settings_.loops})};
+      NodeThreads threads{process_, process_.make_loops(settings_.loops)};
       running_ = &threads;
       if (!start_node()) break;
       while (!next_ && !is_stopping_) chores_.do_next();
       if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
-      std::promise<bool> stopped;
-      threads.runtime.run_on(0, [&] { threads.node->stop([&](bool well) { stopped.set_value(well); }); });
-      in_time = stopped.get_future().get();
+      wait_for(process_, [&](auto stopped) {
+        run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
+      });
     } while (!is_stopping_);
     if (member_)
-      wait_for([this](auto left) { link_->visit([left](cluster::MemberRequests& member) { member.leave(left); }); });
+      wait_for(process_,
+               [this](auto left) { link_->visit([left](cluster::MemberRequests& member) { member.leave(left); }); });
     if (!has_failed_) log::info("broker", "{}", in_time ? "stopped" : "stopped; not everything was finished in time");
     return in_time && !has_failed_ ? 0 : 1;
   }
@@ -138,17 +132,10 @@ class Broker {
     return false;
   }
 
-  void keep_secrets() const {
-    if (settings_.security.core_dumps) return;
-    const ::rlimit none{0, 0};
-    ::setrlimit(RLIMIT_CORE, &none);
-    ::prctl(PR_SET_DUMPABLE, 0);  // which also holds where dumps go to a program
-  }
-
   bool open_directory(Disk& disk) {
     if (auto made = disk.make_directories(settings_.storage.path); !made)
       return fail("make the data directory", made.error().what);
-    auto locked = DataDirectory::lock(disk, settings_);
+    auto locked = DataDirectory::open(disk, settings_, process_.lock(settings_.storage.path));
     if (!locked) return fail("open the data directory", locked.error());
     directory_.emplace(std::move(*locked));
     if (disk.open(settings_.storage.path + "/" + std::string(kUnfinishedRestore), Disk::Open::existing))
@@ -163,9 +150,7 @@ class Broker {
   }
 
   bool start_node() {
-    NodeRuntime& runtime = running_->runtime;
-    std::vector<Loop*> loops;
-    for (std::size_t i = 0; i < runtime.loops(); ++i) loops.push_back(&runtime.loop(i));
+    const std::vector<Loop*>& loops = running_->loops->all();
     if (!directory_ && !open_directory(loops.front()->disk())) return false;
     if (next_) {
       link_ = next_->link;
@@ -177,18 +162,18 @@ class Broker {
     }
     running_->link = link_;
     Node& node = *running_->node;
-    node.on_broken([](const std::string&) { std::_Exit(1); });
-    node.on_secrets([this] { keep_secrets(); });
+    node.on_broken([this](const std::string& actor) { process_.abandon(actor); });
+    node.on_secrets([this] { process_.keep_secrets(); });
     if (auto opened = node.open(); !opened) return fail("start", opened.error());
     if (needs_login(node.services(0).settings) || settings_.tls.is_set() || !settings_.security.admin_password.empty())
-      keep_secrets();
+      process_.keep_secrets();
     show_first_password(node.take_first_password());
 
-    runtime.start();
-    runtime.run_on(0, [&] {
-      running_->signals = watch_signals(*loops.front(), [this](int signal) {
+    running_->loops->start();
+    run_on()(0, [&] {
+      running_->signals = process_.watch(*loops.front(), [this](int signal) {
         log::info("broker", "signal {}: stopping; a second one ends at once", signal);
-        notify_supervisor("STOPPING=1");
+        process_.notify("STOPPING=1");
         chores_.add([this] { is_stopping_ = true; });
       });
     });
@@ -196,7 +181,7 @@ class Broker {
   }
 
   Node::RunOn run_on() {
-    return [&runtime = running_->runtime](std::size_t loop, const auto& work) { runtime.run_on(loop, work); };
+    return [this](std::size_t loop, const auto& work) { run_on_loop(process_, *running_->loops->all()[loop], work); };
   }
 
   bool listen() {
@@ -206,10 +191,10 @@ class Broker {
       running_->addresses.listeners.emplace_back(protocol, address);
       log::info("broker", "{} on {}", protocol, address.text());
     }
-    unmap_start_pages();
+    process_.node_listens(link_);
     const bool waits = running_->node->services(0).duty == Duty::waiting;
     // Also while it waits for others, who may be started only behind it.
-    notify_supervisor(waits ? "READY=1\nSTATUS=waiting for its cluster" : "READY=1\nSTATUS=serving");
+    process_.notify(waits ? "READY=1\nSTATUS=waiting for its cluster" : "READY=1\nSTATUS=serving");
     if (!waits) tell_readiness();
     return true;
   }
@@ -228,17 +213,7 @@ class Broker {
 
   void promote(member::Handover promotion) {
     if (promotion.link != link_ || next_) return;
-    const auto run_alone = [&runtime = running_->runtime](const std::function<void()>& work) {
-      const auto resting = std::make_shared<std::latch>(runtime.loops()), done = std::make_shared<std::latch>(1);
-      for (std::size_t i = 0; i < runtime.loops(); ++i)
-        runtime.loop(i).post([resting, done] {
-          resting->count_down();
-          done->wait();
-        });
-      resting->wait();
-      work();
-      done->count_down();
-    };
+    const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
     log::info("broker", "this node leads the shards, and serves every protocol");
     tell_readiness();
@@ -246,17 +221,17 @@ class Broker {
 
   /// All that can fail, before anything is changed.
   Outcome<std::string> place_member(const std::string& known_address) {
-    keep_secrets();
-    auto place = member::find_place(settings_, known_address);
+    process_.keep_secrets();
+    auto place = member::find_place(settings_, known_address, process_.machine());
     if (!place) return Unexpected{place.error()};
-    auto thread = std::make_unique<MemberThread>();
-    auto network = member::NodeNetwork::open(thread->runtime.loop(0), settings_);
+    auto thread = std::make_unique<MemberThread>(process_);
+    auto network = process_.open_member_network(thread->loops->first());
     if (!network) return Unexpected{network.error()};
     thread->network = std::move(*network);
     thread->place = *place;
-    thread->runtime.start();
+    thread->loops->start();
     Outcome<std::string> is_free = ok;
-    thread->runtime.run_on(0, [&] {
+    run_on_loop(process_, thread->loops->first(), [&] {
       if (const auto tried = thread->network->listen(place->bind, place->port, [](auto) {}); !tried)
         is_free = Unexpected{tried.error()};
     });
@@ -270,7 +245,7 @@ class Broker {
               place.address);
     if (const std::string& secret = settings_.cluster.secret; !secret.empty() && secret.size() < kShortSecretBytes)
       log::warning("cluster", "cluster.secret is short enough to be guessed");
-    Loop& loop = member_->runtime.loop(0);
+    Loop& loop = member_->loops->first();
     member::MemberOptions options{place, duty, link_, directory_->noted_reset(loop.disk()), {}, {}, {}, {}};
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
@@ -290,14 +265,14 @@ class Broker {
   cluster::MemberAnswer grow(const std::string& host) {
     const std::string wanted = host.empty() ? "" : Address{host, settings_.cluster.port}.text();
     const std::string& settled = member_ ? member_->place.address : settings_.cluster.advertised;
-    if (!host.empty() && (!parse_host_port(wanted) || ThisMachine().resolve(host).empty()))
+    if (!host.empty() && (!parse_host_port(wanted) || process_.machine().resolve(host).empty()))
       return {Errc::invalid_setting, "'" + host + "' is no name or address of a host"};
     if (!host.empty() && !settled.empty() && wanted != settled)
       return {Errc::invalid_setting,
               "this node has its address already: " + settled + "; `braid cluster recover` takes it back"};
     if (member_) return {};
     if (auto placed = place_member(wanted); !placed) return {Errc::invalid_setting, placed.error()};
-    wait_for([this](auto closed) { running_->runtime.run_on(0, [&] { running_->node->give_up_store(closed); }); });
+    wait_for(process_, [this](auto closed) { run_on()(0, [&] { running_->node->give_up_store(closed); }); });
     start_member(Duty::data);
     announce();
     return {};
@@ -322,7 +297,8 @@ class Broker {
   }
 
   const Settings& settings_;
-  Chores chores_;
+  Process& process_;
+  Chores chores_{process_};
   std::optional<DataDirectory> directory_;
   std::unique_ptr<MemberThread> member_;
   std::shared_ptr<cluster::MemberLink> link_ = std::make_shared<cluster::MemberLink>(
@@ -334,13 +310,8 @@ class Broker {
 
 }  // namespace
 
-int run_broker(const Settings& settings) {
-  configure_log(settings);
-  MemoryReserve::install();
-  const std::jthread watch = keep_little_freed_memory(memory_budget_bytes(settings));
-  // Whatever is created is the owner's alone.
-  ::umask(077);
-  return Broker(settings).run();
+int run_broker(const Settings& settings, Process& process) {
+  return Broker(settings, process).run();
 }
 
 Outcome<std::string> check_named_files(const Settings& settings) {

@@ -11,6 +11,9 @@ namespace braid {
 /// While a data directory has a file of this name no broker starts from it.
 inline constexpr std::string_view kUnfinishedRestore = "restore.unfinished";
 
+/// The log's levels and format, for the whole process.
+void configure_log(const Settings& settings);
+
 /// Runs until SIGTERM or SIGINT. Returns the process's exit code: 0 after an ordered end, 1 when the broker could not
 /// start or did not end in order; the log says why.
 int run_broker(const Settings& settings);

@@ -22,7 +22,7 @@ Result<DataDirectory, std::string> lock_stopped(Disk& disk, const Settings& sett
   };
   if (!has("/catalog.db") && !has("/catalog.log"))
     return Unexpected{"no broker's data can be found in " + settings.storage.path + "; name it as for `braid serve`"};
-  return DataDirectory::lock(disk, settings);
+  return DataDirectory::open(disk, settings, lock_directory(settings.storage.path));
 }
 
 Outcome<std::string> store_administrator(const DataDirectory& directory, const member::Administrator& administrator) {
@@ -40,13 +40,13 @@ Outcome<std::string> store_administrator(const DataDirectory& directory, const m
 
 }  // namespace
 
-Result<DataDirectory, std::string> DataDirectory::lock(Disk& disk, const Settings& settings) {
-  const auto held = lock_directory(settings.storage.path);
-  if (!held) return Unexpected{held.error()};
+Result<DataDirectory, std::string> DataDirectory::open(Disk& disk, const Settings& settings,
+                                                       const Result<std::shared_ptr<void>, std::string>& lock) {
+  if (!lock) return Unexpected{lock.error()};
   const auto address = cluster::ReplicaFiles(disk, settings.storage.path, {}).find_address();
   if (!address) return Unexpected{address.error().what};
   DataDirectory directory(settings);
-  directory.lock_ = *held;
+  directory.lock_ = *lock;
   directory.address_ = *address;
   return directory;
 }

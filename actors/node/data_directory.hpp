@@ -12,8 +12,9 @@ namespace braid {
 
 class DataDirectory {
  public:
-  /// No other process gets it meanwhile. `settings` outlive it.
-  static Result<DataDirectory, std::string> lock(Disk& disk, const Settings& settings);
+  /// It keeps the `lock` on it, if that could be had. `settings` outlive it.
+  static Result<DataDirectory, std::string> open(Disk& disk, const Settings& settings,
+                                                 const Result<std::shared_ptr<void>, std::string>& lock);
 
   /// Nothing: it is in no cluster. Else the node's address there, or empty if that cannot be read.
   const std::optional<std::string>& address() const { return address_; }

@@ -16,7 +16,7 @@ inline void cut_one_way(SimNode& from, SimNode& to) {
 
 /// What the node asks of its disk, or offloads, completes only when this is taken back. A restart ends it too.
 inline void hang_disk(SimNode& node, bool hangs) {
-  for (std::size_t i = 0; i < node.loops(); ++i) static_cast<SimLoop&>(node.loop(i)).hang_disk(hangs);
+  static_cast<SimLoop&>(node.loop()).hang_disk(hangs);
 }
 
 }  // namespace braid

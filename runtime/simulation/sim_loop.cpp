@@ -91,16 +91,18 @@ void SimLoop::offload(std::function<void()> work, std::function<void()> done) {
 }
 
 void SimLoop::complete_later(SimEvent kind, std::function<void()> task) {
-  if (disk_hangs_)
+  if (host_.disk_hangs)
     hung_.push_back(std::move(task));
   else
     core_.in(core_.io_delay_us(), *this, kind, 0, std::move(task));
 }
 
 void SimLoop::hang_disk(bool hangs) {
-  disk_hangs_ = hangs;
+  host_.disk_hangs = hangs;
   core_.fold(SimEvent::fault, number_, hangs);
-  for (auto& task : std::exchange(hung_, {})) complete_later(SimEvent::completion, std::move(task));
+  for (SimLoop* loop : core_.loops)
+    if (&loop->host_ == &host_)
+      for (auto& task : std::exchange(loop->hung_, {})) loop->complete_later(SimEvent::completion, std::move(task));
 }
 
 void SimLoop::at_turn_end(std::function<void()> work) {

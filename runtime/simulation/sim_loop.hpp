@@ -23,7 +23,7 @@ class SimLoop final : public Loop {
   struct Host {  ///< what the loops of a node share
     std::size_t node = 0;
     std::string name;
-    bool paused = false;
+    bool paused = false, disk_hangs = false;
     std::int64_t clock_offset_ms = 0;
     bool measures = false;
     SimHandler longest;
@@ -50,7 +50,8 @@ class SimLoop final : public Loop {
 
   std::uint64_t number() const { return number_; }
   const Host& host() const { return host_; }
-  bool paused() const { return host_.paused; }
+  bool paused() const { return host_.paused || is_held_; }
+  void hold(bool is_held) { is_held_ = is_held; }
   bool alive() const { return alive_; }
   bool ready() const { return !jobs_.empty() || !posted_.empty() || !turn_end_.empty(); }
   /// INT64_MAX when there is none.
@@ -64,7 +65,7 @@ class SimLoop final : public Loop {
   void run_turn(const std::function<void()>& work);
   /// The machine is off: actors end, nothing that was under way ever completes.
   void kill();
-  /// See sim_faults.hpp.
+  /// See sim_faults.hpp. For all loops of its machine.
   void hang_disk(bool hangs);
   SimSwitch& network_switch() { return network_.network_switch(); }
 
@@ -87,8 +88,7 @@ class SimLoop final : public Loop {
   SimNetwork network_;
   std::unique_ptr<Disk> disk_;
   std::vector<std::function<void()>> hung_;
-  bool disk_hangs_ = false;
-  bool alive_ = true;
+  bool alive_ = true, is_held_ = false;
 };
 
 }  // namespace braid

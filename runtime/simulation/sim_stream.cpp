@@ -145,7 +145,7 @@ void SimConnection::deliver(int end, bool again) {
   if ((taken > 0 || (again && !self.received.empty())) && !self.closing && self.handler)
     self.handler->on_read(self.received);
   note_backlog(end);
-  if (self.end_arrived && !self.finished && (self.closing || !self.paused)) {
+  if (self.end_arrived && !self.finished && (self.closing || (self.started && !self.paused))) {
     flush(end);
     if (!self.finished) finish(end, {CloseReason::Kind::peer_closed, 0});
   }
@@ -239,7 +239,14 @@ void SimStream::start(StreamHandler& handler) {
   if (!connection_ || end().finished || end().closing) return;
   end().handler = &handler;
   end().started = true;
-  resume_reading();
+  if (!end().paused) resume_reading();
+}
+
+std::unique_ptr<Stream> SimStream::take_over() {
+  if (!connection_) return nullptr;
+  end().handler = nullptr;
+  end().started = false;
+  return std::exchange(connection_, nullptr)->open(end_);
 }
 
 void SimStream::write(Bytes bytes) {

@@ -12,6 +12,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
 #include "runtime/simulation/sim_network.hpp"
+#include "runtime/take_over.hpp"
 
 namespace braid {
 
@@ -81,7 +82,7 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
   bool broken_ = false;
 };
 
-class SimStream final : public Stream {
+class SimStream final : public TransferableStream {
  public:
   SimStream(std::shared_ptr<SimConnection> connection, int end, Address peer, Address local)
       : connection_(std::move(connection)), end_(end), peer_(std::move(peer)), local_(std::move(local)) {}
@@ -98,6 +99,7 @@ class SimStream final : public Stream {
   void close(std::int64_t deadline_ms) override;
   void close_and_forget(std::int64_t deadline_ms) override;
   void abort() override;
+  std::unique_ptr<Stream> take_over() override;
   const Address& peer() const override { return peer_; }
   const Address& local_address() const override { return local_; }
 

@@ -36,7 +36,7 @@ class Node final : public SimNode {
   const std::string& name() const override { return host_.name; }
   std::size_t number() const { return host_.node; }
   std::size_t loops() const override { return count_; }
-  Loop& loop(std::size_t index) override { return *loops_.at(loops_.size() - count_ + index); }
+  Loop& loop(std::size_t index) override { return *present_.at(index); }
   SimDisk& disk() override { return disk_; }
   bool running() const override { return running_; }
 
@@ -50,14 +50,29 @@ class Node final : public SimNode {
   }
   void restart() override {
     if (std::exchange(running_, true)) return;
-    host_.paused = false;
-    for (std::size_t i = 0; i < count_; ++i) {
+    host_.paused = host_.disk_hangs = false;
+    present_ = add_loops(count_);
+    start_loops(present_);
+    core_.fold(SimEvent::fault, host_.node, 1);
+  }
+  std::vector<Loop*> add_loops(std::size_t count) override {
+    std::vector<Loop*> added;
+    for (std::size_t i = 0; i < count; ++i) {
       loops_.push_back(std::make_unique<SimLoop>(system_, core_, network_, host_,
                                                  LoopIndex{static_cast<std::uint16_t>(i)},
                                                  host_.node << 8 ^ loops_.size(), disk_));
+      loops_.back()->hold(true);
       core_.loops.push_back(loops_.back().get());
+      added.push_back(loops_.back().get());
     }
-    core_.fold(SimEvent::fault, host_.node, 1);
+    return added;
+  }
+  void start_loops(const std::vector<Loop*>& added) override {
+    for (Loop* each : added) static_cast<SimLoop*>(each)->hold(false);
+  }
+  void stop_loops(const std::vector<Loop*>& added) override {
+    for (Loop* each : added) static_cast<SimLoop*>(each)->kill();
+    std::erase_if(core_.loops, [](const SimLoop* loop) { return !loop->alive(); });
   }
   void pause(bool paused) override {
     host_.paused = paused;
@@ -76,8 +91,7 @@ class Node final : public SimNode {
   bool stop() {
     if (!std::exchange(running_, false)) return false;
     core_.fold(SimEvent::fault, host_.node, 0);
-    for (std::size_t i = 0; i < count_; ++i) static_cast<SimLoop&>(loop(i)).kill();
-    std::erase_if(core_.loops, [](const SimLoop* loop) { return !loop->alive(); });
+    for (const auto& each : loops_) stop_loops({each.get()});
     return true;
   }
 
@@ -87,7 +101,8 @@ class Node final : public SimNode {
   SimDisk disk_;
   const std::size_t count_;
   SimLoop::Host host_;
-  std::vector<std::unique_ptr<SimLoop>> loops_;  ///< the last `count_` are the present ones
+  std::vector<std::unique_ptr<SimLoop>> loops_;  ///< all that it ever had
+  std::vector<Loop*> present_;                   ///< the `count_` of its last start
   bool running_ = false;
 };
 
@@ -137,6 +152,9 @@ void SimWorld::heal(const SimNode& a, const SimNode& b) {
 
 std::int64_t SimWorld::now_us() const {
   return body_->core.now_us;
+}
+std::string_view SimWorld::whose_turn() const {
+  return body_->core.current ? std::string_view(body_->core.current->host().name) : std::string_view();
 }
 bool SimWorld::step() {
   return body_->core.step(INT64_MAX);

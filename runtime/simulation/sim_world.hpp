@@ -57,6 +57,12 @@ class SimNode {
   virtual SimDisk& disk() = 0;
   virtual bool running() const = 0;
 
+  /// Further loops, numbered from 0, as a process makes them while it runs. They stand still until `start_loops`, and
+  /// end with `stop_loops` or with the machine. None of the three from a turn.
+  virtual std::vector<Loop*> add_loops(std::size_t count) = 0;
+  virtual void start_loops(const std::vector<Loop*>& added) = 0;
+  virtual void stop_loops(const std::vector<Loop*>& added) = 0;
+
   /// Power failure: actors are killed, their connections break, the disk loses what it may lose. Not from a turn.
   virtual void crash() = 0;
   /// kill -9: as crash, but what was handed to the operating system survives.
@@ -95,6 +101,8 @@ class SimWorld {
   void heal(const SimNode& a, const SimNode& b);
 
   std::int64_t now_us() const;
+  /// The name of the node whose turn it is; empty between turns.
+  std::string_view whose_turn() const;
   /// One choice; false when nothing will ever happen any more.
   bool step();
   /// Goes on until `condition` holds (true), or until `at_most_ms` of virtual time have passed or nothing is left to

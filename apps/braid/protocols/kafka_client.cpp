@@ -3,6 +3,7 @@
 
 #include <thread>
 
+#include "codecs/kafka/committed_records.hpp"
 #include "codecs/kafka/header.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/describe_client_quotas.hpp"
@@ -13,7 +14,6 @@
 #include "codecs/kafka/messages/sasl_authenticate.hpp"
 #include "codecs/kafka/messages/sasl_handshake.hpp"
 #include "model/batch_builder.hpp"
-#include "model/batch_walker.hpp"
 #include "model/murmur2.hpp"
 
 namespace braid::cli {
@@ -55,35 +55,19 @@ KafkaClient::Cluster cluster_of(const kafka::MetadataResponse& metadata) {
 /// False when `take` has had enough.
 bool walk_fetched(const kafka::FetchResponse::Partition& fetched, const std::string& topic, std::int64_t& next,
                   const TakeRecord& take) {
-  auto aborted = fetched.aborted_transactions.value_or(std::vector<kafka::FetchResponse::AbortedTransaction>());
-  for (BatchSequence batches(fetched.records.value_or(kafka::Records()).joined()); batches.next();) {
-    const BatchHeader& header = batches.header();
-    const auto covers = [&](const auto& transaction) {
-      return header.is_transactional() && transaction.producer_id == header.producer_id.value &&
-             transaction.first_offset <= header.base_offset.value;
-    };
-    if (header.is_control()) {
-      std::erase_if(aborted, covers);
-    } else if (std::none_of(aborted.begin(), aborted.end(), covers)) {
-      auto walker = BatchWalker::open(batches.batch(), largest_kafka_answer_bytes);
-      for (RecordView view; walker && walker->next(view);) {
-        if (view.offset.value < next) continue;
-        Record record{topic,
-                      std::optional<std::string>(view.key),
-                      std::optional<std::string>(view.value),
-                      {},
-                      fetched.partition_index,
-                      view.offset.value,
-                      view.timestamp.value};
-        for (HeaderView each; view.headers.next(each);) record.headers.emplace_back(each.key, each.value);
-        next = view.offset.value + 1;
-        if (!take(record)) return false;
-      }
-      if (!walker || walker->failed()) fail("the batch at offset " + std::to_string(next) + " cannot be read");
-    }
-    next = std::max(next, header.next_offset().value);
-  }
-  return true;
+  const auto walked = kafka::walk_committed(fetched, next, [&](RecordView& view) {
+    Record record{topic,
+                  std::optional<std::string>(view.key),
+                  std::optional<std::string>(view.value),
+                  {},
+                  fetched.partition_index,
+                  view.offset.value,
+                  view.timestamp.value};
+    for (HeaderView each; view.headers.next(each);) record.headers.emplace_back(each.key, each.value);
+    return take(record);
+  });
+  if (walked == kafka::Walked::to_damage) fail("the batch at offset " + std::to_string(next) + " cannot be read");
+  return walked == kafka::Walked::to_end;
 }
 
 }  // namespace

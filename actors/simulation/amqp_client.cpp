@@ -1,0 +1,167 @@
+// Braid, Apache-2.0.
+//
+// AMQP 0-9-1 on one channel: a durable queue, persistent messages with confirms, a consumer that acknowledges each.
+#include "actors/simulation/client.hpp"
+#include "codecs/amqp/codec.hpp"
+#include "codecs/amqp/content.hpp"
+#include "codecs/amqp/encoder.hpp"
+#include "codecs/amqp/registry.hpp"
+
+namespace braid::simulation {
+namespace {
+
+class AmqpClient final : public Client {
+ public:
+  using Client::Client;
+
+ private:
+  static constexpr amqp::ChannelNumber kChannel = 1;
+  static constexpr std::uint16_t kHeartbeatS = 4, kPrefetch = 16;
+
+  template <class Method>
+  void send(amqp::ChannelNumber channel, const Method& method) {
+    ByteWriter out;
+    amqp::encode_method(out, channel, method);
+    write(out.finish());
+  }
+
+  void on_connected() override {
+    decoder_ = amqp::Decoder(1 << 27, amqp::Decoder::Peer::server);
+    write(Bytes::literal(amqp::protocol_header));
+  }
+  void forget_connection() override {
+    is_confirming_ = false;
+    frame_max_ = 0;
+    published_ = 0;
+    sent_through_ = 0;
+    unconfirmed_.clear();
+  }
+  void keep_alive() override {
+    if (frame_max_ != 0) write(Bytes::literal(std::string_view("\x08\0\0\0\0\0\0\xce", 8)));
+  }
+
+  bool take_frame(ReceiveBuffer& received) override {
+    amqp::Frame frame;
+    const Bytes held = received.shared();
+    const auto step = decoder_.next(held.view(), frame);
+    if (step.status == amqp::Decoder::Status::need_more) return false;
+    const bool is_frame = step.status == amqp::Decoder::Status::frame;
+    if (is_frame) received.skip(step.bytes);
+    if (const amqp::Check fault = is_frame ? take_whole(frame) : decoder_.error())
+      hang_up_on_nonsense(amqp::describe(*fault));
+    return true;
+  }
+
+  amqp::Check take_whole(const amqp::Frame& frame) {
+    if (frame.type == amqp::FrameType::heartbeat) return {};
+    if (frame.type == amqp::FrameType::method) {
+      amqp::Method method;
+      if (auto fault = amqp::decode_method(frame.payload, amqp::stored_limits, method)) return fault;
+      std::visit([this](const auto& each) { take(each); }, method);
+      return {};
+    }
+    if (frame.type == amqp::FrameType::body) {
+      body_ += frame.payload;
+    } else {
+      amqp::ContentHeader header;
+      if (auto fault = amqp::decode_content_header(frame.payload, amqp::stored_limits, header)) return fault;
+      body_.clear();
+      body_bytes_ = header.body_bytes;
+    }
+    if (body_.size() < body_bytes_) return {};
+    note_received({.kind = Event::Kind::received, .to = plan.address, .is_again = is_redelivered_}, body_);
+    send(kChannel, amqp::BasicAck{delivery_});
+    return {};
+  }
+
+  // Each answer leads to the next request.
+  void take(const auto&) {}
+  void take(const amqp::ConnectionStart&) {
+    amqp::TableWriter properties;
+    properties.open_table("capabilities");
+    properties.put("consumer_cancel_notify", true).close();
+    send(0, amqp::ConnectionStartOk{properties.table(), "PLAIN", {std::string_view("\0guest\0guest", 12)}});
+  }
+  void take(const amqp::ConnectionTune& tune) {
+    frame_max_ = tune.frame_max;
+    send(0, amqp::ConnectionTuneOk{kChannel, frame_max_, kHeartbeatS});
+    send(0, amqp::ConnectionOpen{"/", {}});
+  }
+  void take(const amqp::ConnectionOpenOk&) {
+    record({.kind = Event::Kind::connected, .node = dialled()});
+    send(kChannel, amqp::ChannelOpen{});
+  }
+  void take(const amqp::ChannelOpenOk&) {
+    amqp::QueueDeclare declare;
+    declare.queue = plan.address;
+    declare.durable = true;
+    send(kChannel, declare);
+  }
+  void take(const amqp::QueueDeclareOk&) {
+    plan.publishes ? send(kChannel, amqp::ConfirmSelect{}) : send(kChannel, amqp::BasicQos{0, kPrefetch});
+  }
+  void take(const amqp::ConnectionClose& close) { hang_up(std::string(close.reply_text)); }
+  void take(const amqp::ChannelClose& close) { hang_up(std::string(close.reply_text)); }
+
+  void take(const amqp::BasicQosOk&) {
+    amqp::BasicConsume consume;
+    consume.queue = plan.address;
+    send(kChannel, consume);
+  }
+  void take(const amqp::BasicConsumeOk&) {
+    record({.kind = Event::Kind::subscribed, .to = plan.address});
+    note_subscribed();
+  }
+  void take(const amqp::BasicCancel&) { hang_up("the consumer is cancelled"); }
+  void take(const amqp::BasicDeliver& deliver) {
+    delivery_ = deliver.delivery_tag;
+    is_redelivered_ = deliver.redelivered;
+  }
+
+  void take(const amqp::ConfirmSelectOk&) {
+    is_confirming_ = true;
+    send_waiting();
+  }
+  void send_waiting() override {
+    if (!is_confirming_) return;
+    amqp::BasicProperties properties;
+    properties.delivery_mode = amqp::persistent_delivery;
+    properties.set(amqp::PropertyFlag::delivery_mode);
+    ByteWriter encoded;
+    amqp::encode_properties(encoded, properties);
+    for (auto next = unanswered_.upper_bound(sent_through_); next != unanswered_.end(); ++next) {
+      FrameWriter out;
+      amqp::encode_content(out, kChannel, frame_max_, amqp::BasicPublish{0, "", plan.address}, encoded.view(),
+                           Bytes::copy(note_sent(next->second)));
+      write(out.finish());
+      unconfirmed_[++published_] = sent_through_ = next->first;
+    }
+  }
+  void take_confirm(std::uint64_t tag, bool is_multiple, Event::Kind kind) {
+    const auto end = unconfirmed_.upper_bound(tag);
+    for (auto each = is_multiple ? unconfirmed_.begin() : unconfirmed_.lower_bound(tag); each != end;
+         each = unconfirmed_.erase(each))
+      note_answer(each->second, {kind});
+  }
+  void take(const amqp::BasicAck& ack) {
+    take_confirm(ack.delivery_tag.value, ack.multiple, Event::Kind::acknowledged);
+  }
+  void take(const amqp::BasicNack& nack) { take_confirm(nack.delivery_tag.value, nack.multiple, Event::Kind::refused); }
+
+  amqp::Decoder decoder_{0};
+  std::uint32_t frame_max_ = 0;
+  bool is_confirming_ = false, is_redelivered_ = false;
+  std::uint64_t published_ = 0, body_bytes_ = 0;
+  std::int64_t sent_through_ = 0;
+  std::map<std::uint64_t, std::int64_t> unconfirmed_;  ///< numbers, by tag
+  amqp::DeliveryTag delivery_;
+  std::string body_;
+};
+
+}  // namespace
+
+std::unique_ptr<Client> make_amqp_client(Stage& stage, const ClientPlan& plan, std::uint16_t port) {
+  return std::make_unique<AmqpClient>(stage, plan, port);
+}
+
+}  // namespace braid::simulation

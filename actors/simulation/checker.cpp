@@ -1,0 +1,184 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/checker.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "codecs/mqtt/topic.hpp"
+
+namespace braid::simulation {
+namespace {
+
+constexpr int kMostOfARule = 3;
+/// docs/cluster.md: a data node that is cut off delivers what it has, until it lets its clients go.
+constexpr std::int64_t kDeposedMs = 6000;
+
+bool takes_part_once(const ClientPlan& client) {
+  return client.protocol == Protocol::kafka || (client.protocol == Protocol::mqtt && client.qos == 2);
+}
+
+}  // namespace
+
+Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
+  for (const ClientPlan& client : scenario.clients)
+    if (!client.publishes) reader_of(client).plan = &client;
+}
+
+Checker::Reader& Checker::reader_of(const ClientPlan& client) {
+  return readers_[client.protocol == Protocol::amqp ? "the queue " + client.address : client.name];
+}
+
+bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) const {
+  if (writer.protocol == Protocol::amqp || reader.protocol == Protocol::amqp)
+    return writer.protocol == reader.protocol && writer.address == reader.address;
+  const std::string name = writer.mqtt_name();
+  if (reader.protocol == Protocol::kafka) return name.substr(0, name.find('/')) == reader.address;
+  return mqtt::matches(reader.address, name) && (reader.retain ? writer.retain : reader.qos > 0);
+}
+
+bool Checker::is_promised_once(const ClientPlan& writer, const ClientPlan& reader) const {
+  // Not from Kafka to a session (docs/mqtt.md), nor to several (docs/cluster.md).
+  const auto is_session = [&](const ClientPlan& it) {
+    return !it.publishes && it.protocol == Protocol::mqtt && !it.retain &&
+           mqtt::matches(it.address, writer.mqtt_name());
+  };
+  return takes_part_once(writer) && takes_part_once(reader) &&
+         (reader.protocol == Protocol::kafka ||
+          (writer.protocol == Protocol::mqtt && std::ranges::count_if(scenario_.clients, is_session) == 1));
+}
+
+void Checker::violate(std::string_view rule, const std::string& text) {
+  if (!scenario_.ignored.contains(rule) && ++told_[rule] <= kMostOfARule)
+    violations_.push_back(fmt::format("{}: {}", rule, text));
+}
+
+void Checker::see(const Event& event) {
+  using enum Event::Kind;
+  const auto client = std::ranges::find(scenario_.clients, event.client, &ClientPlan::name);
+  if (client == scenario_.clients.end()) return;
+  if (event.kind == sent)
+    messages_.try_emplace(event.value, Message{&*client, messages_.size() + 1, event.partition, event.transaction})
+        .first->second.was_sent_again |= event.is_again;
+  if (event.kind == acknowledged) see_acknowledged(event);
+  if (event.kind == aborted) messages_.at(event.value).is_aborted = true;
+  if (client->publishes) return;
+
+  Reader& reader = reader_of(*client);
+  if (event.kind == disconnected) reader.stale.reset();
+  if (reader.stale && event.ms > reader.stale->ms + kDeposedMs) judge_stale(reader);
+  if (event.kind == subscribed) {
+    reader.acknowledged_when_asked = reader.acknowledged;
+    reader.sent_before_it = messages_.size();
+  }
+  if (event.kind == received) see_received(event, reader);
+  if (event.kind == retained) see_retained(event, reader);
+  if (event.kind == rewound) {
+    reader.owed.merge(reader.seen);
+    reader.seen.clear();
+    reader.last.clear();
+  }
+  if (event.kind == committed) reader.committed[event.partition] = event.offset;
+  if (const auto known = reader.committed.find(event.partition);
+      event.kind == resumed && known != reader.committed.end() && event.offset < known->second)
+    violate("forgotten", fmt::format("{} has committed offset {} of partition {}, and is told {} at {} ms",
+                                     event.client, known->second, event.partition, event.offset, event.ms));
+}
+
+void Checker::see_acknowledged(const Event& event) {
+  const Message& message = messages_.at(event.value);
+  if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
+  for (auto& [_, reader] : readers_) {
+    if (!is_promised(*message.writer, *reader.plan)) continue;
+    if (reader.plan->retain) {
+      reader.acknowledged[message.writer] = message.number;
+      std::erase_if(reader.owed,
+                    [&](const std::string& value) { return messages_.at(value).writer == message.writer; });
+    }
+    if (!reader.seen.contains(event.value)) reader.owed.insert(event.value);
+  }
+}
+
+void Checker::see_place(const std::string& value, const Place& place) {
+  const auto& [topic, partition, offset] = place;
+  if (const std::string& other = values_.try_emplace(place, value).first->second; other != value)
+    violate("conflict", fmt::format("offset {} of {}/{} is {} and {}", offset, topic, partition, other, value));
+  Message& message = messages_.at(value);
+  if (!message.place) message.place = place;
+  if (message.place != place && std::get<0>(*message.place) == topic && takes_part_once(*message.writer))
+    violate("doubled", fmt::format("{} is at the offsets {} and {}", value, std::get<2>(*message.place), offset));
+}
+
+void Checker::see_received(const Event& event, Reader& reader) {
+  const auto wrong = [&](std::string_view rule, std::string_view why) {
+    violate(rule, fmt::format("{} gets {} at {} ms, {}", event.client, event.value, event.ms, why));
+  };
+  const auto found = messages_.find(event.value);
+  if (found == messages_.end()) return wrong("invented", "which nobody has sent");
+  const Message& message = found->second;
+  const bool is_queue = reader.plan->protocol == Protocol::amqp;
+  if (message.is_aborted) wrong("aborted", "whose transaction was");
+  if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
+  reader.owed.erase(event.value);
+  if (!reader.seen.insert(event.value).second) {
+    if (is_promised_once(*message.writer, *reader.plan)) wrong("doubled", "for the second time");
+    if (is_queue && !event.is_again && !message.was_sent_again && !reader.may_lack_mark.contains(event.value))
+      wrong("doubled", "again, and it is not marked so");
+    return;
+  }
+  if (is_queue && message.number <= reader.sent_before_it) reader.may_lack_mark.insert(event.value);
+  // What goes back to a queue comes late, and its consumers overtake each other.
+  const auto shares_it = [&](const ClientPlan& it) { return !it.publishes && &reader_of(it) == &reader; };
+  if (is_queue && (event.is_again || message.was_sent_again || std::ranges::count_if(scenario_.clients, shares_it) > 1))
+    return;
+  std::size_t& last = reader.last[{message.writer, message.partition}];
+  if (message.number < last) wrong("reordered", "behind one that was sent later");
+  last = std::max(last, message.number);
+}
+
+void Checker::see_retained(const Event& event, Reader& reader) {
+  const auto found = messages_.find(event.value);
+  if (found == messages_.end())
+    return violate("invented", fmt::format("{} is retained, which nobody has sent", event.value));
+  const Message& message = found->second;
+  if (!reader.stale && message.number < reader.acknowledged_when_asked[message.writer]) reader.stale = event;
+  reader.seen.insert(event.value);
+  std::erase_if(reader.owed, [&](const std::string& value) {
+    const Message& owed = messages_.at(value);
+    return owed.writer == message.writer && owed.number <= message.number;
+  });
+}
+
+void Checker::judge_stale(Reader& reader) {
+  if (const auto answer = std::exchange(reader.stale, std::nullopt))
+    violate("stale",
+            fmt::format("{} is retained at {} ms, though a later one was acknowledged", answer->value, answer->ms));
+}
+
+bool Checker::is_anything_owed() const {
+  return !scenario_.ignored.contains("lost") &&
+         std::ranges::any_of(readers_, [](const auto& each) { return !each.second.owed.empty(); });
+}
+
+void Checker::check_transactions(const Reader& reader) {
+  std::map<std::pair<const ClientPlan*, std::int64_t>, bool> is_seen;
+  for (const auto& [value, message] : messages_) {
+    if (message.transaction == 0 || !is_promised(*message.writer, *reader.plan)) continue;
+    const bool has_it = reader.seen.contains(value);
+    if (has_it && message.is_aborted) violate("aborted", fmt::format("{} has got {}", reader.plan->name, value));
+    if (is_seen.try_emplace({message.writer, message.transaction}, has_it).first->second != has_it)
+      violate("torn", fmt::format("{} has got a part of the transaction with {}", reader.plan->name, value));
+  }
+}
+
+void Checker::finish() {
+  for (auto& [name, reader] : readers_) {
+    judge_stale(reader);
+    if (!reader.owed.empty())
+      violate("lost", fmt::format("{} lacks {} that were acknowledged or read, such as {}", name, reader.owed.size(),
+                                  *reader.owed.begin()));
+    check_transactions(reader);
+  }
+}
+
+}  // namespace braid::simulation

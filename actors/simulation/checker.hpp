@@ -1,0 +1,77 @@
+// Braid, Apache-2.0.
+//
+// Holds a history against what the protocols promise. It knows what the clients know and nothing of the broker's
+// insides. A message is known by its value.
+#pragma once
+
+#include <array>
+#include <optional>
+#include <tuple>
+
+#include "actors/simulation/event.hpp"
+#include "actors/simulation/scenario.hpp"
+
+namespace braid::simulation {
+
+/// docs/simulation.md says what each means.
+inline constexpr std::array<std::string_view, 11> kRules{
+    "lost", "doubled", "reordered", "invented", "conflict", "aborted", "torn", "stale", "forgotten", "stuck", "broken"};
+
+class Checker {
+ public:
+  /// `scenario` outlives it.
+  explicit Checker(const Scenario& scenario);
+
+  void see(const Event& event);
+  /// For what no history shows.
+  void violate(std::string_view rule, const std::string& text);
+  /// Whether a reader has yet to get something.
+  bool is_anything_owed() const;
+  /// The history is over.
+  void finish();
+
+  /// "rule: sentence"; the first few of each rule.
+  const std::vector<std::string>& violations() const { return violations_; }
+
+ private:
+  using Place = std::tuple<std::string, std::int32_t, std::int64_t>;  ///< topic, partition, offset
+  struct Message {
+    const ClientPlan* writer = nullptr;
+    std::size_t number = 0;  ///< in the order of all first sendings
+    std::int32_t partition = -1;
+    std::int64_t transaction = 0;
+    bool was_sent_again = false, is_aborted = false;
+    std::optional<Place> place{};
+  };
+  /// The consumers of a queue are one.
+  struct Reader {
+    const ClientPlan* plan = nullptr;
+    std::set<std::string> seen{}, owed{};
+    std::map<std::pair<const ClientPlan*, std::int32_t>, std::size_t> last{};  ///< number, by writer and partition
+    std::map<const ClientPlan*, std::size_t> acknowledged{}, acknowledged_when_asked{};  ///< of what is retained
+    std::map<std::int32_t, std::int64_t> committed{};
+    std::optional<Event> stale{};           ///< the first such answer on this connection
+    std::size_t sent_before_it = 0;         ///< messages, when it subscribed last
+    std::set<std::string> may_lack_mark{};  ///< docs/amqp.md: what a consumer has found waiting
+  };
+
+  bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
+  bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) const;
+  Reader& reader_of(const ClientPlan& client);
+
+  void see_acknowledged(const Event& event);
+  void see_received(const Event& event, Reader& reader);
+  void see_retained(const Event& event, Reader& reader);
+  void judge_stale(Reader& reader);
+  void see_place(const std::string& value, const Place& place);
+  void check_transactions(const Reader& reader);
+
+  const Scenario& scenario_;
+  std::map<std::string, Message> messages_;  ///< by value
+  std::map<Place, std::string> values_;
+  std::map<std::string, Reader> readers_;
+  std::vector<std::string> violations_;
+  std::map<std::string_view, int> told_;  ///< by rule
+};
+
+}  // namespace braid::simulation

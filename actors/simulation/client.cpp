@@ -1,0 +1,79 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/client.hpp"
+
+namespace braid::simulation {
+namespace {
+constexpr std::int64_t kPatienceMs = 5000, kLeastBackoffMs = 20, kMostBackoffMs = 400;
+constexpr std::int64_t kUnansweredBursts = 8;
+}  // namespace
+
+void Client::begin() {
+  connect();
+  if (plan.publishes) make_messages();
+}
+
+void Client::connect() {
+  dial(sent_to_node_ != 0 ? std::exchange(sent_to_node_, 0) : plan.node, port_, kPatienceMs);
+}
+
+void Client::on_hung_up(const std::string& why, bool was_connected) {
+  if (was_connected) record({.kind = Event::Kind::disconnected, .text = why, .node = dialled()});
+  forget_connection();
+  stage_.loop.after(kLeastBackoffMs + (sent_to_node_ != 0 ? 0 : stage_.below(kMostBackoffMs)), [this] { connect(); });
+}
+
+/// Behind the healing one at a time, until one is acknowledged.
+void Client::make_messages() {
+  stage_.loop.after(plan.every_ms, [this] { make_messages(); });
+  if (!stage_.may_publish || was_served_healed_) return;
+  const std::int64_t room = (stage_.is_healed ? 1 : kUnansweredBursts * plan.burst) - std::ssize(unanswered_);
+  for (std::int64_t left = std::min({plan.burst, room, plan.count - made_}); left > 0; --left) {
+    ++made_;
+    unanswered_[made_] = {made_, plan.value_of(made_)};
+  }
+  if (!stage_.is_healed) made_before_healing_ = made_;
+  send_waiting();
+}
+
+bool Client::is_finished() const {
+  if (!plan.publishes) return has_subscribed_ && is_connected();
+  return unanswered_.empty() && !is_busy() && (was_served_healed_ || made_ == plan.count);
+}
+
+std::string Client::note_sent(Outgoing& message, std::int32_t partition, std::int64_t transaction) {
+  record({.kind = Event::Kind::sent,
+          .to = plan.address,
+          .value = message.value,
+          .partition = partition,
+          .is_again = std::exchange(message.was_sent, true),
+          .transaction = transaction});
+  std::string payload = message.value;
+  payload.resize(std::max(payload.size(), static_cast<std::size_t>(plan.size_bytes)), ' ');
+  return payload;
+}
+
+void Client::note_answer(std::int64_t number, Event answer) {
+  const auto message = unanswered_.extract(number);
+  if (!message) return;
+  if (answer.kind == Event::Kind::acknowledged && number > made_before_healing_) note_served();
+  answer.to = plan.address;
+  answer.value = message.mapped().value;
+  record(std::move(answer));
+}
+
+void Client::note_received(Event event, std::string_view payload) {
+  event.value = payload.substr(0, payload.find_last_not_of(' ') + 1);
+  record(std::move(event));
+}
+
+void Client::hang_up_on_nonsense(const std::string& what) {
+  stage_.checker.violate("broken", plan.name + " gets nonsense: " + what);
+  hang_up(what);
+}
+
+void Client::record(Event event) {
+  event.client = plan.name;
+  stage_.record(std::move(event));
+}
+
+}  // namespace braid::simulation

@@ -1,0 +1,48 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/cluster.hpp"
+
+namespace braid::simulation {
+
+Machine& Cluster::add_machine() {
+  Machine& added = machines_.emplace_back(stage_, static_cast<std::int32_t>(machines_.size() + 1));
+  stage_.nodes.push_back(added.id);
+  return added;
+}
+
+void Cluster::retire(Machine& machine) {
+  machine.cut_power();
+  std::erase(stage_.nodes, machine.id);
+}
+
+std::vector<Machine*> Cluster::machines() {
+  std::vector<Machine*> all;
+  for (const std::int32_t id : stage_.nodes) all.push_back(&machine(id));
+  return all;
+}
+
+Machine* Cluster::leader() {
+  Machine* found = nullptr;
+  std::uint64_t newest = 0;
+  for (Machine* each : machines()) {
+    const auto status = each->status();
+    if (!status || !status->data || status->replica.catalog.applied_index < newest) continue;
+    newest = status->replica.catalog.applied_index;
+    found = &machine(status->data->replica.node.value);
+  }
+  return found && !is_retired(*found) ? found : nullptr;
+}
+
+std::string Cluster::problem() {
+  for (Machine* each : machines()) {
+    const auto status = each->status();
+    const auto problems = status ? status->problems() : std::vector<std::string>{"it does not listen"};
+    if (!problems.empty()) return host_of(each->id) + ": " + problems.front();
+    if (!status->data || !leader() || status->data_node() != NodeId{leader()->id})
+      return host_of(each->id) + ": it does not know the data node";
+    if (status->replica.roster.enrolled().size() != stage_.nodes.size())
+      return host_of(each->id) + ": it does not know all nodes";
+  }
+  return {};
+}
+
+}  // namespace braid::simulation

@@ -1,0 +1,33 @@
+// Braid, Apache-2.0.
+//
+// The machines of a simulation, as somebody sees them who can look into all at once.
+#pragma once
+
+#include "actors/simulation/machine.hpp"
+
+namespace braid::simulation {
+
+class Cluster {
+ public:
+  explicit Cluster(Stage& stage) : stage_(stage) {}
+
+  /// With the next id; it is not started.
+  Machine& add_machine();
+  /// For good: it is switched off, and clients are not sent there.
+  void retire(Machine& machine);
+  bool is_retired(const Machine& machine) const { return std::ranges::count(stage_.nodes, machine.id) == 0; }
+
+  Machine& machine(std::int32_t id) { return machines_.at(static_cast<std::size_t>(id - 1)); }
+  /// Those that are not retired.
+  std::vector<Machine*> machines();
+  /// The data node, by the newest catalog of any that runs; or null.
+  Machine* leader();
+  /// What keeps it from being healthy, as `braid cluster status` would say; empty when nothing does.
+  std::string problem();
+
+ private:
+  Stage& stage_;
+  std::deque<Machine> machines_;
+};
+
+}  // namespace braid::simulation

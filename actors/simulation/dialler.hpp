@@ -1,0 +1,48 @@
+// Braid, Apache-2.0.
+//
+// One connection after the other, from the clients' machine to the nodes.
+#pragma once
+
+#include "actors/simulation/stage.hpp"
+#include "model/receive_buffer.hpp"
+
+namespace braid::simulation {
+
+/// It lives until the world has stopped.
+class Dialler : StreamHandler {
+ public:
+  virtual ~Dialler() = default;
+
+ protected:
+  explicit Dialler(Stage& stage) : stage_(stage) {}
+
+  /// 0: any node. Ends with `on_hung_up`, at the latest when the node has said nothing for `patience_ms`.
+  void dial(std::int32_t node, std::uint16_t port, std::int64_t patience_ms);
+  void write(Bytes bytes);
+  void write(std::vector<Bytes> chunks);
+  void hang_up(const std::string& why);
+  bool is_connected() const { return stream_ != nullptr; }
+  std::int32_t dialled() const { return dialled_; }
+
+  virtual void on_connected() = 0;
+  /// Takes one frame, if a whole one is there.
+  virtual bool take_frame(ReceiveBuffer& received) = 0;
+  /// Each second, while it is connected.
+  virtual void keep_alive() {}
+  virtual void on_hung_up(const std::string& why, bool was_connected) = 0;
+
+  Stage& stage_;
+
+ private:
+  void on_read(ReceiveBuffer& received) override;
+  void on_drained() override {}
+  void on_closed(CloseReason reason) override { hang_up(reason.text()); }
+  void watch_silence();
+
+  std::unique_ptr<Stream> stream_;
+  std::int32_t dialled_ = 0;
+  std::int64_t heard_ms_ = 0, patience_ms_ = 0;
+  TimerId watch_{};
+};
+
+}  // namespace braid::simulation

@@ -1,0 +1,49 @@
+// Braid, Apache-2.0.
+//
+// One line of a history: what a client sent or saw, or what happened to a node.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace braid::simulation {
+
+struct Event {
+  enum class Kind : std::uint8_t {
+    connected,
+    disconnected,
+    subscribed,
+    sent,
+    acknowledged,  ///< in a transaction: committed
+    refused,       ///< it may be there or not
+    aborted,
+    received,
+    retained,   ///< received, as the answer to the last `subscribed`
+    rewound,    ///< a reader of Kafka begins again, to see that all is still there
+    committed,  ///< a group's offset
+    resumed,    ///< and what the broker says that it is
+    answered,   ///< by the admin port
+    fault,
+    healed,
+    started,
+    ended,
+    leads,
+  };
+
+  Kind kind;
+  std::string to{}, value{};
+  std::int32_t partition = -1;
+  std::int64_t offset = -1;
+  bool is_again = false;         ///< sent before, or marked as redelivered
+  std::int64_t transaction = 0;  ///< counted by its client
+  std::int32_t status = 0;
+  std::string text{};
+  std::int32_t node = 0;
+  std::string client{};
+  std::int64_t ms = 0;
+};
+
+/// What it does not have is left out.
+std::string to_json_line(const Event& event);
+
+}  // namespace braid::simulation

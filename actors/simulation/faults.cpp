@@ -1,0 +1,277 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/faults.hpp"
+
+#include <fmt/format.h>
+
+#include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
+
+namespace braid::simulation {
+namespace {
+constexpr std::int64_t kMostJumpMs = 600'000;
+/// So many nodes may join beyond those of the scenario.
+constexpr std::int32_t kMostJoining = 2;
+}  // namespace
+
+const Faults::Kind Faults::kinds[] = {
+    {"crash", &Faults::crash},         {"kill", &Faults::kill},
+    {"stop", &Faults::stop},           {"blackout", &Faults::blackout},
+    {"pause", &Faults::pause},         {"jump_clock", &Faults::jump_clock},
+    {"isolate", &Faults::isolate},     {"cut", &Faults::cut},
+    {"split", &Faults::split},         {"mute", &Faults::mute},
+    {"deafen", &Faults::deafen},       {"drop_clients", &Faults::drop_clients},
+    {"hang_disk", &Faults::hang_disk}, {"fail_disk", &Faults::fail_disk},
+    {"fill_disk", &Faults::fill_disk}, {"damage", &Faults::damage, true},
+    {"wipe", &Faults::wipe, true},     {"replace", &Faults::replace, true},
+    {"join", &Faults::join},           {"transfer", &Faults::transfer},
+    {"move", &Faults::move},           {"drain", &Faults::drain},
+};
+
+std::vector<std::string_view> fault_names() {
+  std::vector<std::string_view> names;
+  for (const auto& kind : Faults::kinds) names.push_back(kind.name);
+  return names;
+}
+
+// -- when, and to whom ------------------------------------------------------------------------------------------------
+
+void Faults::begin() {
+  unlucky_ = stage_.any_of(cluster_.machines());
+  for (const FaultPlan& plan : stage_.scenario.faults) {
+    // Each seed has its own mixture, without some kinds: all at once would hide what only a few of them bring about.
+    std::vector<std::string> weighted{stage_.any_of(plan.kinds)};
+    for (const std::string& kind : plan.kinds)
+      weighted.insert(weighted.end(), static_cast<std::size_t>(stage_.below(2) * stage_.below(4)), kind);
+    stage_.after(plan.at_ms + stage_.below(2 * plan.every_ms),
+                 [this, &plan, weighted] { plan.every_ms == 0 ? strike_planned(plan) : strike_drawn(plan, weighted); });
+  }
+}
+
+void Faults::strike_planned(const FaultPlan& plan) {
+  Machine& victim = find_victim(plan.node);
+  if (!plan.line.empty()) return operator_.request(victim.id, plan.line, plan.body);
+  strike(*std::ranges::find(kinds, plan.kinds.front(), &Kind::name), victim, plan.for_ms);
+}
+
+void Faults::strike_drawn(const FaultPlan& plan, const std::vector<std::string>& weighted) {
+  if (stage_.is_healed) return;
+  // Often the next one comes while the cluster is still busy with this one.
+  const std::int64_t next_ms = stage_.below(stage_.below(3) == 0 ? plan.every_ms / 2 : 11 * plan.every_ms / 4);
+  stage_.after(next_ms, [this, &plan, weighted] { strike_drawn(plan, weighted); });
+  const Kind& kind = *std::ranges::find(kinds, stage_.any_of(weighted), &Kind::name);
+  const std::int64_t for_ms = stage_.below(stage_.below(3) == 0 ? plan.for_ms / 10 : plan.for_ms);
+  if (!kind.destroys_data)
+    strike(kind, find_victim(stage_.below(2) == 0 ? FaultPlan::leader : FaultPlan::any_node), for_ms);
+  else if (was_whole_ && stage_.scenario.nodes >= 3)
+    strike(kind, *unlucky_, for_ms);
+}
+
+Machine& Faults::find_victim(std::int32_t node) {
+  if (node > 0) return cluster_.machine(node);
+  return node == FaultPlan::leader && cluster_.leader() ? *cluster_.leader() : *stage_.any_of(cluster_.machines());
+}
+
+void Faults::strike(const Kind& kind, Machine& victim, std::int64_t for_ms) {
+  if (stage_.is_healed || cluster_.is_retired(victim)) return;
+  const std::string name(kind.name);
+  ++struck_[name];
+  stage_.record({.kind = Event::Kind::fault, .text = name, .node = victim.id});
+  Undo undoing = (this->*kind.strike)(victim);
+  if (!undoing) return;
+  lasting_[++numbers_] = {{.kind = Event::Kind::healed, .text = name, .node = victim.id}, std::move(undoing)};
+  stage_.after(for_ms, [this, number = numbers_] { undo(number); });
+}
+
+void Faults::undo(std::uint64_t number) {
+  if (const auto fault = lasting_.extract(number)) {
+    stage_.record(fault.mapped().first);
+    fault.mapped().second();
+  }
+}
+
+void Faults::heal() {
+  stage_.is_healed = true;
+  while (!lasting_.empty()) undo(lasting_.begin()->first);
+}
+
+std::vector<Machine*> Faults::all_but(const Machine& machine) {
+  auto others = cluster_.machines();
+  std::erase(others, &machine);
+  return others;
+}
+
+// -- processes --------------------------------------------------------------------------------------------------------
+
+Faults::Undo Faults::start_again(Machine& machine) {
+  return [this, &machine] {
+    if (!cluster_.is_retired(machine)) machine.start();
+  };
+}
+
+Faults::Undo Faults::crash(Machine& machine) {
+  machine.cut_power();
+  return start_again(machine);
+}
+
+Faults::Undo Faults::kill(Machine& machine) {
+  machine.kill();
+  return start_again(machine);
+}
+
+Faults::Undo Faults::stop(Machine& machine) {
+  machine.stop();
+  return start_again(machine);
+}
+
+Faults::Undo Faults::blackout(Machine&) {
+  for (Machine* each : cluster_.machines()) each->cut_power();
+  return [this] {
+    for (Machine* each : cluster_.machines()) stage_.after(stage_.below(500), start_again(*each));
+  };
+}
+
+Faults::Undo Faults::pause(Machine& machine) {
+  machine.node.pause(true);
+  return [&machine] { machine.node.pause(false); };
+}
+
+Faults::Undo Faults::jump_clock(Machine& machine) {
+  const std::int64_t ms = stage_.below(2 * kMostJumpMs) - kMostJumpMs;
+  machine.node.jump_clock(ms);
+  return [&machine, ms] { machine.node.jump_clock(-ms); };
+}
+
+// -- the network ------------------------------------------------------------------------------------------------------
+
+/// Both ways: either connections break, or all is silent and comes afterwards.
+Faults::Undo Faults::block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way) {
+  const bool breaks = stage_.below(2) == 0;
+  for (Machine* a : from)
+    for (Machine* b : to)
+      is_one_way ? cut_one_way(a->node, b->node)
+      : breaks   ? stage_.world.cut(a->node, b->node)
+                 : stage_.world.hold(a->node, b->node);
+  return [this, from, to] {
+    for (Machine* a : from)
+      for (Machine* b : to) stage_.world.heal(a->node, b->node);
+  };
+}
+
+Faults::Undo Faults::isolate(Machine& machine) {
+  return block({&machine}, all_but(machine), false);
+}
+
+Faults::Undo Faults::cut(Machine& machine) {
+  const auto others = all_but(machine);
+  return others.empty() ? nullptr : block({&machine}, {stage_.any_of(others)}, stage_.below(3) == 0);
+}
+
+Faults::Undo Faults::split(Machine& machine) {
+  std::vector<Machine*> near{&machine}, far;
+  for (Machine* each : all_but(machine)) (far.empty() || stage_.below(2) == 0 ? far : near).push_back(each);
+  return block(near, far, false);
+}
+
+Faults::Undo Faults::mute(Machine& machine) {
+  return block({&machine}, all_but(machine), true);
+}
+
+Faults::Undo Faults::deafen(Machine& machine) {
+  return block(all_but(machine), {&machine}, true);
+}
+
+Faults::Undo Faults::drop_clients(Machine& machine) {
+  stage_.world.cut(stage_.outside, machine.node);
+  return [this, &machine] { stage_.world.heal(stage_.outside, machine.node); };
+}
+
+// -- disks ------------------------------------------------------------------------------------------------------------
+
+Faults::Undo Faults::hang_disk(Machine& machine) {
+  braid::hang_disk(machine.node, true);
+  return [&machine] { braid::hang_disk(machine.node, false); };
+}
+
+Faults::Undo Faults::fail_disk(Machine& machine) {
+  using enum SimDisk::Operation;
+  machine.is_excused = true;
+  const auto operation = stage_.any_of(std::vector{write, write, sync, sync, read, name});
+  machine.node.disk().fail_by_chance(operation, stage_.any_of(std::vector{50'000u, 300'000u, 1'000'000u}));
+  return [&machine] { machine.node.disk().heal(); };
+}
+
+Faults::Undo Faults::fill_disk(Machine& machine) {
+  machine.is_excused = true;
+  SimDisk& disk = machine.node.disk();
+  disk.limit_bytes(disk.used_bytes() + static_cast<std::uint64_t>(stage_.below(20'000)));
+  return [&disk] { disk.heal(); };
+}
+
+/// Behind a kill, which leaves the note of the last sync: without that, damage at the very end is a torn write.
+Faults::Undo Faults::damage(Machine& machine) {
+  machine.is_excused = true;
+  machine.kill();
+  SimDisk& disk = machine.node.disk();
+  const std::string_view ending = stage_.below(4) == 0 ? "/catalog.log" : ".journal";
+  auto paths = disk.paths();
+  std::erase_if(paths, [&](const std::string& path) { return !path.ends_with(ending); });
+  if (!paths.empty()) {
+    const std::string path = stage_.any_of(paths);
+    const std::int64_t position = stage_.below(std::ssize(disk.content(path)));
+    disk.flip_bit(path, static_cast<std::uint64_t>(position), static_cast<int>(stage_.below(8)));
+  }
+  return start_again(machine);
+}
+
+Faults::Undo Faults::wipe(Machine& machine) {
+  machine.cut_power();
+  for (const std::string& path : machine.node.disk().paths()) machine.node.disk().erase(path);
+  return start_again(machine);
+}
+
+// -- what operators do ------------------------------------------------------------------------------------------------
+
+Faults::Undo Faults::replace(Machine& machine) {
+  if (all_but(machine).empty()) return nullptr;
+  cluster_.retire(machine);
+  operator_.insist(fmt::format("DELETE /api/v1/nodes/{}", machine.id), "", 404, [this, &machine] {
+    Machine& successor = cluster_.add_machine();
+    if (unlucky_ == &machine) unlucky_ = &successor;
+    successor.start();
+  });
+  return nullptr;
+}
+
+Faults::Undo Faults::join(Machine&) {
+  if (std::ssize(stage_.nodes) < stage_.scenario.nodes + kMostJoining) cluster_.add_machine().start();
+  return nullptr;
+}
+
+Faults::Undo Faults::transfer(Machine& machine) {
+  const auto others = all_but(machine);
+  const Machine& next = &machine == cluster_.leader() && !others.empty() ? *stage_.any_of(others) : machine;
+  operator_.request(0, "PUT /api/v1/cluster/leader", fmt::format(R"({{"node": {}}})", next.id));
+  return nullptr;
+}
+
+Faults::Undo Faults::move(Machine& machine) {
+  const auto status = machine.status();
+  std::vector<std::int32_t> left = stage_.nodes, chosen;
+  while (!left.empty() && chosen.size() < (status ? status->replicas : 3))
+    std::erase(left, chosen.emplace_back(stage_.any_of(left)));
+  operator_.request(0, "PUT /api/v1/cluster/replicas", fmt::format(R"({{"nodes": [{}]}})", fmt::join(chosen, ",")));
+  return nullptr;
+}
+
+/// One at a time, and taken back only behind its answer: clients need some node that takes them.
+Faults::Undo Faults::drain(Machine& machine) {
+  if (std::exchange(is_draining_, true)) return nullptr;
+  const std::string path = fmt::format(" /api/v1/nodes/{}/drain", machine.id);
+  const auto one_less = [this, path, left = std::make_shared<int>(2)](int = 0) {
+    if (--*left == 0) operator_.insist("DELETE" + path, "", 404, [this] { is_draining_ = false; });
+  };
+  operator_.request(0, "PUT" + path, "", one_less);
+  return one_less;
+}
+
+}  // namespace braid::simulation

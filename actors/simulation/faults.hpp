@@ -1,0 +1,61 @@
+// Braid, Apache-2.0.
+//
+// What is done to a cluster (the nemesis): at times that the scenario names, or as the seed draws it. A new kind is a
+// function and a row in faults.cpp, and a row in docs/simulation.md.
+#pragma once
+
+#include "actors/simulation/cluster.hpp"
+#include "actors/simulation/operator.hpp"
+
+namespace braid::simulation {
+
+std::vector<std::string_view> fault_names();
+
+class Faults {
+ public:
+  Faults(Stage& stage, Cluster& cluster, Operator& steering) : stage_(stage), cluster_(cluster), operator_(steering) {}
+
+  void begin();
+  /// The cluster is healthy.
+  void note_whole() { was_whole_ = true; }
+  /// Ends all that last, and lets no more come.
+  void heal();
+  /// By kind.
+  const std::map<std::string, std::int64_t>& struck() const { return struck_; }
+
+ private:
+  friend std::vector<std::string_view> fault_names();
+  using Undo = std::function<void()>;
+  struct Kind {
+    std::string_view name;
+    Undo (Faults::*strike)(Machine&);
+    bool destroys_data = false;
+  };
+  static const Kind kinds[];
+
+  void strike_planned(const FaultPlan& plan);
+  void strike_drawn(const FaultPlan& plan, const std::vector<std::string>& weighted);
+  void strike(const Kind& kind, Machine& victim, std::int64_t for_ms);
+  void undo(std::uint64_t number);
+  Machine& find_victim(std::int32_t node);
+  std::vector<Machine*> all_but(const Machine& machine);
+  Undo start_again(Machine& machine);
+  Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
+
+  Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), jump_clock(Machine&);
+  Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&);
+  Undo hang_disk(Machine&), fail_disk(Machine&), fill_disk(Machine&), damage(Machine&), wipe(Machine&);
+  Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), drain(Machine&);
+
+  Stage& stage_;
+  Cluster& cluster_;
+  Operator& operator_;
+  std::map<std::uint64_t, std::pair<Event, Undo>> lasting_;
+  std::uint64_t numbers_ = 0;
+  std::map<std::string, std::int64_t> struck_;
+  /// Of drawn faults only this one's data is destroyed, and only once others have it: more is promised to nobody.
+  Machine* unlucky_ = nullptr;
+  bool was_whole_ = false, is_draining_ = false;
+};
+
+}  // namespace braid::simulation

@@ -1,0 +1,296 @@
+// Braid, Apache-2.0.
+//
+// An idempotent producer, with transactions if asked (as of KIP-890), and a consumer of what is committed. Each has one
+// connection and one request on it: to the leader of the first partition, since one node leads all.
+#include "actors/simulation/client.hpp"
+#include "codecs/kafka/committed_records.hpp"
+#include "codecs/kafka/header.hpp"
+#include "codecs/kafka/messages/end_txn.hpp"
+#include "codecs/kafka/messages/init_producer_id.hpp"
+#include "codecs/kafka/messages/metadata.hpp"
+#include "codecs/kafka/messages/offset_commit.hpp"
+#include "codecs/kafka/messages/offset_fetch.hpp"
+#include "codecs/kafka/messages/produce.hpp"
+#include "model/batch_builder.hpp"
+
+namespace braid::simulation {
+namespace {
+
+using kafka::ErrorCode;
+
+class KafkaClient : public Client {
+ public:
+  using Client::Client;
+
+ protected:
+  /// The connection is the leader's, and free.
+  virtual void ask_next() = 0;
+
+  template <class Response, class Request, class Take>
+  void ask(const Request& request, std::int16_t version, Take take) {
+    write(*kafka::encode_request(request, version, 0, plan.name));
+    awaited_ = [this, version, take](Bytes frame) {
+      const auto response = kafka::decode_response<Response>(std::move(frame), version);
+      response ? take(response->body) : hang_up_on_nonsense(kafka::to_string(response.error()));
+    };
+  }
+  /// Whatever the error is, the next connection finds the leader anew.
+  bool has_failed(ErrorCode error) {
+    if (error != ErrorCode::none) hang_up(std::string(kafka::to_string(error)));
+    return error != ErrorCode::none;
+  }
+  std::int32_t partitions() const { return static_cast<std::int32_t>(stage_.scenario.topics.at(plan.address)); }
+
+  std::uint64_t connections_ = 0;
+
+ private:
+  void on_connected() override {
+    ++connections_;
+    ask_for_leader();
+  }
+  void ask_for_leader() {
+    kafka::MetadataRequest request;
+    request.topics->push_back({{}, plan.address});
+    request.allow_auto_topic_creation = false;
+    ask<kafka::MetadataResponse>(request, 9, [this](const kafka::MetadataResponse& answer) {
+      if (has_failed(answer.topics.at(0).error_code) || has_failed(answer.topics[0].partitions.at(0).error_code))
+        return;
+      if (const std::int32_t leader = answer.topics[0].partitions[0].leader_id; leader != dialled()) {
+        sent_to_node_ = std::max(leader, 0);
+        return hang_up("the leader is node " + std::to_string(leader));
+      }
+      const std::int32_t epoch = answer.topics[0].partitions[0].leader_epoch;
+      if (epoch < std::exchange(newest_epoch_, std::max(newest_epoch_, epoch)))
+        return hang_up("it leads an older epoch");
+      if (!std::exchange(is_at_leader_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
+    });
+  }
+  void forget_connection() override {
+    is_at_leader_ = false;
+    awaited_ = nullptr;
+  }
+  void keep_alive() override {
+    if (!awaited_) ask_for_leader();
+  }
+  void send_waiting() override {
+    if (is_at_leader_ && !awaited_) ask_next();
+  }
+  bool take_frame(ReceiveBuffer& received) override {
+    if (received.size() < 4) return false;
+    const std::size_t size = ByteReader(received.shared()).u32();
+    if (received.size() < 4 + size) return false;
+    if (!awaited_) return hang_up_on_nonsense("an answer to no request"), false;
+    std::exchange(awaited_, nullptr)(received.take(4 + size).slice(4));
+    send_waiting();
+    return true;
+  }
+
+  std::function<void(Bytes)> awaited_;
+  bool is_at_leader_ = false;
+  std::int32_t newest_epoch_ = -1;
+};
+
+class KafkaProducer final : public KafkaClient {
+ public:
+  using KafkaClient::KafkaClient;
+
+ private:
+  static constexpr std::int32_t kTimeoutMs = 30'000;
+  static constexpr std::size_t kBatchBytes = 256 << 10;
+  struct Batch {
+    std::int32_t partition = 0;
+    std::vector<std::int64_t> numbers{};
+    std::int64_t base_offset = -1;
+  };
+
+  void ask_next() override {
+    if (producer_.id.value < 0) return ask_for_identity();
+    if (batches_.empty() || (batches_.back().base_offset >= 0 && !is_ending_ && stage_.below(3) != 0)) gather_batch();
+    if (!batches_.empty()) batches_.back().base_offset < 0 ? produce() : end_transaction();
+  }
+
+  void ask_for_identity() {
+    const kafka::InitProducerIdRequest request{transactional_id(), kTimeoutMs};
+    ask<kafka::InitProducerIdResponse>(request, 4, [this](const kafka::InitProducerIdResponse& answer) {
+      if (!has_failed(answer.error_code)) begin_epoch(answer.producer_id, answer.producer_epoch);
+    });
+  }
+  std::optional<kafka::Text> transactional_id() const {
+    return plan.transactions ? std::optional<kafka::Text>(plan.name) : std::nullopt;
+  }
+  void begin_epoch(std::int64_t id, std::int16_t epoch) {
+    producer_ = {ProducerId{id}, ProducerEpoch{epoch}, 0, plan.transactions};
+    sequences_.clear();
+    transaction_ += plan.transactions;
+    is_ending_ = false;
+  }
+
+  /// A transaction leaves some for its next batch.
+  void gather_batch() {
+    Batch batch{static_cast<std::int32_t>(stage_.below(partitions()))};
+    const std::size_t most =
+        plan.transactions ? 2 : kBatchBytes / (1 + plan.value.size() + static_cast<std::size_t>(plan.size_bytes));
+    for (const auto& [number, message] : unanswered_)
+      if (!message.was_sent && (batch.numbers.empty() || batch.numbers.size() < most)) batch.numbers.push_back(number);
+    if (!batch.numbers.empty()) batches_.push_back(std::move(batch));
+  }
+
+  void produce() {
+    const Batch& batch = batches_.back();
+    BatchBuilder records;
+    for (const std::int64_t number : batch.numbers)
+      records.add(stage_.loop.wall_clock(), plan.mqtt_name(),
+                  note_sent(unanswered_.at(number), batch.partition, transaction_));
+    producer_.base_sequence = sequences_[batch.partition];
+    const kafka::ProduceRequest request{
+        transactional_id(),
+        -1,
+        kTimeoutMs,
+        {{plan.address, {}, {{batch.partition, kafka::Records(records.finish(Compression::none, producer_))}}}}};
+    ask<kafka::ProduceResponse>(request, 12, [this](const kafka::ProduceResponse& answer) {
+      const auto& produced = answer.responses.at(0).partition_responses.at(0);
+      if (gives_up_on(produced.error_code) || has_failed(produced.error_code)) return;
+      Batch& taken = batches_.back();
+      taken.base_offset = produced.base_offset;
+      sequences_[taken.partition] += static_cast<std::int32_t>(taken.numbers.size());
+      if (!plan.transactions) answer_batches(Event::Kind::acknowledged);
+    });
+  }
+
+  void end_transaction() {
+    if (!std::exchange(is_ending_, true)) commits_ = stage_.below(4) != 0;
+    const kafka::EndTxnRequest request{plan.name, producer_.id.value, producer_.epoch.value, commits_};
+    ask<kafka::EndTxnResponse>(request, 5, [this](const kafka::EndTxnResponse& answer) {
+      if (gives_up_on(answer.error_code) || has_failed(answer.error_code)) return;
+      answer_batches(commits_ ? Event::Kind::acknowledged : Event::Kind::aborted);
+      begin_epoch(answer.producer_id, answer.producer_epoch);
+    });
+  }
+
+  /// After an error that no retry mends it is a new producer.
+  bool gives_up_on(ErrorCode error) {
+    using enum ErrorCode;
+    constexpr ErrorCode kFinal[] = {out_of_order_sequence_number,
+                                    unknown_producer_id,
+                                    invalid_producer_epoch,
+                                    producer_fenced,
+                                    invalid_producer_id_mapping,
+                                    invalid_txn_state,
+                                    transaction_abortable,
+                                    invalid_timestamp,
+                                    invalid_record,
+                                    policy_violation,
+                                    message_too_large};
+    if (std::ranges::count(kFinal, error) == 0) return false;
+    const std::string name(kafka::to_string(error));
+    if (error == out_of_order_sequence_number || error == unknown_producer_id)
+      stage_.checker.violate("forgotten", plan.name + " is told " + name);
+    answer_batches(plan.transactions && !(is_ending_ && commits_) ? Event::Kind::aborted : Event::Kind::refused, name);
+    producer_ = {};
+    return true;
+  }
+  bool is_busy() const override { return plan.transactions && producer_.id.value < 0; }
+
+  void answer_batches(Event::Kind kind, const std::string& why = {}) {
+    for (const Batch& batch : std::exchange(batches_, {}))
+      for (std::int64_t offset = batch.base_offset; const std::int64_t number : batch.numbers)
+        note_answer(number,
+                    {.kind = kind, .partition = batch.partition, .offset = offset < 0 ? -1 : offset++, .text = why});
+  }
+
+  BatchProducer producer_;
+  std::map<std::int32_t, std::int32_t> sequences_;  ///< by partition
+  std::vector<Batch> batches_;                      ///< the one under way, behind the others of its transaction
+  std::int64_t transaction_ = 0;
+  bool is_ending_ = false, commits_ = false;
+};
+
+class KafkaConsumer final : public KafkaClient {
+ public:
+  using KafkaClient::KafkaClient;
+  void rewind() override {
+    hang_up("to read everything again");
+    record({Event::Kind::rewound});
+    std::ranges::fill(next_, 0);
+  }
+
+ private:
+  void ask_next() override {
+    if (!is_ready()) record({.kind = Event::Kind::subscribed, .to = plan.address});
+    note_subscribed();
+    if (plan.group.empty()) return fetch();
+    if (std::exchange(resumed_on_, connections_) != connections_) return ask_for_offsets();
+    const bool has_moved = std::ranges::equal(next_, committed_, std::greater_equal<>()) && next_ != committed_;
+    has_moved && !std::exchange(has_just_committed_, true) ? commit() : fetch();
+  }
+
+  void fetch() {
+    has_just_committed_ = false;
+    kafka::FetchRequest request;
+    request.max_wait_ms = 500;
+    request.min_bytes = 1;
+    request.isolation_level = 1;
+    auto& wanted = request.topics.emplace_back(kafka::FetchRequest::Topic{plan.address, {}, {}}).partitions;
+    for (std::int32_t partition = 0; const std::int64_t offset : next_)
+      wanted.push_back({.partition = partition++, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
+    ask<kafka::FetchResponse>(request, 12, [this](const kafka::FetchResponse& answer) {
+      if (has_failed(answer.error_code)) return;
+      for (const auto& topic : answer.responses)
+        for (const auto& fetched : topic.partitions) take_fetched(fetched);
+    });
+  }
+  void take_fetched(const kafka::FetchResponse::Partition& fetched) {
+    const std::int32_t partition = fetched.partition_index;
+    std::int64_t& next = next_.at(static_cast<std::size_t>(partition));
+    if (fetched.error_code == ErrorCode::offset_out_of_range)
+      stage_.checker.violate("lost",
+                             fmt::format("{} is told that partition {} has no offset {}", plan.name, partition, next));
+    if (has_failed(fetched.error_code)) return;
+    const auto take = [&](const RecordView& view) {
+      note_received({Event::Kind::received, plan.address, {}, partition, view.offset.value}, view.value.value_or(""));
+      return true;
+    };
+    if (kafka::walk_committed(fetched, next, take) == kafka::Walked::to_damage) hang_up_on_nonsense("a damaged batch");
+  }
+
+  /// Only to see that they are kept: it goes on from where it is.
+  void ask_for_offsets() {
+    kafka::OffsetFetchRequest request;
+    request.group_id = plan.group;
+    auto& wanted = request.topics->emplace_back(kafka::OffsetFetchRequest::Topic{plan.address, {}}).partition_indexes;
+    while (std::ssize(wanted) < partitions()) wanted.push_back(static_cast<std::int32_t>(wanted.size()));
+    ask<kafka::OffsetFetchResponse>(request, 7, [this](const kafka::OffsetFetchResponse& answer) {
+      if (has_failed(answer.error_code)) return;
+      for (const auto& each : answer.topics.at(0).partitions)
+        if (!has_failed(each.error_code))
+          record({Event::Kind::resumed, plan.address, {}, each.partition_index, each.committed_offset});
+    });
+  }
+  void commit() {
+    kafka::OffsetCommitRequest request;
+    request.group_id = plan.group;
+    auto& offsets = request.topics.emplace_back(kafka::OffsetCommitRequest::Topic{plan.address, {}, {}}).partitions;
+    for (std::int32_t partition = 0; const std::int64_t offset : next_) offsets.push_back({partition++, offset});
+    ask<kafka::OffsetCommitResponse>(request, 8, [this](const kafka::OffsetCommitResponse& answer) {
+      for (const auto& each : answer.topics.at(0).partitions) {
+        const auto at = static_cast<std::size_t>(each.partition_index);
+        if (!has_failed(each.error_code) && std::exchange(committed_.at(at), next_[at]) != next_[at])
+          record({Event::Kind::committed, plan.address, {}, each.partition_index, next_[at]});
+      }
+    });
+  }
+
+  std::vector<std::int64_t> next_ = std::vector<std::int64_t>(static_cast<std::size_t>(partitions())),
+                            committed_ = next_;
+  std::uint64_t resumed_on_ = 0;  ///< the connection
+  bool has_just_committed_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Client> make_kafka_client(Stage& stage, const ClientPlan& plan, std::uint16_t port) {
+  if (plan.publishes) return std::make_unique<KafkaProducer>(stage, plan, port);
+  return std::make_unique<KafkaConsumer>(stage, plan, port);
+}
+
+}  // namespace braid::simulation

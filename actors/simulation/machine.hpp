@@ -1,0 +1,73 @@
+// Braid, Apache-2.0.
+//
+// A simulated machine, with a supervisor that keeps `braid serve` running on it. The broker's own thread blocks, so it
+// is a real thread here too; but it runs only while the world stands still and waits for it, so the seed still decides
+// everything.
+#pragma once
+
+#include <condition_variable>
+#include <thread>
+
+#include "actors/node/process.hpp"
+#include "actors/simulation/stage.hpp"
+
+namespace braid::simulation {
+
+/// None of its functions from a turn.
+class Machine final : Process {
+ public:
+  Machine(Stage& stage, std::int32_t number);
+  ~Machine();
+
+  const std::int32_t id;
+  SimNode& node;
+  /// Its disk has failed it at some time, or it was removed: it has a reason to end by itself.
+  bool is_excused = false;
+
+  /// Nothing if it runs; if it is on its way out, again afterwards.
+  void start();
+  // After each of these it stays down until `start`.
+  void kill();
+  void cut_power();
+  /// SIGTERM.
+  void stop();
+
+  bool is_running() const { return thread_.joinable(); }
+  /// As its member sees things; null unless its node listens.
+  std::shared_ptr<const cluster::MemberStatus> status() const;
+
+ private:
+  std::unique_ptr<Loops> make_loops(std::uint16_t count) override;
+  void wait_for_wake() override;
+  void wake() override;
+  const ThisMachine& machine() const override;
+  Result<std::shared_ptr<void>, std::string> lock(const std::string&) override { return std::shared_ptr<void>(); }
+  Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) override;
+  std::unique_ptr<Signals> watch(Loop& loop, std::function<void(int)> first) override;
+  void node_listens(std::shared_ptr<cluster::MemberLink> link) override { link_ = link; }
+  void notify(const std::string& state) override { is_signalled_ &= !state.starts_with("STOPPING"); }
+  void keep_secrets() override {}
+  void abandon(const std::string& actor) override;
+
+  void run_thread();
+  /// Lets the other of the two threads run, until that does the same.
+  void change_threads(bool to_broker);
+  void resume_broker();
+  void end_process();
+  /// It has ended, and nobody has killed it.
+  void supervise(const std::string& how);
+  void deliver_signal();
+
+  Stage& stage_;
+  const Settings settings_;
+  std::thread thread_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool is_brokers_turn_ = false, is_woken_ = false, is_killed_ = false;
+  std::optional<int> exit_code_;
+  bool is_wanted_ = false, is_stopping_ = false, is_signalled_ = false;
+  std::function<void()> signal_;
+  std::weak_ptr<cluster::MemberLink> link_;
+};
+
+}  // namespace braid::simulation

@@ -1,0 +1,250 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/scenario.hpp"
+
+#include <fmt/format.h>
+
+#include "actors/simulation/checker.hpp"
+#include "actors/simulation/faults.hpp"
+#include "codecs/mqtt/topic.hpp"
+#include "config/json.hpp"
+#include "config/load.hpp"
+#include "config/units.hpp"
+#include "config/yaml.hpp"
+#include "runtime/random.hpp"
+
+namespace braid::simulation {
+namespace {
+
+using Names = std::vector<std::string_view>;
+constexpr std::int64_t kDayMs = 24 * 3600 * 1000;
+
+/// Thrown, and caught by `read_scenario`.
+struct ScenarioMistake {
+  int line;
+  std::string text;
+};
+
+void expect(bool holds, const YamlNode& at, const std::string& what) {
+  if (!holds) throw ScenarioMistake{at.line, "expected " + what};
+}
+
+const std::string& text_in(const YamlNode& node) {
+  expect(node.kind == YamlNode::Kind::scalar, node, "one value");
+  return node.text;
+}
+std::int64_t number_in(const YamlNode& node, std::int64_t least, std::int64_t most) {
+  const auto number = parse_integer(text_in(node));
+  expect(number && *number >= least && *number <= most, node, fmt::format("a number from {} to {}", least, most));
+  return *number;
+}
+std::int64_t duration_in(const YamlNode& node, std::int64_t least_ms = 0) {
+  const auto ms = parse_duration_ms(text_in(node));
+  expect(ms && *ms >= least_ms && *ms <= kDayMs, node, fmt::format("a duration from {}ms to 1d", least_ms));
+  return *ms;
+}
+std::size_t choice_in(const YamlNode& node, const Names& names) {
+  const auto found = std::ranges::find(names, text_in(node));
+  expect(found != names.end(), node, fmt::format("one of {}; not '{}'", fmt::join(names, ", "), node.text));
+  return static_cast<std::size_t>(found - names.begin());
+}
+/// One value is a list of one.
+std::span<const YamlNode> items_in(const YamlNode& node) {
+  return node.kind == YamlNode::Kind::sequence ? std::span(node.items) : std::span(&node, 1);
+}
+const YamlNode& drawn_from(const YamlNode& node, Random& chance) {
+  const auto items = items_in(node);
+  expect(!items.empty(), node, "a value");
+  return items[chance.below(items.size())];
+}
+
+using Members = std::map<std::string, const YamlNode*, std::less<>>;
+/// Without `known`, any names.
+Members members_in(const YamlNode& node, const Names& known = {}) {
+  expect(node.kind == YamlNode::Kind::mapping, node, "names with values");
+  Members members;
+  for (std::size_t i = 0; i < node.keys.size(); ++i) {
+    if (!known.empty()) choice_in(node.keys[i], known);
+    expect(members.emplace(text_in(node.keys[i]), &node.values[i]).second, node.keys[i], "each name once");
+  }
+  return members;
+}
+
+Json as_json(const YamlNode& node) {
+  Json::Array items;
+  Json::Object members;
+  for (const YamlNode& item : node.items) items.push_back(as_json(item));
+  for (std::size_t i = 0; i < node.keys.size(); ++i) members.emplace_back(node.keys[i].text, as_json(node.values[i]));
+  if (node.kind == YamlNode::Kind::sequence) return items;
+  return node.kind == YamlNode::Kind::mapping ? Json(members) : Json(node.text);
+}
+
+void add_settings(const YamlNode& node, const std::string& prefix, std::map<std::string, Json>& settings) {
+  for (const auto& [name, value] : members_in(node))
+    if (value->kind == YamlNode::Kind::mapping && !value->keys.empty())
+      add_settings(*value, prefix + name + '.', settings);
+    else
+      settings[prefix + name] = as_json(*value);
+}
+
+Names names_for_client(Protocol protocol, bool publishes) {
+  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "node"};
+  if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
+  if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
+  if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
+  return names;
+}
+
+ClientPlan read_client(const YamlNode& node, const Scenario& scenario) {
+  const Members given = members_in(node);
+  ClientPlan plan;
+  plan.publishes = given.contains("publish");
+  expect(given.contains("name") && given.contains("protocol") && (plan.publishes || given.contains("subscribe")), node,
+         "a client with name, protocol, and publish or subscribe");
+  plan.protocol = static_cast<Protocol>(choice_in(*given.at("protocol"), {"mqtt", "kafka", "amqp"}));
+  for (const auto& [name, value] : members_in(node, names_for_client(plan.protocol, plan.publishes))) {
+    if (name == "name") plan.name = text_in(*value);
+    if (name == "publish" || name == "subscribe") plan.address = text_in(*value);
+    if (name == "node") plan.node = static_cast<std::int32_t>(number_in(*value, 1, scenario.nodes));
+    if (name == "every") plan.every_ms = duration_in(*value, 1);
+    if (name == "burst") plan.burst = number_in(*value, 1, 1000);
+    if (name == "count") plan.count = number_in(*value, 1, INT32_MAX);
+    if (name == "size") plan.size_bytes = number_in(*value, 0, 512 << 10);
+    if (name == "value") plan.value = text_in(*value);
+    if (name == "qos") plan.qos = number_in(*value, 0, 2);
+    if (name == "retain") plan.retain = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "transactions") plan.transactions = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "group") plan.group = text_in(*value);
+  }
+  for (const std::string* each : {&plan.name, &plan.address})
+    expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
+  expect(plan.value.find("$n") != std::string::npos && !plan.value.ends_with(' '), node,
+         "a value with $n in it and no space at its end");
+  expect(plan.protocol != Protocol::kafka || scenario.topics.contains(plan.address), node,
+         "'" + plan.address + "' among the topics");
+  if (plan.protocol == Protocol::mqtt)
+    expect(!plan.address.starts_with("$share/") &&
+               (plan.publishes
+                    ? mqtt::check_topic_name(plan.address, mqtt::default_max_topic_levels)
+                    : mqtt::check_topic_filter(plan.address, mqtt::default_max_topic_levels)) == mqtt::TopicFault::none,
+           node, plan.publishes ? "a name of MQTT" : "a filter of MQTT that is not shared");
+  for (const ClientPlan& other : scenario.clients) {
+    expect(other.name != plan.name, node, "each client under a name of its own");
+    expect(!other.publishes || !plan.publishes || other.value_of(1) != plan.value_of(1), node,
+           "values that no other client has: put $client into them");
+  }
+  return plan;
+}
+
+FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& chance) {
+  const Members given = members_in(node);
+  const bool is_drawn = given.contains("every");
+  expect(given.contains("do") && (is_drawn || given.contains("at")), node, "a fault with do, and at or every");
+  FaultPlan plan;
+  const YamlNode& what = *given.at("do");
+  Names kinds = fault_names(), known{"at", "do", "node", "for"};
+  if (is_drawn) known = {"every", "at", "do", "for"};
+  if (is_drawn && what.text == "any") {
+    plan.kinds.assign(kinds.begin(), kinds.end());
+  } else if (!is_drawn && what.text == "request") {
+    plan.kinds = {what.text};
+    known = {"at", "do", "node", "line", "body"};
+    expect(given.contains("line"), node, "a line, such as GET /healthz");
+  } else {
+    for (const YamlNode& item : items_in(what)) plan.kinds.emplace_back(kinds[choice_in(item, kinds)]);
+    expect(is_drawn ? !plan.kinds.empty() : plan.kinds.size() == 1, what, "one kind, or with every several");
+  }
+  for (const auto& [name, value] : members_in(node, known)) {
+    if (name == "at") plan.at_ms = duration_in(drawn_from(*value, chance));
+    if (name == "every") plan.every_ms = duration_in(drawn_from(*value, chance), 10);
+    if (name == "for") plan.for_ms = duration_in(drawn_from(*value, chance));
+    if (name == "line") plan.line = text_in(*value);
+    if (name == "body") plan.body = text_in(*value);
+    if (name == "node" && text_in(*value) != "any")
+      plan.node =
+          value->text == "leader" ? FaultPlan::leader : static_cast<std::int32_t>(number_in(*value, 1, scenario.nodes));
+  }
+  expect(plan.at_ms < scenario.duration_ms, node, "a time within the duration");
+  return plan;
+}
+
+Scenario read_whole(const YamlNode& root, const Choices& choices) {
+  const Members given = members_in(root, {"nodes", "duration", "delay", "disk_delay", "loss", "settings", "vary",
+                                          "topics", "clients", "faults", "ignore"});
+  Random chance(~choices.seed);
+  const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
+  Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
+  // What would else follow from the machine that simulates, or need a person.
+  std::map<std::string, Json> settings{{"node.loops", "2"},
+                                       {"limits.memory_budget_bytes", "256MiB"},
+                                       {"log.level", "off"},
+                                       {"security.authentication", "off"}};
+  for (const auto& [name, value] : given) {
+    if (name == "nodes") scenario.nodes = static_cast<std::int32_t>(number_in(draw(value), 1, kMostNodes));
+    if (name == "duration") scenario.duration_ms = duration_in(draw(value), 1);
+    if (name == "delay") scenario.delay_ms = duration_in(draw(value));
+    if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
+    if (name == "loss") scenario.loss_per_million = static_cast<std::uint32_t>(number_in(draw(value), 0, 1'000'000));
+    if (name == "settings") add_settings(*value, "", settings);
+    if (name == "vary")
+      for (const auto& [setting, values] : members_in(*value)) settings[setting] = as_json(draw(values));
+    if (name == "topics")
+      for (const auto& [topic, partitions] : members_in(*value))
+        scenario.topics[topic] = number_in(*partitions, 1, 1000);
+    if (name == "ignore")
+      for (const YamlNode& item : items_in(*value))
+        scenario.ignored.emplace(kRules[choice_in(item, {kRules.begin(), kRules.end()})]);
+  }
+  if (choices.nodes != 0) scenario.nodes = choices.nodes;
+  scenario.settings_file = to_json(Json::Object(settings.begin(), settings.end()));
+  expect(given.contains("clients"), root, "clients");
+  for (const YamlNode& item : items_in(*given.at("clients"))) scenario.clients.push_back(read_client(item, scenario));
+  if (given.contains("faults"))
+    for (const YamlNode& item : items_in(*given.at("faults")))
+      scenario.faults.push_back(read_fault(item, scenario, chance));
+  return scenario;
+}
+
+void replace_each(std::string& text, std::string_view word, const std::string& by) {
+  for (std::size_t at = 0; (at = text.find(word, at)) != std::string::npos; at += by.size())
+    text.replace(at, word.size(), by);
+}
+
+}  // namespace
+
+std::string ClientPlan::value_of(std::int64_t number) const {
+  std::string text = value;
+  replace_each(text, "$n", std::to_string(number));
+  replace_each(text, "$client", name);
+  return text;
+}
+
+Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
+  std::string seeds = host_of(1) + ":7400";
+  for (std::int32_t each = 2; each <= nodes; ++each) seeds += ',' + host_of(each) + ":7400";
+  SettingsSources sources{SettingsFile{"the scenario", settings_file}, {}, settings_flags, {}};
+  sources.read_file = [](const std::string&) -> Result<std::string, std::string> {
+    return Unexpected{std::string("a simulation reads no files")};
+  };
+  sources.flags.insert(sources.flags.end(),
+                       {"node.id=" + std::to_string(node), "storage.path=/data", "cluster.seeds=" + seeds,
+                        "cluster.advertised=" + host_of(node) + ":7400", "listeners.cluster.bind=0.0.0.0"});
+  for (const std::string listener : {"mqtt", "kafka", "amqp", "http"})
+    sources.flags.push_back("listeners." + listener + ".bind=0.0.0.0");
+  auto loaded = load_settings(sources);
+  if (!loaded) return Unexpected{"settings: " + loaded.error().front().text};
+  if (loaded->settings.loops == 0) return Unexpected{std::string("settings: node.loops has to be a number")};
+  std::ranges::copy(extensions, std::back_inserter(loaded->settings.extensions.load));
+  return std::move(loaded->settings);
+}
+
+Result<Scenario, std::string> read_scenario(std::string_view text, const Choices& choices) try {
+  const auto root = parse_yaml(text);
+  if (!root) throw ScenarioMistake{root.error().line, root.error().text};
+  Scenario scenario = read_whole(*root, choices);
+  if (const auto settings = scenario.settings_of(1); !settings) return Unexpected{settings.error()};
+  return scenario;
+} catch (const ScenarioMistake& mistake) {
+  return Unexpected{fmt::format("line {}: {}", mistake.line, mistake.text)};
+}
+
+}  // namespace braid::simulation

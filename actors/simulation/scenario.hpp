@@ -1,0 +1,84 @@
+// Braid, Apache-2.0.
+//
+// What is to happen in a simulation: its nodes, its clients, its faults (docs/simulation.md). Times count from the
+// start of the machines.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "model/result.hpp"
+
+namespace braid {
+struct Settings;
+}
+
+namespace braid::simulation {
+
+enum class Protocol : std::uint8_t { mqtt, kafka, amqp };
+
+struct ClientPlan {
+  std::string name;
+  Protocol protocol = Protocol::mqtt;
+  bool publishes = false;
+  std::string address;    ///< a topic, a queue, MQTT's name or filter
+  std::int32_t node = 0;  ///< whom it dials; 0: any
+  std::int64_t qos = 1;
+  bool retain = false;  ///< a subscriber asks again and again for what is retained, and keeps no session
+  bool transactions = false;
+  std::string group{};
+  std::int64_t every_ms = 100, burst = 1, count = INT64_MAX, size_bytes = 0;
+  std::string value = "$client:$n";
+
+  std::string value_of(std::int64_t number) const;
+  /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
+  std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
+};
+
+struct FaultPlan {
+  static constexpr std::int32_t leader = -1, any_node = 0;
+
+  std::vector<std::string> kinds{};  ///< one, unless it is drawn
+  std::int64_t at_ms = 0;
+  std::int64_t every_ms = 0;  ///< not 0: again and again, at about that distance, all of it drawn from the seed
+  std::int64_t for_ms = 3000;
+  std::int32_t node = any_node;
+  std::string line{}, body{};  ///< of a request
+};
+
+struct Scenario {
+  std::uint64_t seed = 1;
+  std::int32_t nodes = 3;
+  std::int64_t duration_ms = 10'000;
+  std::int64_t delay_ms = 2, disk_delay_ms = 3;  ///< at most
+  std::uint32_t loss_per_million = 0;
+  std::string settings_file{};
+  std::vector<std::string> settings_flags{}, extensions{};
+  std::map<std::string, std::int64_t> topics{};  ///< and their partitions
+  std::vector<ClientPlan> clients{};
+  std::vector<FaultPlan> faults{};
+  std::set<std::string, std::less<>> ignored{};  ///< rules of the checker
+
+  /// The error is a sentence.
+  Result<Settings, std::string> settings_of(std::int32_t node) const;
+};
+
+inline constexpr std::int32_t kMostNodes = 16;
+inline std::string host_of(std::int32_t node) {
+  return "n" + std::to_string(node);
+}
+
+/// What the command line says.
+struct Choices {
+  std::uint64_t seed = 1;
+  std::int32_t nodes = 0;  ///< 0: as the file says
+  std::vector<std::string> settings{}, extensions{};
+};
+
+/// Where the text offers several values the seed takes one. The error is a sentence that begins with the line.
+Result<Scenario, std::string> read_scenario(std::string_view text, const Choices& choices);
+
+}  // namespace braid::simulation

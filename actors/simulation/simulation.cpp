@@ -1,0 +1,126 @@
+// Braid, Apache-2.0.
+#include "actors/simulation/simulation.hpp"
+
+#include "actors/node/broker.hpp"
+#include "actors/simulation/client.hpp"
+#include "actors/simulation/faults.hpp"
+#include "runtime/log_control.hpp"
+
+namespace braid::simulation {
+namespace {
+
+constexpr std::int64_t kLookMs = 100, kRecoveryMs = 60'000;
+/// At the end: for what comes though it should not, and for what nobody is owed.
+constexpr std::int64_t kLingerMs = 500;
+
+class Run {
+ public:
+  Run(const Scenario& scenario, const Settings& settings, std::ostream* history)
+      : stage_(scenario, history), operator_(stage_, static_cast<std::uint16_t>(settings.http.port)) {
+    log::stamp_lines([this] {
+      const std::string_view turn = stage_.world.whose_turn();
+      return fmt::format("{:6} {:3}", stage_.loop.now_ms(), turn.empty() ? stage_.thread_at_work : turn);
+    });
+    for (const ClientPlan& plan : scenario.clients)
+      clients_.push_back(plan.protocol == Protocol::mqtt
+                             ? make_mqtt_client(stage_, plan, static_cast<std::uint16_t>(settings.mqtt.port))
+                         : plan.protocol == Protocol::kafka
+                             ? make_kafka_client(stage_, plan, static_cast<std::uint16_t>(settings.kafka.port))
+                             : make_amqp_client(stage_, plan, static_cast<std::uint16_t>(settings.amqp.port)));
+  }
+  ~Run() {
+    stage_.outside.kill();
+    log::stamp_lines(nullptr);
+  }
+
+  Json play() {
+    const Scenario& scenario = stage_.scenario;
+    for (std::int32_t i = 0; i < scenario.nodes; ++i) cluster_.add_machine();
+    for (Machine* machine : cluster_.machines()) machine->start();
+    create_topics(scenario.topics.begin());
+    faults_.begin();
+    while (stage_.loop.now_ms() < scenario.duration_ms) go_on();
+    faults_.heal();
+    const std::int64_t healed_ms = stage_.loop.now_ms();
+    if (recover()) {
+      recovery_ms_ = stage_.loop.now_ms() - healed_ms;
+      for (const auto& client : clients_) client->rewind();
+      while (stage_.checker.is_anything_owed() && stage_.loop.now_ms() < healed_ms + recovery_ms_ + kRecoveryMs)
+        go_on();
+      for (std::int64_t ms = 0; ms < kLingerMs; ms += kLookMs) go_on();
+      stage_.checker.finish();
+    }
+    return verdict();
+  }
+
+ private:
+  void create_topics(std::map<std::string, std::int64_t>::const_iterator next) {
+    if (next == stage_.scenario.topics.end()) {
+      for (const auto& client : clients_) client->begin();
+      return;
+    }
+    operator_.insist("POST /api/v1/topics", to_json(Json::Object{{"name", next->first}, {"partitions", next->second}}),
+                     409, [this, next] { create_topics(std::next(next)); });
+  }
+
+  void go_on() {
+    stage_.run_for(kLookMs);
+    stage_.may_publish = std::ranges::all_of(clients_, &Client::is_ready);
+    if (const Machine* leader = cluster_.leader(); leader && std::exchange(leader_, leader) != leader)
+      stage_.record({.kind = Event::Kind::leads, .node = leader->id});
+    if (cluster_.problem().empty()) faults_.note_whole();
+  }
+
+  std::string still_awaited() {
+    if (const std::string problem = cluster_.problem(); !problem.empty()) return problem;
+    if (const std::string line = operator_.unfinished(); !line.empty()) return line + " does not succeed";
+    for (const auto& client : clients_)
+      if (!client->is_finished()) return client->plan.name + " is not served";
+    return {};
+  }
+
+  /// Liveness.
+  bool recover() {
+    const std::int64_t until_ms = stage_.loop.now_ms() + kRecoveryMs;
+    for (go_on(); !still_awaited().empty(); go_on()) {
+      if (stage_.loop.now_ms() < until_ms) continue;
+      stage_.checker.violate("stuck", still_awaited());
+      return false;
+    }
+    return true;
+  }
+
+  Json verdict() {
+    const auto& violations = stage_.checker.violations();
+    return Json::Object{{"event", "verdict"},
+                        {"seed", static_cast<std::int64_t>(stage_.scenario.seed)},
+                        {"passed", violations.empty()},
+                        {"violations", Json::Array(violations.begin(), violations.end())},
+                        {"nodes", stage_.scenario.nodes},
+                        {"ms", stage_.loop.now_ms()},
+                        {"recovery_ms", recovery_ms_},
+                        {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
+                        {"received", stage_.count_of(Event::Kind::received)},
+                        {"leaders", stage_.count_of(Event::Kind::leads)},
+                        {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
+                        {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
+  }
+
+  Stage stage_;
+  Cluster cluster_{stage_};
+  Operator operator_;
+  Faults faults_{stage_, cluster_, operator_};
+  std::vector<std::unique_ptr<Client>> clients_;
+  const Machine* leader_ = nullptr;
+  std::int64_t recovery_ms_ = -1;
+};
+
+}  // namespace
+
+Json simulate(const Scenario& scenario, std::ostream* history) {
+  const Settings settings = *scenario.settings_of(1);
+  configure_log(settings);
+  return Run(scenario, settings, history).play();
+}
+
+}  // namespace braid::simulation

@@ -1,0 +1,111 @@
+# Braid, Apache-2.0.
+#
+# `braid simulate`: whole nodes of a cluster in virtual time. The seeds are fixed, so a run is the same on every machine
+# and on every try, until the broker changes.
+import collections
+import json
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+BINARY = os.environ["BRAID_BINARY"]
+ROOT = pathlib.Path(__file__).parents[3]
+CHAOS = ROOT / "tests/simulation/chaos.yaml"
+MIXTURES = (CHAOS, CHAOS.with_name("dense.yaml"))
+PAGE = (ROOT / "docs/simulation.md").read_text()
+# Of each mixture.
+SEEDS = int(os.environ.get("BRAID_SEEDS") or (5000 if os.environ.get("BRAID_LONG") else
+                                              30 if os.environ.get("BRAID_OPTIMIZED") == "1" else 3))
+
+CLIENTS = """
+duration: 8s
+topics: {orders: 1}
+clients:
+  - {name: shop, protocol: kafka, publish: orders, count: 10}
+  - {name: billing, protocol: kafka, subscribe: orders}
+  - {name: pump, protocol: mqtt, publish: plant/pump, count: 10}
+  - {name: panel, protocol: mqtt, subscribe: 'plant/#'}
+"""
+
+
+class Simulation(unittest.TestCase):
+    def simulate(self, scenario, *options, code=0):
+        if isinstance(scenario, str):
+            file = self.enterContext(tempfile.NamedTemporaryFile("w", suffix=".yaml"))
+            file.write(scenario)
+            file.flush()
+            scenario = file.name
+        done = subprocess.run([BINARY, "simulate", *options, scenario], capture_output=True, text=True,
+                              timeout=600 + 10 * SEEDS)
+        self.assertEqual(done.returncode, code,
+                         "\n".join(re.findall(r'.*"passed":false.*', done.stdout)) + done.stderr[-4000:])
+        return done.stderr if code == 2 else done.stdout
+
+    def events(self, *arguments, **options):
+        return [json.loads(line) for line in self.simulate(*arguments, **options).splitlines()]
+
+    def broken_rules(self, scenario):
+        return {violation.split(":")[0] for violation in self.events(scenario, code=1)[-1]["violations"]}
+
+    def test_no_mixture_of_faults_breaks_a_promise(self):
+        for scenario in MIXTURES:
+            with self.subTest(scenario.name):
+                *verdicts, total = self.events(scenario, f"--seeds=1..{SEEDS}")
+                struck = sum((collections.Counter(verdict["faults"]) for verdict in verdicts), collections.Counter())
+                print(total, dict(struck))
+                self.assertEqual((len(verdicts), total["failed"]), (SEEDS, []))
+                self.assertTrue(all(verdict["acknowledged"] > 0 and verdict["received"] > 0 for verdict in verdicts))
+
+    def test_faults_that_were_found_stay_mended(self):
+        for scenario in set(CHAOS.parent.glob("*.yaml")) - set(MIXTURES):
+            with self.subTest(scenario.name):
+                self.simulate(scenario, "--seeds=1..3")
+
+    def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
+        first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
+        self.assertEqual(first, again)
+        self.assertNotEqual(first.splitlines()[:-1], other.splitlines()[:-1])
+        self.assertEqual(self.simulate(CHAOS, "--seeds=1..2").splitlines()[1], first.splitlines()[-1])
+
+    def test_the_example_of_the_page_does_what_it_says(self):
+        events = self.events(re.search(r"```yaml\n(.*?)```", PAGE, re.S)[1], "--nodes=3", "--seed=7")
+
+        def values(client, kind):
+            return [event["value"] for event in events if (event.get("client"), event["event"]) == (client, kind)]
+
+        readings = [f'{{"n": {n}}}' for n in range(1, 61)]
+        self.assertEqual(values("pump", "acknowledged"), readings)
+        self.assertEqual(values("panel", "received"), readings)
+        self.assertEqual(values("archive", "received")[-60:], readings)
+        self.assertEqual(set(values("worker", "received")), set(values("boss", "sent")))
+        self.assertEqual(len({event["node"] for event in events if event["event"] == "leads"}), 2)
+        self.assertIn("healthy", values("operator", "answered")[-1])
+
+    def test_each_kind_of_fault_of_the_page_is_outlived(self):
+        kinds = re.search(r"one of (.*); not", self.simulate(CLIENTS + "faults: [{at: 1s, do: x}]", code=2))[1].split(", ")
+        for kind in kinds:
+            self.assertIn(f"`{kind}`", PAGE)
+        faults = [f"{{at: {4 + 3 * i}s, do: {kind}, node: leader, for: 1500ms}}" for i, kind in enumerate(kinds)]
+        scenario = CLIENTS.replace("8s", f"{5 + 3 * len(kinds)}s").replace("count: 10", "every: 500ms")
+        verdict = self.events(scenario + f"faults: [{', '.join(faults)}]")[-1]
+        self.assertEqual(verdict["faults"], dict.fromkeys(kinds, 1))
+
+    def test_a_cluster_that_does_lose_is_found_out(self):
+        wiped = "faults: [{at: 6s, do: wipe, node: 1, for: 0}]"
+        self.assertLessEqual({"lost", "forgotten"}, self.broken_rules("nodes: 1" + CLIENTS + wiped + "\n"))
+        self.events("nodes: 3" + CLIENTS + wiped)
+
+    def test_a_cluster_that_stands_still_is_found_out(self):
+        faults = "faults: [{at: 6s, do: wipe, node: 2}, {at: 6s, do: wipe, node: 3}]"
+        self.assertEqual(self.broken_rules(CLIENTS + faults), {"stuck"})
+
+    def test_a_mistake_in_a_scenario_is_named_with_its_line(self):
+        for more, words in (("colour: red", "line 8: expected one of nodes"),
+                            ("  - {name: x, protocol: kafka, publish: none}", "line 8: expected 'none' among the topics"),
+                            ("  - {name: x, protocol: amqp, publish: q, qos: 1}", "not 'qos'"),
+                            ("faults: [{at: 9s, do: crash}]", "within the duration"),
+                            ("settings: {node.lops: 1}", "node.lops")):
+            self.assertIn(words, self.simulate(CLIENTS.lstrip() + more, code=2))

@@ -1,0 +1,81 @@
+// Braid, Apache-2.0.
+//
+// The checker of `braid simulate` can fail: for each rule a history that breaks it, beside one that does not.
+#include "actors/simulation/checker.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace braid::simulation {
+namespace {
+
+using enum Event::Kind;
+using History = std::vector<Event>;
+
+Event by(const char* client, Event::Kind kind, const char* value = "", std::int64_t offset = -1) {
+  return {.kind = kind, .to = "t", .value = value, .partition = 0, .offset = offset, .client = client};
+}
+Event again(Event event) {
+  event.is_again = true;
+  return event;
+}
+
+/// Of what follows when "w" has sent a and b, and both are acknowledged unless they are one transaction.
+std::string rules_broken(ClientPlan writer, ClientPlan reader, const History& history) {
+  writer.name = "w", writer.publishes = true, reader.name = "r";
+  const Scenario scenario{.clients = {writer, reader}};
+  Checker checker(scenario);
+  for (const char* value : {"a", "b"}) {
+    Event sending = by("w", sent, value);
+    sending.transaction = writer.transactions;
+    checker.see(sending);
+    if (!writer.transactions) checker.see(by("w", acknowledged, value));
+  }
+  for (const Event& event : history) checker.see(event);
+  checker.finish();
+  std::set<std::string> rules;
+  for (const std::string& violation : checker.violations()) rules.insert(violation.substr(0, violation.find(':')));
+  std::string all;
+  for (const std::string& rule : rules) all += (all.empty() ? "" : " ") + rule;
+  return all;
+}
+
+}  // namespace
+
+TEST_CASE("the checker of simulations finds each broken promise, and no other", "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"}, queue{"", Protocol::amqp, false, "t"};
+  const ClientPlan qos1{"", Protocol::mqtt, false, "t"}, qos2{"", Protocol::mqtt, false, "t", 0, 2};
+  ClientPlan transactions = kafka, retaining = qos1;
+  transactions.transactions = retaining.retain = true;
+  const Event a = by("r", received, "a"), b = by("r", received, "b");
+  const Event a0 = by("r", received, "a", 0), b1 = by("r", received, "b", 1), rewind = by("r", rewound);
+
+  CHECK(rules_broken(qos1, qos1, {a, a, b}) == "");
+  CHECK(rules_broken(qos1, qos1, {a}) == "lost");
+  CHECK(rules_broken(qos1, qos1, {b, a}) == "reordered");
+  CHECK(rules_broken(qos1, qos1, {a, b, by("r", received, "c")}) == "invented");
+  CHECK(rules_broken(qos2, qos2, {a, a, b}) == "doubled");
+  CHECK(rules_broken(qos1, kafka, {}) == "lost");
+
+  CHECK(rules_broken(queue, queue, {b, again(a), again(b)}) == "");
+  CHECK(rules_broken(queue, queue, {a, b, b}) == "doubled");
+  CHECK(rules_broken(queue, queue, {b, a}) == "reordered");
+
+  CHECK(rules_broken(kafka, kafka, {a0, b1, rewind, a0, b1}) == "");
+  CHECK(rules_broken(kafka, kafka, {a0, b1, rewind, a0}) == "lost");
+  CHECK(rules_broken(kafka, kafka, {a0, b1, rewind, a0, by("r", received, "b", 2)}) == "doubled");
+  CHECK(rules_broken(kafka, kafka, {a0, by("r", received, "b", 0)}) == "conflict");
+  CHECK(rules_broken(kafka, kafka, {a0, b1, by("r", committed, "", 2), by("r", resumed, "", 2)}) == "");
+  CHECK(rules_broken(kafka, kafka, {a0, b1, by("r", committed, "", 2), by("r", resumed, "", 1)}) == "forgotten");
+
+  CHECK(rules_broken(transactions, kafka, {}) == "");
+  CHECK(rules_broken(transactions, kafka, {a0}) == "torn");
+  CHECK(rules_broken(transactions, kafka, {a0, b1, by("w", aborted, "a"), by("w", aborted, "b")}) == "aborted");
+
+  CHECK(rules_broken(retaining, retaining, {by("r", subscribed), by("r", retained, "b")}) == "");
+  CHECK(rules_broken(retaining, retaining, {by("r", subscribed), by("r", retained, "a")}) == "lost stale");
+  CHECK(rules_broken(retaining, retaining,
+                     {by("r", subscribed), by("r", retained, "a"), by("r", disconnected), by("r", retained, "b")}) ==
+        "");
+}
+
+}  // namespace braid::simulation
