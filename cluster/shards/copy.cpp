@@ -7,19 +7,58 @@
 #include "model/crc32c.hpp"
 #include "model/record_batch.hpp"
 #include "persistence/journal/format.hpp"
+#include "persistence/queue/types.hpp"
 
 namespace braid::cluster {
 namespace {
 
 constexpr std::uint32_t piece_bytes = 1 << 20;
+/// So many fit into a piece, and into a handler's time.
+constexpr std::size_t most_past_batches = 8192;
 
-Bytes batch_without_records(Offset at) {
+Bytes batch_without_records(BatchHeader header) {
   constexpr std::size_t checksum_at = 17, checked_from = 21;
   ByteWriter out(kBatchHeaderBytes);
   std::uint8_t* bytes = out.grow(kBatchHeaderBytes);
-  write_batch_header(bytes, {.base_offset = at, .batch_length = kBatchHeaderBytes - kBatchPrefixBytes});
+  header.batch_length = kBatchHeaderBytes - kBatchPrefixBytes;
+  write_batch_header(bytes, header);
   out.patch(checksum_at, crc32c(out.view().substr(checked_from)));
   return out.finish();
+}
+
+/// The newest that producers are known by before `start`, without their records. A follower writes them before its
+/// start moves there, and so knows a retry as the leader does, also after a crash.
+std::vector<CopiedBatch> past_batches(Journal& journal, PartitionId partition, Offset start) {
+  if (!journal.transactions(partition)) return {};
+  std::vector<BatchHeader> headers;
+  for (const auto& [id, producer] : journal.producers(partition).all())
+    for (const ProducerBatch& batch : std::span(producer.batches).first(producer.count))
+      if (batch.last_offset < start)
+        headers.push_back(
+            {.base_offset = batch.base_offset,
+             .last_offset_delta = static_cast<std::int32_t>(batch.last_offset.value - batch.base_offset.value),
+             .max_timestamp = batch.timestamp,
+             .producer_id = id,
+             .producer_epoch = producer.epoch,
+             .base_sequence = batch.first_sequence});
+  std::ranges::sort(headers, {}, &BatchHeader::base_offset);
+  std::vector<CopiedBatch> batches;
+  for (const BatchHeader& header : std::span(headers).last(std::min(headers.size(), most_past_batches)))
+    batches.push_back({header.base_offset, batch_without_records(header)});
+  return batches;
+}
+
+/// Into a log that has nothing.
+void write_past_batches(const std::vector<CopiedBatch>& batches, const LogRange& log, const ShardCopy::Write& write) {
+  Offset next(0);
+  for (const auto& [base_offset, bytes] : batches) {
+    const auto header = read_batch_header(bytes);
+    if (!header || bytes.size() != kBatchHeaderBytes || header->last_offset_delta < 0 || base_offset < next ||
+        header->last_offset_delta >= log.start.value - base_offset.value)
+      continue;
+    write({{{log.partition, base_offset}}, bytes, header->last_offset_delta});
+    next = Offset(base_offset.value + header->last_offset_delta + 1);
+  }
 }
 
 }  // namespace
@@ -39,7 +78,8 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
 void read_piece(Journal& journal, const LogRange& wanted, std::function<void(CopyPiece)> done) {
   // A log that was dropped since is as one whose start has passed all.
   const Offset start = journal.knows(wanted.partition) ? journal.state(wanted.partition).log_start : wanted.end;
-  if (start > wanted.start) return done({wanted, start, {}, {}});
+  if (start > wanted.start)
+    return done({wanted, start, {}, past_batches(journal, wanted.partition, std::min(start, wanted.end))});
   journal.read({.partition = wanted.partition,
                 .from = wanted.start,
                 .limit = wanted.end,
@@ -92,13 +132,14 @@ void ShardCopy::finish_log() {
 
 void ShardCopy::begin_log_anew() {
   if (journal_.knows(log().partition)) journal_.drop(log().partition, nullptr);
-  next_ = log().start;
+  // Who asks for what is gone is told the start, and the producers before it. Queues have none.
+  next_ = is_queue_partition(log().partition) ? log().start : Offset(0);
   is_resumed_ = has_taken_ = false;
 }
 
 void ShardCopy::fill_to(Offset end) {
   const Offset last(end.value - 1);
-  write_({{{log().partition, last}}, batch_without_records(last)});
+  write_({{{log().partition, last}}, batch_without_records({.base_offset = last})});
   next_ = end;
   has_taken_ = true;
 }
@@ -108,6 +149,8 @@ bool ShardCopy::take(const CopyPiece& piece) {
   if (piece.log_start > next_) {
     log().start = std::min(piece.log_start, log().end);
     begin_log_anew();
+    write_past_batches(piece.batches, log(), write_);
+    next_ = log().start;
   } else if (piece.lost_until > next_) {
     fill_to(std::min(piece.lost_until, log().end));
   } else if (piece.batches.empty()) {

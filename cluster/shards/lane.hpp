@@ -8,6 +8,7 @@
 #include <atomic>
 #include <deque>
 
+#include "cluster/nodes/common_version.hpp"
 #include "cluster/shards/replica.hpp"
 #include "runtime/loop.hpp"
 
@@ -25,6 +26,7 @@ struct LaneOptions {
   /// Not committed, or one batch; past it residents are refused. Sessions hold their clients back long before.
   std::size_t tail_bytes = 256 << 20;
   std::size_t most_producers = SIZE_MAX;  ///< of a partition
+  CommonVersion version{};                ///< for residents: what they write, another node may have to read
 };
 
 class Lane {

@@ -1,0 +1,24 @@
+// Braid, Apache-2.0.
+//
+// For who writes what an older node could not apply or read, and knows nothing else of the cluster.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+namespace braid::cluster {
+
+/// Settings of tiered topics and their manifests; topics of extensions' state; amendments in the state of queues.
+inline constexpr std::uint16_t version_of_stores = 5, version_of_extensions = 5, version_of_amendments = 5;
+
+struct CommonVersion {
+  /// The newest that all nodes speak; 0 on a node alone. From any thread.
+  std::function<std::uint16_t()> now{};
+
+  bool is_before(std::uint16_t version) const {
+    const std::uint16_t common = now ? now() : 0;
+    return common != 0 && common < version;
+  }
+};
+
+}  // namespace braid::cluster

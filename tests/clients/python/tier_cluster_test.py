@@ -1,0 +1,114 @@
+# Braid, Apache-2.0.
+#
+# What a cluster has to mind when logs begin later than their producers, and while a node knows nothing of stores.
+import socket
+
+import confluent_kafka
+from kafka.record import MemoryRecordsBuilder
+from proton import Delivery, Message, symbol
+
+from broker import HOST, eventually
+from cluster_clients import amqp_channel
+from extension_case import loading
+from kafka_requests import ask, found
+from proton_client import ProtonClients, drained
+from tier_case import HASTY, TIERED, TierCase, values
+from tls_case import PATIENCE_S
+
+
+class Copies(TierCase):
+    def ask(self, node, request, version, **fields):
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            return ask(connection, request, version, **fields)
+
+    def write(self, node, topic, sequence):
+        """Two records of the one producer: the error, and where they are."""
+        batch = MemoryRecordsBuilder(2, 0, 1024, producer_id=self.producer, producer_epoch=0, base_sequence=sequence)
+        for value in (b"a", b"b"):
+            batch.append(None, None, value)
+        batch.close()
+        answer = self.ask(node, "Produce", 7, name=topic, index=0, records=bytes(batch.buffer()), acks=-1,
+                          timeout_ms=1000 * PATIENCE_S, transactional_id=None)
+        return found(answer, "error_code")[0], found(answer, "base_offset")[0]
+
+    def test_a_new_replica_knows_retries_of_batches_that_it_never_had(self):
+        self.nodes = self.formed(self.stores, *HASTY)
+        leader = self.serving(*self.nodes)
+        self.producer = self.ask(leader, "InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id
+        starts = {"tiered": None, "emptied": 4, "cut": 3}
+        for topic, start in starts.items():
+            self.create(topic, {} if start else TIERED)
+            self.assertEqual([self.write(leader, topic, sequence) for sequence in (0, 2)], [(0, 0), (0, 2)])
+            if start:
+                for each in self.admin().delete_records([confluent_kafka.TopicPartition(topic, 0, start)]).values():
+                    each.result()
+        self.produce("tiered", values(0, 10))
+        self.wait_until_cold("tiered")
+        new = next(node for node in self.nodes if node is not leader)
+        new.empty()
+        self.start(new)
+        self.whole(*self.nodes)
+        for is_killed in (False, True):
+            if is_killed:
+                new.kill()
+                self.start(new)
+                self.whole(*self.nodes)
+            eventually(lambda: leader.tries("partition", "transfer", new.id, "--yes").returncode == 0)
+            self.serving(new)
+            for topic, start in starts.items():
+                self.assertEqual(self.offset(topic, -4), start or 14)
+                self.assertEqual([self.write(new, topic, sequence) for sequence in (0, 2)], [(0, 0), (0, 2)], topic)
+        self.assertEqual([self.write(new, topic, 4) for topic in starts], [(0, 14), (0, 4), (0, 4)])
+        self.assertReads("tiered", [b"a", b"b"] * 2 + values(0, 10) + [b"a", b"b"])
+
+
+class Upgrade(TierCase, ProtonClients):
+    def make_older(self, node):
+        node.binary = node.binary_of("02 to 04")
+
+    def annotations_that_stay(self, node, queue):
+        amqp_channel(node).queue_declare(queue, durable=True)
+        connection = self.proton(f"amqp://{HOST}:{node.ports['amqp']}")
+        connection.create_sender(f"/queues/{queue}").send(Message("x", durable=True))
+        receiver = connection.create_receiver(f"/queues/{queue}", 0)
+        eventually(lambda: drained(receiver))
+        delivery = receiver.fetcher.unsettled.popleft()
+        delivery.local.annotations = {symbol("x-opt-why"): "later"}
+        delivery.update(Delivery.MODIFIED)
+        connection.wait(lambda: delivery.settled)
+        return [name for name in eventually(lambda: drained(receiver))[0].annotations if name.startswith("x-opt")]
+
+    def test_what_version_4_cannot_keep_waits_for_the_last_node(self):
+        self.alone()
+        self.create("lost")
+        self.produce("lost", [b"x"])
+        self.wait_until_cold("lost")
+        self.nodes[0].kill()
+
+        one, two, three = self.nodes = self.seeds()
+        own, new_settings = three.binary, [self.stores, *HASTY, loading("window")]
+        self.make_older(three)
+        for node in (one, two):
+            node.settings += new_settings
+        self.whole(*self.start(*self.nodes))
+        eventually(lambda: one.tries("partition", "transfer", one.id, "--yes") and one.leads())
+        self.create("plain", {"remote.storage.enable": "false", "local.retention.ms": "5"})
+        for config in (TIERED, {"storage": "object"}, {"storage": "disk"}, {"remote.storage.name": "cold"}):
+            for attempt, topic in ((self.create, "new"), (self.configure, "plain")):
+                self.assertRaisesRegex(confluent_kafka.KafkaException, "first upgrade all nodes", attempt, topic, config)
+        self.assertIn("first upgrade all nodes", one.tries("restore", "--store", "cold", "--yes").stderr)
+        one.says("__extension.window: first upgrade all nodes")
+        self.assertEqual(self.annotations_that_stay(one, "before"), [])
+        one.says("are not kept: first upgrade all nodes")
+        eventually(lambda: three.topics() == {"plain"})
+
+        self.assertEqual(three.stop(), 0)
+        three.binary = own
+        three.settings += new_settings
+        self.start(three)
+        eventually(lambda: one.tells("cluster", "status")["version"] == 5)
+        one.braid("restore", "--store", "cold", "--yes")
+        self.assertReads("lost", [b"x"])
+        self.configure("plain", TIERED)
+        self.assertEqual(self.annotations_that_stay(one, "after"), ["x-opt-why"])
+        eventually(lambda: "counts" in three.topics())  # which a shard of the extension makes
