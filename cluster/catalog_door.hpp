@@ -5,6 +5,7 @@
 
 #include "cluster/catalog_backend.hpp"
 #include "cluster/catalog_service.hpp"
+#include "cluster/nodes/common_version.hpp"
 
 namespace braid {
 
@@ -12,6 +13,7 @@ namespace braid {
 std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store);
 
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
-                                std::vector<DirectoryActor> directories, CatalogServiceOptions options);
+                                std::vector<DirectoryActor> directories, CatalogServiceOptions options,
+                                cluster::CommonVersion version = {});
 
 }  // namespace braid

@@ -10,11 +10,14 @@
 #include <utility>
 
 #include "cluster/catalog_door.hpp"
+#include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
 namespace {
+
+constexpr char kUpgradeFirst[] = ": first upgrade all nodes";
 
 /// Kafka writes topic ids as base64url; a leading '-' reads like an option on a command line (KIP-516 avoids it too).
 TopicId new_topic_id(Loop& loop) {
@@ -72,8 +75,12 @@ using WaiterRef = std::unique_ptr<Waiter>;
 class CatalogService : public Pinned<CatalogActor::base> {
  public:
   CatalogService(caf::actor_config& config, Loop& loop, std::shared_ptr<CatalogBackend> backend,
-                 std::vector<DirectoryActor> directories, CatalogServiceOptions options)
-      : Pinned(config, loop), backend_(std::move(backend)), directories_(std::move(directories)), options_(options) {
+                 std::vector<DirectoryActor> directories, CatalogServiceOptions options, cluster::CommonVersion version)
+      : Pinned(config, loop),
+        backend_(std::move(backend)),
+        directories_(std::move(directories)),
+        options_(options),
+        version_(std::move(version)) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
   }
   const char* name() const override { return "catalog"; }
@@ -85,8 +92,8 @@ class CatalogService : public Pinned<CatalogActor::base> {
         [this](const CreateTopics& request) { return create(request); },
         [this](const DeleteTopics& request) { return submit<TopicsApplied>(request); },
         [this](const CreatePartitions& request) { return grow(request); },
-        [this](const AlterTopicConfig& request) { return submit<TopicsApplied>(request); },
-        [this](const SetClusterSettings& request) { return submit<ClusterSettingsApplied>(request); },
+        [this](const AlterTopicConfig& request) { return alter(request); },
+        [this](const SetClusterSettings& request) { return set_settings(request); },
         [this](const AllocateProducerIds& request) { return submit<ProducerIdsAllocated>(request); },
         [this](const AlterClientQuotas& request) { return submit<ClientQuotasAltered>(request); },
         [this](const AlterDefinitions& request) { return submit<DefinitionsAltered>(request); },
@@ -134,9 +141,54 @@ class CatalogService : public Pinned<CatalogActor::base> {
     const bool is_internal =
         std::all_of(topics.begin(), topics.end(), [](const NewTopic& one) { return one.internal; });
     if (memory_ && memory_->is_full() && !is_internal) return no_room();
+    for (const NewTopic& topic : topics) {
+      if (is_too_new(topic.name)) return TopicsApplied{Errc::invalid_setting, topic.name + kUpgradeFirst, {}};
+      for (const auto& [key, value] : topic.config)
+        if (auto why = refusal_of(key, value); !why.empty()) return TopicsApplied{Errc::invalid_setting, why, {}};
+    }
     for (auto& topic : request.topics)
       if (topic.id.is_zero()) topic.id = new_topic_id(loop());
     return submit<TopicsApplied>(request);
+  }
+
+  caf::result<TopicsApplied> alter(const AlterTopicConfig& request) {
+    for (const TopicConfigChange& topic : request.topics)
+      for (const ConfigEdit& edit : topic.edits)
+        if (auto why = refusal_of(edit.key, edit.value); !why.empty())
+          return TopicsApplied{Errc::invalid_setting, why, {}};
+    return submit<TopicsApplied>(request);
+  }
+
+  caf::result<ClusterSettingsApplied> set_settings(const SetClusterSettings& request) {
+    for (const ConfigEdit& edit : request.edits) {
+      if (!edit.key.starts_with(kTopicDefaultPrefix)) continue;
+      const std::string key = edit.key.substr(kTopicDefaultPrefix.size());
+      // No compacted topic could be made any more, nor some of the broker's own.
+      if (const auto wanted = parse_topic_config({{key, edit.value.value_or("")}}, {}); wanted && wanted->is_tiered())
+        return ClusterSettingsApplied{Errc::invalid_setting, key + ": topics are tiered one by one, not by default"};
+      if (auto why = refusal_of(key, edit.value); !why.empty())
+        return ClusterSettingsApplied{Errc::invalid_setting, why};
+    }
+    return submit<ClusterSettingsApplied>(request);
+  }
+
+  /// An older node takes these for topics like any other.
+  bool is_too_new(const std::string& topic) const {
+    return (topic == kTierTopic && version_.is_before(cluster::version_of_stores)) ||
+           (topic.starts_with(kExtensionTopics) && version_.is_before(cluster::version_of_extensions));
+  }
+
+  /// Nothing, or a sentence. Not the catalog's own judgement: what that applies must not depend on a node's settings.
+  std::string refusal_of(const std::string& key, const std::optional<std::string>& value) const {
+    if (key != "storage" && !key.starts_with("remote.storage.")) return {};
+    const auto wanted = parse_topic_config(value ? TopicConfig{{key, *value}} : TopicConfig{}, {});
+    // An older node would refuse what the others apply. Of these it knows only remote.storage.enable=false.
+    const bool is_new = key != "remote.storage.enable" || (wanted && wanted->is_tiered());
+    if (is_new && version_.is_before(cluster::version_of_stores)) return key + kUpgradeFirst;
+    if (wanted && wanted->is_tiered() && options_.stores.empty()) return key + ": tier.stores names no object store";
+    if (wanted && !wanted->store.empty() && std::ranges::count(options_.stores, wanted->store) == 0)
+      return key + ": tier.stores has no store '" + wanted->store + "'";
+    return {};
   }
 
   template <class Reply, class Request>
@@ -254,6 +306,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   std::shared_ptr<CatalogBackend> backend_;
   std::vector<DirectoryActor> directories_;
   CatalogServiceOptions options_;
+  const cluster::CommonVersion version_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
   ClusterSettings settings_;
   std::optional<DefinedMemory> memory_;
@@ -268,8 +321,9 @@ class CatalogService : public Pinned<CatalogActor::base> {
 }  // namespace
 
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
-                                std::vector<DirectoryActor> directories, CatalogServiceOptions options) {
-  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options);
+                                std::vector<DirectoryActor> directories, CatalogServiceOptions options,
+                                cluster::CommonVersion version) {
+  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options, std::move(version));
 }
 
 }  // namespace braid

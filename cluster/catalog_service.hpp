@@ -85,6 +85,8 @@ struct CatalogServiceOptions {
   std::size_t max_queued_bytes = 128u << 20;
   /// Where topics are counted, about; none are created when they take too much of it.
   MemoryBudget* budget = nullptr;
+  /// Names of the node's object stores: topics are not given another.
+  std::vector<std::string> stores = {};
 };
 
 /// `directories`: one per loop, each already filled with what the store holds (`CatalogStore::load_topics`).

@@ -22,7 +22,6 @@ struct Reason {
 };
 constexpr Reason files{"files of a partition, which has none of its own here",
                        "Changes nothing here: how Kafka lays out a partition's files."};
-constexpr Reason tiers{"a second store for old records", "Changes nothing here: old records are not moved elsewhere."};
 constexpr Reason replication{"replicas", "Changes nothing here: replication is the cluster's, not a topic's."};
 constexpr Reason flushes{"syncs to the disk, which come as `durability` says",
                          "Changes nothing here: writes are made durable as the setting durability says."};
@@ -38,9 +37,6 @@ std::optional<std::string> boolean(std::string_view text) {
   for (char& letter : lower)
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
   return lower == "true" || lower == "false" ? std::optional(std::move(lower)) : std::nullopt;
-}
-std::optional<std::string> only_false(std::string_view text) {
-  return boolean(text) == "false" ? std::optional<std::string>("false") : std::nullopt;
 }
 
 /// Pairs of a partition and a broker, or `*`.
@@ -59,7 +55,6 @@ std::optional<std::string> replicas(std::string_view text) {
 }
 
 constexpr std::string_view from_0 = "0 to 9223372036854775807", from_1 = "1 to 9223372036854775807";
-constexpr std::string_view tier_size = "-2 (as much as all) to 9223372036854775807";
 constexpr std::string_view some_replicas = "`*`, or partitions and brokers as `0:1,1:1`";
 constexpr std::string_view yes_or_no = "`true`, `false`";
 
@@ -75,12 +70,7 @@ constexpr std::array plain_configs{
     row("follower.replication.throttled.replicas", Type::list, "", some_replicas, replicas, replication),
     row("index.interval.bytes", Type::int32, "4096", "0 to 2147483647", whole_number<0, largest_int>, files),
     row("leader.replication.throttled.replicas", Type::list, "", some_replicas, replicas, replication),
-    row("local.retention.bytes", Type::int64, "-2", tier_size, whole_number<-2, largest_long>, tiers),
-    row("local.retention.ms", Type::int64, "-2", tier_size, whole_number<-2, largest_long>, tiers),
     row("preallocate", Type::boolean, "false", yes_or_no, boolean, files),
-    row("remote.log.copy.disable", Type::boolean, "false", yes_or_no, boolean, tiers),
-    row("remote.log.delete.on.disable", Type::boolean, "false", yes_or_no, boolean, tiers),
-    row("remote.storage.enable", Type::boolean, "false", "`false`", only_false, tiers),
     row("segment.bytes", Type::int32, "1073741824", "1048576 to 2147483647", whole_number<1 << 20, largest_int>, files),
     row("segment.index.bytes", Type::int32, "10485760", "4 to 2147483647", whole_number<4, largest_int>, files),
     row("segment.jitter.ms", Type::int64, "0", from_0, whole_number<0, largest_long>, files),

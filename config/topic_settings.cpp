@@ -21,6 +21,7 @@ namespace {
 using Type = TopicConfigInfo::Type;
 
 constexpr std::array<std::string_view, 3> durabilities{"memory", "os", "sync"};
+constexpr std::array<std::string_view, 2> storages{"disk", "object"};
 constexpr std::array<std::string_view, 2> timestamp_types{"CreateTime", "LogAppendTime"};
 /// In the order of Kafka's codec numbers; `producer` stands for none of them.
 constexpr std::array<std::string_view, 5> compressions{"uncompressed", "gzip", "snappy", "lz4", "zstd"};
@@ -69,6 +70,17 @@ bool set_cleanup_policy(TopicSettings& settings, std::string_view text) {
   return set_enum(settings.cleanup_policy, join_config_list(policies), cleanup_policies);
 }
 
+bool set_flag(bool& target, std::string_view text) {
+  const auto is = [text](std::string_view word) {
+    return std::ranges::equal(text, word, [](char given, char letter) { return (given | ' ') == letter; });
+  };
+  if (is("true") || is("false")) target = is("true");
+  return is("true") || is("false");
+}
+std::string flag_text(bool value) {
+  return value ? "true" : "false";
+}
+
 bool set_ratio(double& target, std::string_view text) {
   double value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -87,7 +99,7 @@ constexpr auto int64_min = std::numeric_limits<std::int64_t>::min();
 constexpr auto int64_max = std::numeric_limits<std::int64_t>::max();
 constexpr auto int32_max = std::numeric_limits<std::int32_t>::max();
 
-constexpr std::array<Row, 17> rows{{
+constexpr std::array<Row, 24> rows{{
     {{"cleanup.policy", Type::list, "`delete`, `compact`, both, or nothing (records are kept for ever)", "`delete`",
       "What becomes of old records: they go by age and size, or when their key has a newer one."},
      set_cleanup_policy,
@@ -121,6 +133,14 @@ constexpr std::array<Row, 17> rows{{
       "When a write is acknowledged: never on disk, written, or synced."},
      [](TopicSettings& s, std::string_view text) { return set_enum(s.durability, text, durabilities); },
      [](const TopicSettings& s) { return std::string(durabilities.at(static_cast<std::size_t>(s.durability))); }},
+    {{"local.retention.bytes", Type::int64, "-2 (as much as all) to 9223372036854775807", "`-2`",
+      "How much each partition keeps on the disks of what is in the object store too."},
+     [](TopicSettings& s, std::string_view text) { return set_number(s.local_retention_bytes, text, -2, int64_max); },
+     [](const TopicSettings& s) { return std::to_string(s.local_retention_bytes); }},
+    {{"local.retention.ms", Type::int64, "-2 (as much as all) to 9223372036854775807", "`-2`",
+      "How long records stay on the disks when they are in the object store too."},
+     [](TopicSettings& s, std::string_view text) { return set_number(s.local_retention_ms, text, -2, int64_max); },
+     [](const TopicSettings& s) { return std::to_string(s.local_retention_ms); }},
     {{"max.compaction.lag.ms", Type::int64, "1 to 9223372036854775807", "`9223372036854775807`",
       "How long a record may wait for compaction, however little there is to do."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.max_compaction_lag_ms, text, 1, int64_max); },
@@ -156,6 +176,22 @@ constexpr std::array<Row, 17> rows{{
       "waited for."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.min_in_sync_replicas, text, 1, int32_max); },
      [](const TopicSettings& s) { return std::to_string(s.min_in_sync_replicas); }},
+    {{"remote.log.copy.disable", Type::boolean, "`true`, `false`", "`false`",
+      "Nothing more is uploaded; what is in the object store is still read."},
+     [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_copy_disabled, text); },
+     [](const TopicSettings& s) { return flag_text(s.remote_copy_disabled); }},
+    {{"remote.log.delete.on.disable", Type::boolean, "`true`, `false`", "`false`",
+      "When the topic is tiered no more its objects are deleted; else they stay as long as retention says."},
+     [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_delete_on_disable, text); },
+     [](const TopicSettings& s) { return flag_text(s.remote_delete_on_disable); }},
+    {{"remote.storage.enable", Type::boolean, "`true`, `false`", "`false`",
+      "Records are copied to an object store, and read from there when they have left the disks."},
+     [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_storage, text); },
+     [](const TopicSettings& s) { return flag_text(s.remote_storage); }},
+    {{"remote.storage.name", Type::text, "a name in `tier.stores`, or nothing (the first)", "the first",
+      "The object store that records go to from now on."},
+     [](TopicSettings& s, std::string_view text) { return s.store = text, text.size() <= 64; },
+     [](const TopicSettings& s) { return s.store; }},
     {{"retention.bytes", Type::int64, "below 0 (no limit), 0 to 9223372036854775807",
       "`topic_defaults.retention_bytes`", "How much each partition keeps."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.retention_bytes, text, int64_min, int64_max); },
@@ -164,6 +200,10 @@ constexpr std::array<Row, 17> rows{{
       "How long records are kept, in milliseconds."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.retention_ms, text, -1, int64_max); },
      [](const TopicSettings& s) { return std::to_string(s.retention_ms); }},
+    {{"storage", Type::text, "`disk`, `object`", "`disk`",
+      "With `object` a write is acknowledged when the object store has it, and passes through the disks only."},
+     [](TopicSettings& s, std::string_view text) { return set_enum(s.storage, text, storages); },
+     [](const TopicSettings& s) { return std::string(storages.at(static_cast<std::size_t>(s.storage))); }},
 }};
 
 constexpr auto infos = [] {
@@ -274,6 +314,11 @@ std::string topic_config_conflict(const TopicConfig& config, const TopicConfig& 
   if (settings.compacts() && settings.durability == Durability::memory)
     return "cleanup.policy (" + std::string(cleanup_policies.at(static_cast<std::size_t>(settings.cleanup_policy))) +
            ") is for topics on the disk, and durability is memory";
+  if (settings.is_tiered() && settings.compacts()) return "a topic that is compacted cannot be in an object store";
+  if (settings.is_tiered() && settings.durability == Durability::memory)
+    return "a topic whose durability is memory cannot be in an object store";
+  if (settings.storage == TopicStorage::object && settings.remote_copy_disabled)
+    return "storage is object, and remote.log.copy.disable lets nothing get there";
   if (settings.min_compaction_lag_ms <= settings.max_compaction_lag_ms) return {};
   return "min.compaction.lag.ms (" + std::to_string(settings.min_compaction_lag_ms) +
          ") is more than max.compaction.lag.ms (" + std::to_string(settings.max_compaction_lag_ms) + ")";

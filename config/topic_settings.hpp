@@ -46,6 +46,9 @@ enum class ConfigSource : std::int8_t {
 /// What becomes of old records. Two words have an order: tools compare what they are told with what they set.
 enum class CleanupPolicy : std::uint8_t { keep = 0, remove = 1, compact = 2, compact_remove = 3, remove_compact = 4 };
 
+/// What a write to a topic waits for: the disks, or an object store too.
+enum class TopicStorage : std::uint8_t { disk, object };
+
 struct TopicSettings {
   Durability durability = Durability::sync;
   std::int64_t retention_ms = -1;
@@ -63,7 +66,13 @@ struct TopicSettings {
   std::int64_t timestamp_after_max_ms = 3600 * 1000;
   std::optional<Compression> compression;  ///< nothing: whatever the producer chose
   std::int32_t gzip_level = -1, lz4_level = 9, zstd_level = 3;
+  TopicStorage storage = TopicStorage::disk;
+  bool remote_storage = false, remote_copy_disabled = false, remote_delete_on_disable = false;
+  std::int64_t local_retention_ms = -2, local_retention_bytes = -2;  ///< -2: as much as all
+  std::string store = {};                                            ///< empty: the first of `tier.stores`
 
+  /// Its records are to be in an object store.
+  bool is_tiered() const { return remote_storage || storage == TopicStorage::object; }
   /// Old records go as retention says.
   bool deletes_old() const { return cleanup_policy != CleanupPolicy::keep && cleanup_policy != CleanupPolicy::compact; }
   /// Of each key the newest record stays.

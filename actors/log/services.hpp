@@ -25,9 +25,13 @@
 
 namespace braid {
 
+class ColdLogs;
 class NodeHealth;
 namespace cluster {
 class Lane;
+}
+namespace tier {
+class Archive;
 }
 
 /// Where a shard lives.
@@ -59,6 +63,9 @@ struct LogServices : LoopServices {
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
   cluster::Lane* lane = nullptr;                      ///< their replicas; null where there are none
+  /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
+  std::shared_ptr<ColdLogs> cold;
+  std::shared_ptr<tier::Archive> archive;
   /// False on a node that follows the shards: it keeps their logs, and has no residents.
   bool has_residents = true;
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and

@@ -25,6 +25,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "At this pace the disk of {{ $labels.instance }} is full in six hours. Shorten a retention, or add room."
+      - alert: BraidObjectStoreFails
+        expr: braid_tier_failing_seconds > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The object store {{ $labels.store }} fails. Records stay on the disks meanwhile; `braid health` says for how long there is room."
       - alert: BraidDiskSlow
         expr: histogram_quantile(0.99, rate(braid_disk_operation_seconds_bucket{operation="sync"}[5m])) > 0.5
         for: 10m

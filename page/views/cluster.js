@@ -8,6 +8,7 @@ import { live } from '../lib/live.js';
 import { adminAction, code, figures, heading, note, panel, state, table } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 import { number, sentence } from '../lib/words.js';
+import { objectStores } from './storage.js';
 
 const removeNode = ({ id }) =>
   askToDestroy('Remove', `node ${id}`, 'It can come back only empty, as a new node.', async () => {
@@ -88,4 +89,5 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
 export const cluster = () => [
   heading('Cluster', 'The nodes, and who leads what.'),
   live(() => get('api/v1/cluster'), describe),
+  objectStores(),
 ];

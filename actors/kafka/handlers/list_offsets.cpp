@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ListOffsets: first, last, by time. Everything is local, so "earliest local" is the earliest, and "latest tiered" does
-// not exist. For who reads committed records only the log ends at its last stable offset.
+// ListOffsets: first, last, by time, and where the disks' part begins and the object store's ends. For who reads
+// committed records only the log ends at its last stable offset.
 #include <unordered_map>
 #include <utility>
 
@@ -18,24 +18,21 @@ constexpr std::int64_t kLatest = -1, kEarliest = -2, kMax = -3, kEarliestLocal =
 constexpr std::int16_t kFirstListOffsetsWithMax = 7, kFirstListOffsetsWithLocal = 8, kFirstListOffsetsWithTiered = 9,
                        kFirstListOffsetsWithPendingUpload = 11, kFirstListOffsetsWithEpoch = 4;
 
-enum class LookUp : std::uint8_t { partition, nothing_there, unsupported };
-/// Where to look for `timestamp`; rewrites it to what a partition understands.
-LookUp classify(std::int64_t& timestamp, std::int16_t version) {
+bool may_ask_for(std::int64_t timestamp, std::int16_t version) {
   switch (timestamp) {
     case kMax:
-      return version >= kFirstListOffsetsWithMax ? LookUp::partition : LookUp::unsupported;
+      return version >= kFirstListOffsetsWithMax;
     case kEarliestLocal:
-      timestamp = kEarliestTimestamp;
-      return version >= kFirstListOffsetsWithLocal ? LookUp::partition : LookUp::unsupported;
+      return version >= kFirstListOffsetsWithLocal;
     case kLatestTiered:
-      return version >= kFirstListOffsetsWithTiered ? LookUp::nothing_there : LookUp::unsupported;
+      return version >= kFirstListOffsetsWithTiered;
     case kEarliestPendingUpload:
-      return version >= kFirstListOffsetsWithPendingUpload ? LookUp::nothing_there : LookUp::unsupported;
+      return version >= kFirstListOffsetsWithPendingUpload;
     case kLatest:
     case kEarliest:
-      return LookUp::partition;
+      return true;
     default:
-      return timestamp >= 0 ? LookUp::partition : LookUp::unsupported;
+      return timestamp >= 0;
   }
 }
 
@@ -70,9 +67,10 @@ void list_offsets(Session& session, const Call& call, ListOffsetsRequest request
         }
         const std::int16_t version = work->call.version;
         FindOffset find{wanted.timestamp, epoch_or_none(wanted.current_leader_epoch)};
-        const LookUp look_up = classify(find.timestamp, version);
-        if (look_up == LookUp::unsupported) place.error_code = ErrorCode::unsupported_version;
-        if (look_up != LookUp::partition) return;
+        if (!may_ask_for(find.timestamp, version)) {
+          place.error_code = ErrorCode::unsupported_version;
+          return;
+        }
         place.error_code = ErrorCode::request_timed_out;
         work->ask(*partition, std::move(find),
                   [t, p, version, committed_only, latest = wanted.timestamp == kLatest](ListOffsetsResponse& response,

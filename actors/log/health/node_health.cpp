@@ -33,6 +33,7 @@ HealthReport NodeHealth::report(Probe probe, std::int64_t now_ms) const {
         "the disk has less left than limits.disk_free_bytes: publishers wait until it has more");
   report.checks.push_back(std::move(space));
   report.checks.push_back(data_is_whole(now_ms));
+  if (stores_) report.checks.push_back(*stores_);
   return report;
 }
 
@@ -92,6 +93,11 @@ void NodeHealth::listens() {
 void NodeHealth::stops() {
   const std::lock_guard lock(mutex_);
   stopping_ = true;
+}
+
+void NodeHealth::stores_have(std::vector<std::string> problems) {
+  const std::lock_guard lock(mutex_);
+  stores_ = HealthCheck{"object stores", std::move(problems)};
 }
 
 void NodeHealth::disk_is_low(bool low) {

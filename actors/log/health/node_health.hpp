@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ class NodeHealth {
   void listens();
   void stops();
   void disk_is_low(bool low);
+  /// On a node that has object stores: what is wrong with them, a sentence each.
+  void stores_have(std::vector<std::string> problems);
 
   DamageRegister damage;
 
@@ -48,6 +51,7 @@ class NodeHealth {
   std::vector<LoopState> loops_;
   std::map<std::string, std::size_t> reading_;
   bool listening_ = false, stopping_ = false, disk_low_ = false;
+  std::optional<HealthCheck> stores_;
 };
 
 }  // namespace braid

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/partition.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
@@ -48,7 +49,7 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   checkpoint_regularly();
   services_.drain_partitions =
       guard([this](std::function<void()> drained) { drain(PartitionId{0}, std::move(drained)); });
-  sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
+  sweep_later();
   return {
       [this](const OpenPartition& request) { return open(request.partition); },
       [this](const PartitionIdle& idle) { rest(idle.partition); },
@@ -61,12 +62,26 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
 }
 
 caf::result<PartitionOpened> PartitionHostActor::open(PartitionId partition) {
+  if (services_.cold && !services_.cold->is_loaded())
+    if (const auto place = services_.directory.find_partition(partition); place && !place->topic->internal)
+      return open_when_loaded(partition);
   auto at = active_.find(partition);
   if (at == active_.end()) return start(partition);
   if (!at->second.resting) return PartitionOpened{Errc::none, at->second.actor};
   Promise<PartitionOpened> promise(this);
   auto later = promise.later();
   at->second.waiting.push_back(std::move(promise));
+  return later;
+}
+
+/// A reader that is told of the local start for the log's would go on from there.
+caf::result<PartitionOpened> PartitionHostActor::open_when_loaded(PartitionId partition) {
+  const auto promise = std::make_shared<Promise<PartitionOpened>>(this);
+  auto later = promise->later();
+  services_.cold->when_loaded(guard([this, partition, promise] {
+    const auto at = active_.find(partition);
+    promise->deliver(at == active_.end() ? start(partition) : PartitionOpened{Errc::none, at->second.actor});
+  }));
   return later;
 }
 
@@ -220,13 +235,18 @@ void PartitionHostActor::count_memory_regularly() {
 }
 
 void PartitionHostActor::checkpoint_regularly() {
-  checkpoint_timer_ = after(services_.settings.storage.checkpoint_interval_ms, [this] {
+  checkpoint_timer_ = after(until_next_round(loop(), services_.settings.storage.checkpoint_interval_ms), [this] {
     for (auto* journal : services_.journals)
       journal->checkpoint([](Errc error) {
         if (error != Errc::none) log::warning("journal", "no checkpoint was written: {}", to_string(error));
       });
     checkpoint_regularly();
   });
+}
+
+void PartitionHostActor::sweep_later() {
+  sweep_timer_ =
+      after(until_next_round(loop(), services_.settings.storage.retention_check_interval_ms), [this] { sweep(); });
 }
 
 void PartitionHostActor::sweep() {
@@ -256,7 +276,7 @@ void PartitionHostActor::sweep_some() {
   transactions_memory_.set(std::exchange(swept_transaction_bytes_, 0));
   compactor_.begin();
   for (auto* journal : services_.journals) journal->reclaim(kMoveBytes);
-  sweep_timer_ = after(services_.settings.storage.retention_check_interval_ms, [this] { sweep(); });
+  sweep_later();
 }
 
 void PartitionHostActor::retain(PartitionId partition, Timestamp now,
@@ -268,16 +288,19 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   if (expiring_producers_)
     journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms);
   const auto& settings = place->topic->settings;
-  // State in the broker's own topics goes by snapshots, never by age; these two are kept as their settings say.
-  if (place->topic->internal && place->topic->name != kAuditTopic && place->topic->name != kSchemasTopic) return;
-  if (settings.compacts()) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
+  // State in the broker's own topics goes by snapshots, never by age; these are kept as their settings say.
+  if (const std::string& name = place->topic->name;
+      place->topic->internal && name != kAuditTopic && name != kSchemasTopic && !name.starts_with(kExtensionTopics))
+    return;
+  const bool is_tiers = services_.cold && (!services_.cold->is_loaded() || services_.cold->has(partition));
+  if (settings.compacts() && !is_tiers) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
   if (TransactionIndex* transactions = journal.transactions(partition)) {
     transactions->forget_before(journal.state(partition).log_start);
     swept_transaction_bytes_ += transactions->memory_bytes();
     if (transactions->aborted_count() >= TransactionIndex::kManyAborted / (transactions_memory_.is_full() ? 100 : 1))
       compactor_.consider_aborted(*place->topic->partition(place->index), now);
   }
-  if (!services_.has_residents) return;  // the leader says where logs begin
+  if (!services_.has_residents || is_tiers) return;  // the leader says where logs begin
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;

@@ -55,6 +55,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   };
 
   caf::result<PartitionOpened> open(PartitionId partition);
+  caf::result<PartitionOpened> open_when_loaded(PartitionId partition);
   PartitionOpened start(PartitionId partition);
   void rest(PartitionId partition);
   void rest_together(const std::vector<PartitionId>& partitions);
@@ -69,6 +70,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void count_memory_regularly();
   void sync_regularly();
   void checkpoint_regularly();
+  void sweep_later();
   void sweep();
   void sweep_some();
   /// Applies the topic's limits to one partition; where its log is to begin later, that is added to `starts`.

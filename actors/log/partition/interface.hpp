@@ -113,6 +113,9 @@ struct Unpark {
 inline constexpr std::int64_t kLatestTimestamp = -1;
 inline constexpr std::int64_t kEarliestTimestamp = -2;
 inline constexpr std::int64_t kMaxTimestamp = -3;
+inline constexpr std::int64_t kEarliestLocalTimestamp = -4;
+inline constexpr std::int64_t kLatestTieredTimestamp = -5;
+inline constexpr std::int64_t kEarliestPendingUploadTimestamp = -6;
 
 struct FindOffset {
   std::int64_t timestamp = kLatestTimestamp;

@@ -5,6 +5,7 @@
 
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/batch_check.hpp"
 #include "cluster/shards/lane.hpp"
 #include "runtime/turn_time.hpp"
@@ -65,7 +66,7 @@ Partition::behavior_type Partition::make_behavior() {
 }
 
 Offset Partition::log_start() const {
-  return std::min(log_.state(placement_.id).log_start, high_watermark_);
+  return log_start_from(log_.state(placement_.id).log_start);
 }
 
 Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
@@ -81,11 +82,16 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   ++uses_;
   const LogState log = log_.state(placement_.id);
   Appended refused;
-  refused.log_start = std::min(log.log_start, high_watermark_);
+  refused.log_start = log_start_from(log.log_start);
   // Before any verdict: told of a gap behind a batch that was refused, librdkafka begins a new epoch in all partitions,
   // and sends again what had an unknown outcome there.
   if (services_.is_replicated() && !services_.lane->serves()) {
     refused.error = Errc::not_leader;
+    return refused;
+  }
+  if (waits_for_store() && !services_.cold) {
+    refused.error = Errc::storage_failed;
+    refused.reason = "the topic's storage is object, and tier.stores names no object store";
     return refused;
   }
   const Timestamp now = loop().wall_clock();
@@ -111,9 +117,13 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
       return refused;
     }
     if (verdict.duplicate) {
-      if (verdict.original.last_offset < high_watermark_)
-        return Appended{Errc::none, verdict.original.base_offset, append_time_of(verdict.original), log_start(), {},
-                        {}};
+      if (verdict.original.last_offset < high_watermark_) {
+        Promise<Appended> promise(this);
+        auto later = promise.later();
+        answer_retry(request, header.is_transactional(), promise,
+                     {Errc::none, verdict.original.base_offset, append_time_of(verdict.original), log_start(), {}, {}});
+        return later;
+      }
       // It was given up with a shard's term, and stays in the log for the next leader to decide on.
       if (pending_.empty()) {
         refused.error = Errc::unknown_outcome;
@@ -125,6 +135,8 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
       pending.last_offset = verdict.original.last_offset;
       pending.log_append_time = append_time_of(verdict.original);
       pending.duplicate_of_pending = true;
+      pending.transactional = header.is_transactional();
+      pending.published = request;
       pending.promise = Promise<Appended>(this);
       auto later = pending.promise.later();
       pending_.push_back(std::move(pending));
@@ -165,13 +177,15 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   stamp_batch(batch, pending.base_offset, epoch_);
 
   note_names(request.once, pending.base_offset);
+  // Offsets that a store has heard of must not be given out again after a loss of power.
+  const Durability durability = waits_for_store() ? Durability::sync : topic_->settings.durability;
   const Errc taken = log_.append({.partition = placement_.id,
                                   .batch = batch,
                                   .base_offset = pending.base_offset,
                                   .last_offset = pending.last_offset,
                                   .max_timestamp = header.max_timestamp,
                                   .arrived = services_.expiry_clock.at(now),
-                                  .durability = request.durability.value_or(topic_->settings.durability)},
+                                  .durability = request.durability.value_or(durability)},
                                  guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
   if (taken != Errc::none) {
     note_names(request.once, std::nullopt);
@@ -232,17 +246,18 @@ void Partition::finish_front(Errc result) {
     if (pending.is_marker) find_first_unstable();
     return publish(pending, answer);
   }
+  if (result == Errc::none) return answer_retry(pending.published, pending.transactional, pending.promise, answer);
   if (pending.transactional) find_first_unstable();
-  if (result != Errc::none) {
-    if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
-    answer.base_offset = Offset{-1};
-    answer.reason = to_string(result);
-  }
-  pending.promise.deliver(answer);
+  if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
+  answer.base_offset = Offset{-1};
+  answer.reason = to_string(result);
+  acknowledge(pending.promise, answer);
 }
 
 void Partition::publish(Pending& pending, const Appended& answer) {
-  if (topic_->internal || pending.is_marker) return pending.promise.deliver(answer);
+  if (topic_->internal || pending.is_marker) return acknowledge(pending.promise, answer);
+  if (services_.cold && topic_->settings.is_tiered())
+    services_.cold->note_appended(placement_.id, pending.published.batch.size());
   LoopMetrics& metrics = services_.metrics;
   metrics.records_appended += static_cast<std::uint64_t>(pending.last_offset.value - pending.base_offset.value + 1);
   metrics.bytes_appended += pending.published.batch.size();
@@ -255,7 +270,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
                                   static_cast<std::int32_t>(own - all.begin()), pending.published.batch, 0,
                                   pending.arrived_us);
   }
-  if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
+  if (pending.transactional) return acknowledge(pending.promise, answer);  // until PublishCommitted
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 
@@ -265,18 +280,30 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
                       const Appended& answer) {
   const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
   const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_);
-  if (!through_keeper && loops.empty()) return promise.deliver(answer);
+  if (!through_keeper && loops.empty()) return acknowledge(promise, answer);
   PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
                        arrived_us, {},           stored.once};
   if (services_.waits_for_sessions()) {
     message.stored = {next_token_++, this};
     storing_.emplace(message.stored.token, Storing{std::move(promise), answer});
   } else {
-    promise.deliver(answer);
+    acknowledge(promise, answer);
   }
   if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
   loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
   routed(message.stored.token, loops.size());
+}
+
+void Partition::answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
+                             const Appended& answer) {
+  if (is_transactional || !services_.waits_for_sessions()) return acknowledge(promise, answer);
+  for (auto& [_, storing] : storing_)
+    if (storing.answer.base_offset == answer.base_offset) return storing.retries.push_back(std::move(promise));
+  if (answer.base_offset >= routed_from_) return acknowledge(promise, answer);
+  // The broker may have ended between its commit and theirs. Rather twice than never.
+  AppendBatch again = retry;
+  stamp_batch(again.batch, answer.base_offset, epoch_);
+  route(again, 0, promise, answer);
 }
 
 /// Retained messages are kept and routed in one step. What is committed behind them takes the same way until that is
@@ -311,6 +338,7 @@ void Partition::stored(const MessagesStored& message) {
   if (at == storing_.end()) return;
   // The record is in the log, and some session has not got it: who publishes it again does no harm.
   if (message.error != Errc::none) {
+    routed_from_ = std::max(routed_from_, Offset(at->second.answer.base_offset.value + 1));
     at->second.answer.error = Errc::unknown_outcome;
     at->second.answer.reason = "not every MQTT session that it is for could store it";
   }
@@ -323,7 +351,8 @@ void Partition::answer_stored(std::uint64_t token) {
   if (!at->second.routed || at->second.missing != 0) return;
   Storing stored = std::move(at->second);
   storing_.erase(at);
-  stored.promise.deliver(std::move(stored.answer));
+  acknowledge(stored.promise, stored.answer);
+  for (Promise<Appended>& retry : stored.retries) acknowledge(retry, stored.answer);
 }
 
 bool Partition::is_stored(const AppendBatch& request) const {

@@ -52,6 +52,7 @@ class Partition : public Pinned<PartitionActor::base> {
     Appended answer;
     std::int64_t missing = 0;  ///< answers of routers
     bool routed = false;       ///< it is known how many there are
+    std::vector<Promise<Appended>> retries{};
   };
 
   caf::result<Appended> append(const AppendBatch& request);
@@ -63,6 +64,9 @@ class Partition : public Pinned<PartitionActor::base> {
   void publish(Pending& pending, const Appended& answer);
   /// What is in the log goes to subscribers, and is answered when sessions that outlive their connection have it.
   void route(const AppendBatch& stored, std::int64_t arrived_us, Promise<Appended>& promise, const Appended& answer);
+  /// Of an idempotent producer's batch that is committed, and came again: not before the sessions have it either.
+  void answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
+                    const Appended& answer);
   void route_through_keeper(Retain request);
   void routed(std::uint64_t token, std::size_t routers);
   void stored(const MessagesStored& message);
@@ -85,7 +89,25 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<Appended> publish_committed(const PublishCommitted& request);
   void route_committed(ProducerId producer, Offset end, const ReadResult& read, Promise<Appended>& promise);
 
+  // partition_cold.cpp
+  /// Where the log begins for readers, if it begins there in the journal.
+  Offset log_start_from(Offset local) const;
+  Offset local_start() const { return std::min(log_.state(placement_.id).log_start, high_watermark_); }
+  bool is_cold(Offset offset) const;
+  void read_cold(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
+  /// These two: wherever it is.
+  void read_first_batch(Offset from, std::function<void(ReadResult)> reply);
+  void find_batch_by_time(Offset from, Timestamp at, std::function<void(Errc, std::optional<Offset>)> reply);
+  OffsetFound find_tier_border(std::int64_t which) const;
+  bool waits_for_store() const { return topic_->settings.storage == TopicStorage::object && !topic_->internal; }
+  void answer_when_uploaded(Promise<Appended>& promise, const Appended& answer);
+  /// Of a batch that is committed.
+  void acknowledge(Promise<Appended>& promise, const Appended& answer) {
+    waits_for_store() && answer.error == Errc::none ? answer_when_uploaded(promise, answer) : promise.deliver(answer);
+  }
+
   caf::result<BatchesRead> read(const ReadBatches& request);
+  void read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
   caf::result<BatchesRead> read_in_range(const ReadBatches& request);
   void read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
   /// Reads where the reader's last record is of an earlier epoch, if the two logs agree so far.
@@ -98,7 +120,8 @@ class Partition : public Pinned<PartitionActor::base> {
   void find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Offset base, std::int64_t at);
   /// The first record at or behind `from` with that time or a later one.
   void find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offset from, Timestamp at);
-  caf::result<OffsetFound> find_earliest();
+  caf::result<OffsetFound> find_earliest(Offset start);
+  caf::result<OffsetFound> find_max_timestamp();
   /// Where the records of `epoch` end, among those before `limit`.
   void find_epoch_end(LeaderEpoch epoch, Offset limit, std::function<void(Errc, EpochEnd)> found);
   caf::result<EpochEndFound> epoch_end(const FindEpochEnd& request);
@@ -119,6 +142,7 @@ class Partition : public Pinned<PartitionActor::base> {
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
   Offset high_watermark_;
+  Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it
   std::deque<Pending> pending_;
   std::uint64_t appends_ = 0;                               ///< given to the journal so far

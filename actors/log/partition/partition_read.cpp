@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/core/inflation.hpp"
+#include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/epoch_search.hpp"
 #include "actors/log/partition/partition.hpp"
 #include "actors/log/partition/time_search.hpp"
@@ -44,11 +45,22 @@ caf::result<BatchesRead> Partition::read_in_range(const ReadBatches& request) {
     return reply;
   }
   auto promise = std::make_shared<Promise<BatchesRead>>(this);
+  auto later = promise->later();
   read_journal(request, promise);
-  return promise->later();
+  return later;
+}
+
+void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
+  if (request.from < log_start()) return promise->deliver(watermarks(Errc::offset_out_of_range));
+  if (request.from < readable_end(request.committed_only)) return read_journal(request, std::move(promise));
+  auto reply = watermarks(Errc::none);
+  if (request.park) park(request);
+  reply.parked = static_cast<bool>(request.park);
+  promise->deliver(std::move(reply));
 }
 
 void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
+  if (is_cold(request.from)) return read_cold(request, std::move(promise));
   ++reading_;
   log_.read(
       {.partition = placement_.id,
@@ -59,9 +71,12 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise
       guard([this, promise, from = request.from, max_bytes = request.max_bytes, one = request.at_least_one,
              forgotten = request.committed_only ? std::optional(forgettings()) : std::nullopt](ReadResult result) {
         --reading_;
-        if (forgotten && forgotten != forgettings())
-          return read_journal({.from = from, .max_bytes = max_bytes, .at_least_one = one, .committed_only = true},
-                              promise);
+        // What has left the disk meanwhile is still in the log.
+        const bool has_moved = result.batches.empty() && is_cold(from);
+        if (has_moved || (forgotten && forgotten != forgettings()))
+          return read_or_park(
+              {.from = from, .max_bytes = max_bytes, .at_least_one = one, .committed_only = forgotten.has_value()},
+              promise);
         auto reply = watermarks(result.error);
         if (forgotten) reply.aborted = find_aborted(result.batches);
         reply.batches = std::move(result.batches);
@@ -84,11 +99,7 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
                      reply.diverging = end;
                      return promise->deliver(std::move(reply));
                    }
-                   if (request.from < readable_end(request.committed_only)) return read_journal(request, promise);
-                   auto reply = watermarks(Errc::none);
-                   if (request.park) park(request);
-                   reply.parked = static_cast<bool>(request.park);
-                   promise->deliver(std::move(reply));
+                   read_or_park(request, promise);
                  });
   return later;
 }
@@ -113,6 +124,7 @@ void Partition::wake_readers() {
 
 caf::result<OffsetFound> Partition::find(const FindOffset& request) {
   ++uses_;
+  if (pending_.empty() && services_.cold) high_watermark_ = log_.committed_end(placement_.id);  // a restore moves it
   OffsetFound found;
   found.error = check_epoch(request.current_leader_epoch);
   if (found.error != Errc::none) return found;
@@ -123,14 +135,14 @@ caf::result<OffsetFound> Partition::find(const FindOffset& request) {
       found.last_stable = last_stable();
       return found;
     case kEarliestTimestamp:
-      return find_earliest();
-    case kMaxTimestamp: {
-      const auto base = log_.batch_of_max_timestamp(placement_.id);
-      if (!base || *base >= high_watermark_) return found;
-      auto promise = std::make_shared<Promise<OffsetFound>>(this);
-      find_in_batch(promise, *base, kMaxTimestamp);
-      return promise->later();
-    }
+      return find_earliest(log_start());
+    case kEarliestLocalTimestamp:
+      return find_earliest(std::max(local_start(), log_start()));
+    case kLatestTieredTimestamp:
+    case kEarliestPendingUploadTimestamp:
+      return find_tier_border(request.timestamp);
+    case kMaxTimestamp:
+      return find_max_timestamp();
     default:
       break;
   }
@@ -140,52 +152,63 @@ caf::result<OffsetFound> Partition::find(const FindOffset& request) {
   return later;
 }
 
+caf::result<OffsetFound> Partition::find_max_timestamp() {
+  const auto base = log_.batch_of_max_timestamp(placement_.id);
+  const Timestamp cold = is_cold(log_start()) ? services_.cold->max_timestamp(placement_.id) : Timestamp{-1};
+  const bool is_in_store = cold.value >= 0 && cold >= log_.state(placement_.id).max_timestamp;
+  if (!is_in_store && (!base || *base >= high_watermark_)) return OffsetFound{};
+  auto promise = std::make_shared<Promise<OffsetFound>>(this);
+  auto later = promise->later();
+  is_in_store ? find_by_time(promise, log_start(), cold) : find_in_batch(promise, *base, kMaxTimestamp);
+  return later;
+}
+
 void Partition::find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offset from, Timestamp at) {
   ++reading_;
-  log_.batch_for_timestamp(placement_.id, from, at, guard([this, promise, at](Errc error, std::optional<Offset> base) {
-                             --reading_;
-                             if (error == Errc::none && base && *base < high_watermark_)
-                               return find_in_batch(promise, *base, at.value);
-                             OffsetFound none;
-                             none.error = error;
-                             promise->deliver(none);
-                           }));
+  find_batch_by_time(from, at, guard([this, promise, at](Errc error, std::optional<Offset> base) {
+                       --reading_;
+                       if (error == Errc::none && base && *base < high_watermark_)
+                         return find_in_batch(promise, *base, at.value);
+                       OffsetFound none;
+                       none.error = error;
+                       promise->deliver(none);
+                     }));
 }
 
 void Partition::find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Offset base, std::int64_t at) {
   ++reading_;
   // The log may begin inside the batch. What is before that cannot be read, and the batch comes whole all the same.
   const Offset from = std::max(base, log_start());
-  log_.read({.partition = placement_.id, .from = from, .limit = high_watermark_, .max_bytes = 1, .at_least_one = true},
-            guard([this, promise, at](ReadResult result) {
-              if (result.error != Errc::none || result.batches.empty()) {
-                --reading_;
-                OffsetFound none;
-                none.error = result.error;
-                return promise->deliver(none);
-              }
-              const auto answer = [this, promise, at](const TimeFound& searched) {
-                --reading_;
-                if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
-                OffsetFound found = searched.found;
-                found.last_stable = last_stable();
-                promise->deliver(found);
-              };
-              const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
-              Bytes batch = std::move(result.batches.front());
-              const auto header = read_batch_header(batch);
-              if (batch.size() <= inflated_here_bytes && header && header->compression() == Compression::none)
-                return answer(search_by_time(batch, search));
-              const auto searched = std::make_shared<TimeFound>();
-              loop().offload([searched, batch, search] { *searched = search_by_time(batch, search); },
-                             guard([searched, answer] { answer(*searched); }));
-            }));
+  read_first_batch(from, guard([this, promise, at](ReadResult result) {
+                     if (result.error != Errc::none || result.batches.empty()) {
+                       --reading_;
+                       OffsetFound none;
+                       none.error = result.error;
+                       return promise->deliver(none);
+                     }
+                     const auto answer = [this, promise, at](const TimeFound& searched) {
+                       --reading_;
+                       if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
+                       OffsetFound found = searched.found;
+                       found.last_stable = last_stable();
+                       promise->deliver(found);
+                     };
+                     const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
+                     Bytes batch = std::move(result.batches.front());
+                     const auto header = read_batch_header(batch);
+                     if (batch.size() <= inflated_here_bytes && header && header->compression() == Compression::none)
+                       return answer(search_by_time(batch, search));
+                     const auto searched = std::make_shared<TimeFound>();
+                     loop().offload([searched, batch, search] { *searched = search_by_time(batch, search); },
+                                    guard([searched, answer] { answer(*searched); }));
+                   }));
 }
 
 /// The first record's epoch goes with its offset, so that a consumer that begins there knows what it has read.
-caf::result<OffsetFound> Partition::find_earliest() {
+caf::result<OffsetFound> Partition::find_earliest(Offset start) {
   OffsetFound found;
-  found.offset = log_start();
+  found.offset = start;
+  if (is_cold(start)) return found;  // its epoch is not worth waiting for a store
   found.leader_epoch = epoch_;
   if (found.offset >= high_watermark_) return found;
   auto promise = std::make_shared<Promise<OffsetFound>>(this);
@@ -210,7 +233,7 @@ void Partition::find_epoch_end(LeaderEpoch epoch, Offset limit, std::function<vo
   if (epoch == epoch_) return found(Errc::none, {epoch, limit});
   ++reading_;
   find_epoch_boundary(
-      log_, placement_.id, log_start(), limit, epoch,
+      log_, placement_.id, local_start(), limit, epoch,
       guard([this, epoch, limit, found = std::move(found)](const EpochBoundary& boundary) {
         --reading_;
         if (boundary.error != Errc::none) return found(boundary.error, {});
@@ -254,6 +277,14 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
   if (before <= log_start()) return RecordsDeleted{Errc::none, log_start()};
   auto promise = std::make_shared<Promise<RecordsDeleted>>(this);
   ++reading_;
+  auto later = promise->later();
+  if (services_.cold && services_.cold->has(placement_.id)) {
+    services_.cold->delete_before(placement_.id, before, guard([this, promise] {
+                                    --reading_;
+                                    promise->deliver(RecordsDeleted{Errc::none, log_start()});
+                                  }));
+    return later;
+  }
   const Errc taken = log_.set_log_start(placement_.id, before, guard([this, promise](Errc result) {
                                           --reading_;
                                           promise->deliver(RecordsDeleted{result, log_start()});
@@ -262,7 +293,7 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
     --reading_;
     promise->deliver(RecordsDeleted{taken, Offset{-1}});
   }
-  return promise->later();
+  return later;
 }
 
 }  // namespace braid

@@ -1,0 +1,182 @@
+// Braid, Apache-2.0.
+#include "actors/tier/block_cache.hpp"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "objects/files.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::tier {
+namespace {
+
+constexpr std::size_t kFetchingThreads = 16;
+
+std::string name_of(const PartWish& wish) {
+  std::string name = key_of(wish.extent) + (wish.block ? "@" + std::to_string(wish.block->position) : "");
+  std::ranges::replace(name, '/', '-');
+  return name;
+}
+
+std::uint32_t length_of(const PartWish& wish) {
+  return wish.block ? wish.block->bytes : wish.extent.index_bytes;
+}
+
+std::uint64_t memory_of(const Part& part) {
+  return 512 + part.bytes.pinned() + part.batches.size() * sizeof(objects::BatchPlace) +
+         part.index.blocks.size() * sizeof(objects::ObjectIndex::Block) +
+         part.index.aborted.size() * sizeof(AbortedTransaction);
+}
+
+/// Null unless these bytes are what was wished for.
+PartRef part_of(const PartWish& wish, Bytes bytes) {
+  if (!wish.block) {
+    auto index = objects::read_index(bytes, wish.extent, wish.extent.bytes);
+    return index ? std::make_shared<const Part>(Part{std::move(*index), std::move(bytes), {}}) : nullptr;
+  }
+  auto batches = objects::read_block(bytes, *wish.block);
+  return batches ? std::make_shared<const Part>(Part{{}, std::move(bytes), std::move(*batches)}) : nullptr;
+}
+
+/// A copy, since the checksum of what goes to the disk is over the epochs too.
+PartRef without_epochs(const Part& part) {
+  Part copy{{}, Bytes::copy(part.bytes.view()), part.batches};
+  for (BatchSequence each(copy.bytes); each.next();) {
+    Bytes batch = each.batch();
+    stamp_batch(batch, each.header().base_offset, LeaderEpoch{0});
+  }
+  return std::make_shared<const Part>(std::move(copy));
+}
+
+}  // namespace
+
+const BlockCache::Recent::Entry* BlockCache::Recent::use(const std::string& name) {
+  const auto at = by_name_.find(name);
+  if (at == by_name_.end()) return nullptr;
+  entries_.splice(entries_.end(), entries_, at->second);
+  return &*at->second;
+}
+
+std::list<BlockCache::Recent::Entry> BlockCache::Recent::add(Entry entry, std::uint64_t most_bytes) {
+  if (use(entry.name)) return {};
+  bytes_ += entry.bytes;
+  entries_.push_back(std::move(entry));
+  by_name_[entries_.back().name] = std::prev(entries_.end());
+  return shrink(std::max(most_bytes, entries_.back().bytes));
+}
+
+std::list<BlockCache::Recent::Entry> BlockCache::Recent::shrink(std::uint64_t most_bytes) {
+  std::list<Entry> gone;
+  while (bytes_ > most_bytes) {
+    bytes_ -= entries_.front().bytes;
+    by_name_.erase(entries_.front().name);
+    gone.splice(gone.end(), entries_, entries_.begin());
+  }
+  return gone;
+}
+
+BlockCache::BlockCache(Stores& stores, std::string directory, Limits limits, MemoryBudget& budget)
+    : stores_(stores), directory_(std::move(directory)), limits_(limits), memory_(budget, true) {
+  threads_.emplace(kFetchingThreads);
+  threads_->run([this] { prepare_directory(); });
+}
+
+void BlockCache::prepare_directory() {
+  std::call_once(has_directory_, [this] {
+    std::error_code ignored;
+    std::filesystem::remove_all(directory_, ignored);
+    std::filesystem::create_directory(directory_, ignored);
+  });
+}
+
+PartRef BlockCache::find(const PartWish& wish) {
+  const std::string name = name_of(wish);
+  const std::lock_guard lock(mutex_);
+  const Recent::Entry* entry = in_memory_.use(name);
+  return entry ? entry->part : nullptr;
+}
+
+void BlockCache::load(const PartWish& wish, std::function<void(PartRef)> loaded) {
+  const std::string name = name_of(wish);
+  const std::lock_guard lock(mutex_);
+  if (const Recent::Entry* entry = in_memory_.use(name)) return loaded ? loaded(entry->part) : void();
+  if (!loaded && (loading_.size() >= kFetchingThreads || on_disk_.use(name))) return;
+  const auto [at, is_new] = loading_.try_emplace(name);
+  if (loaded) at->second.push_back(std::move(loaded));
+  if (is_new) threads_->run([this, wish, name] { bring(wish, name); });
+}
+
+void BlockCache::bring(const PartWish& wish, const std::string& name) {
+  // Who reads at the tail comes first.
+  [[maybe_unused]] thread_local const int is_lowered = ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
+  PartRef stored, part;
+  bool is_fetched = false;
+  try {
+    stored = read_from_disk(wish, name);
+    is_fetched = !stored;
+    if (is_fetched) stored = fetch(wish);
+    part = stored && wish.block && wish.is_inherited ? without_epochs(*stored) : stored;
+  } catch (const std::bad_alloc&) {
+    BRAID_LOG_LIMITED(warning, "tier", {{"topic", wish.topic}}, "there is no memory for a block of an object");
+  }
+  std::list<Recent::Entry> gone;
+  std::unique_lock lock(mutex_);
+  if (wish.block) ++(is_fetched ? misses_ : hits_);
+  if (part) gone = in_memory_.add({name, memory_of(*part), part}, limits_.memory_bytes);
+  memory_.set(in_memory_.bytes());
+  const auto waiting = loading_.extract(name);
+  lock.unlock();
+  for (const auto& loaded : waiting.mapped()) loaded(part);
+  // Indexes too: a reader that was parked would else lose one to its own block, and wait for the store for ever.
+  if (part && is_fetched) write_to_disk(name, stored->bytes);
+}
+
+PartRef BlockCache::fetch(const PartWish& wish) {
+  const objects::Extent& extent = wish.extent;
+  const std::string key = key_of(extent);
+  const std::uint32_t length = length_of(wish);
+  auto got =
+      stores_.get({extent.store, wish.topic}, key, wish.block ? wish.block->position : extent.bytes - length, length);
+  if (!got && !got.error().is_lost) return nullptr;
+  PartRef part = got ? part_of(wish, std::move(*got)) : nullptr;
+  const StoreError error{key + ": " + (got ? "it does not match its checksum" : got.error().text), true};
+  stores_.note_outcome(
+      extent.store,
+      fmt::format("has lost offsets before {} of partition {} of the topic '{}'",
+                  (wish.block ? wish.block->end : extent.end).value, extent.partition.value, wish.topic),
+      part ? nullptr : &error);
+  return part;
+}
+
+PartRef BlockCache::read_from_disk(const PartWish& wish, const std::string& name) {
+  if (const std::lock_guard lock(mutex_); !on_disk_.use(name)) return nullptr;
+  auto bytes = objects::read_file(directory_ + "/" + name, 0, length_of(wish));
+  return bytes ? part_of(wish, std::move(*bytes)) : nullptr;
+}
+
+void BlockCache::write_to_disk(const std::string& name, const Bytes& bytes) {
+  if (bytes.size() > limits_.disk_bytes) return;
+  prepare_directory();
+  // A full disk stops publishers, which no reader of old records is worth.
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(directory_, error);
+  const bool has_room = !error && space.available > std::min<std::uint64_t>(space.capacity / 10, 2ull << 30);
+  const std::string path = directory_ + "/" + name;
+  const bool is_written = has_room && objects::write_file(path, {&bytes, 1}, false);
+  if (!is_written) ::unlink(path.c_str());
+  std::unique_lock lock(mutex_);
+  const auto gone = is_written ? on_disk_.add({name, bytes.size(), nullptr}, limits_.disk_bytes) : on_disk_.shrink(0);
+  lock.unlock();
+  for (const Recent::Entry& entry : gone) ::unlink((directory_ + "/" + entry.name).c_str());
+}
+
+void BlockCache::add_figures(TierFigures& to) const {
+  const std::lock_guard lock(mutex_);
+  to.cache_bytes = on_disk_.bytes();
+  to.cache_hits = hits_;
+  to.cache_misses = misses_;
+}
+
+}  // namespace braid::tier

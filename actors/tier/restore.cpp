@@ -1,0 +1,272 @@
+// Braid, Apache-2.0.
+//
+// `braid restore --store`: a running cluster takes over what a lost one has left in a store. No record is copied:
+// topics are made with their old ids, manifests name the old objects, and logs go on behind them. Each step may be
+// done twice, and the old description goes last, so a restore that broke off is simply begun again.
+#include "actors/groups/coordinator_of.hpp"
+#include "actors/tier/ask_tier.hpp"
+#include "actors/tier/keeper.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::tier {
+namespace {
+
+using objects::Description;
+using objects::SerialName;
+
+/// A log is brought to its end in one turn, 2^30 offsets at a time.
+constexpr Offset kLastOffset{std::int64_t{1} << 46};
+
+/// Of transactions whose end the store has not heard of nothing counts.
+void note_aborted(const std::map<Offset, Bytes>& batches, Offset end, objects::ObjectWriter& writer) {
+  std::map<ProducerId, Offset> open;
+  for (const auto& [behind, batch] : batches) {
+    const BatchHeader header = *read_batch_header(batch);
+    if (!header.is_transactional()) continue;
+    const Offset first = open.try_emplace(header.producer_id, header.base_offset).first->second;
+    if (!header.is_control()) continue;
+    if (decode_marker(batch) == Marker::abort) writer.note_aborted({header.producer_id, first, header.base_offset});
+    open.erase(header.producer_id);
+  }
+  for (const auto& [producer, first] : open) writer.note_aborted({producer, first, end});
+}
+
+class Restore {
+ public:
+  Restore(Archive& archive, std::string store) : archive_(archive), store_(std::move(store)) {}
+
+  Json run(const std::string& folder, bool is_dry_run) {
+    const auto listed = needed(archive_.stores.list(store_, ""), store_);
+    read_description(listed, folder);
+    take_objects(store_, listed);
+    for (const std::string& store : archive_.stores.names())
+      if (store != store_) take_objects(store, needed(archive_.stores.list(store, ""), store));
+    for (auto& [key, log] : logs_) chain(log);
+    read_ahead_objects(listed);
+    for (const Description::Topic& topic : description_.topics) refuse_if_taken(topic);
+    for (const auto& [key, log] : logs_)
+      if (log.end() > kLastOffset) throw StepFailed("the store has an offset that no log reaches");
+    Json report = make_report(is_dry_run);
+    if (is_dry_run) return report;
+    archive_.keeper->make_folder();
+    for (const Description::Topic& topic : description_.topics) restore_topic(topic);
+    for (const Description::Group& group : description_.groups) restore_group(group);
+    if (!archive_.keeper->describe())
+      throw StepFailed("all is restored, but a store does not take the new description");
+    std::ranges::sort(serial_names_);  // the newest description last
+    for (const SerialName& name : serial_names_) needless_.emplace_back(store_, key_of(name));
+    for (const auto& [store, key] : needless_) needed(archive_.stores.remove({store}, key), store);
+    log::info("tier", {{"store", store_}}, "{} topics and {} groups of the cluster {} are restored",
+              description_.topics.size(), description_.groups.size(), description_.cluster_id);
+    return report;
+  }
+
+ private:
+  struct Log {
+    Description::Partition described = {};
+    std::vector<Extent> extents = {};
+    std::map<Offset, Bytes> ahead = {};  ///< batches behind the last of them, by their ends
+
+    Offset tiered_end() const { return extents.empty() ? described.start : extents.back().end; }
+    Offset end() const { return ahead.empty() ? tiered_end() : ahead.rbegin()->first; }
+  };
+
+  Bytes get(const objects::ListedObject& object) const {
+    return object.bytes == 0 ? Bytes() : needed(archive_.stores.get({store_}, object.key, 0, object.bytes), store_);
+  }
+
+  void read_description(const std::vector<objects::ListedObject>& listed, const std::string& wanted) {
+    const auto own = look_at_tier(archive_, 0, [](Tier& tier) { return tier.folder(); });
+    std::map<objects::Folder, objects::ListedObject> newest;
+    for (const objects::ListedObject& object : listed)
+      if (const auto name = objects::parse_serial_key(object.key);
+          name && name->kind == SerialName::Kind::catalog && name->folder != own &&
+          objects::hex_of(name->folder).starts_with(wanted) && newest[name->folder].key < object.key)
+        newest[name->folder] = object;
+    if (newest.empty()) throw StepFailed("no other cluster has described its topics there");
+    std::string choices;
+    for (const auto& [folder, object] : newest) {
+      auto description = objects::read_description(get(object));
+      if (!description && newest.size() == 1) throw StepFailed(object.key + " is damaged, or of a later version");
+      description_ = std::move(description).value_or(Description{"unknown"});
+      folder_ = folder;
+      choices += fmt::format("; {} (cluster {}, {} topics)", objects::hex_of(folder), description_.cluster_id,
+                             description_.topics.size());
+    }
+    if (newest.size() > 1)
+      throw StepFailed("several clusters have a folder there, of which one has to be named" + choices);
+    for (const Description::Topic& topic : description_.topics) {
+      partition_counts_[topic.id] = topic.partition_count;
+      for (const auto& [index, partition] : topic.partitions)
+        if (Log* log = find_log(topic.id, PartitionIndex(index))) log->described = partition;
+    }
+  }
+
+  /// Null when it is of no topic that is described.
+  Log* find_log(const TopicId& topic, PartitionIndex index) {
+    const auto count = partition_counts_.find(topic);
+    return count != partition_counts_.end() && index.value >= 0 && index.value < count->second ? &logs_[{topic, index}]
+                                                                                               : nullptr;
+  }
+
+  void take_objects(const std::string& store, const std::vector<objects::ListedObject>& listed) {
+    for (const objects::ListedObject& object : listed) {
+      const auto name = objects::parse_object_key(object.key);
+      Log* log = name && object.bytes >= name->index_bytes ? find_log(name->topic, name->partition) : nullptr;
+      // What two stores list is one object under two names, or a copy: the second is not needless for that.
+      if (!log || !taken_.insert(object.key).second) continue;
+      const auto inherited = log->described.inherited.find(name->folder);
+      if (name->folder == folder_ || (inherited != log->described.inherited.end() && name->end <= inherited->second))
+        log->extents.push_back({*name, store, object.bytes});
+    }
+  }
+
+  /// Objects have committed records only, so it does not matter whether a manifest ever had them.
+  void chain(Log& log) {
+    std::ranges::sort(log.extents, {}, [](const Extent& it) { return std::pair(it.first, -it.end.value); });
+    for (Extent& extent : std::exchange(log.extents, {}))
+      if (extent.end > log.tiered_end())
+        log.extents.push_back(std::move(extent));
+      else
+        needless_.emplace_back(extent.store, key_of(extent));
+  }
+
+  void read_ahead_objects(const std::vector<objects::ListedObject>& listed) {
+    for (const objects::ListedObject& object : listed) {
+      const auto name = objects::parse_serial_key(object.key);
+      if (!name || name->folder != folder_) continue;
+      serial_names_.push_back(*name);
+      if (name->kind != SerialName::Kind::ahead) continue;
+      const auto pieces = objects::read_ahead_object(get(object));
+      if (!pieces) throw StepFailed(object.key + " is damaged; remove it to go on without its records");
+      for (const objects::AheadPiece& piece : *pieces) {
+        Log* log = find_log(piece.topic, piece.partition);
+        for (BatchSequence each(piece.batches); log && each.next();)
+          if (each.header().next_offset() > log->tiered_end())
+            log->ahead[each.header().next_offset()] = Bytes::copy(each.batch().view());
+      }
+    }
+  }
+
+  TopicRef find_topic(const std::string& name) const {
+    return look_at_tier(archive_, 0, [name](Tier& tier) { return tier.services.directory.find(name); });
+  }
+
+  void refuse_if_taken(const Description::Topic& topic) const {
+    if (const TopicRef there = find_topic(topic.name); there && there->id != topic.id)
+      throw StepFailed("this cluster has another topic '" + topic.name + "' already");
+  }
+
+  Json make_report(bool is_dry_run) const {
+    Json::Array topics;
+    for (const Description::Topic& topic : description_.topics) {
+      std::int64_t offsets = 0, count = 0, bytes = 0;
+      for (auto at = logs_.lower_bound({topic.id, {}}); at != logs_.end() && at->first.first == topic.id; ++at) {
+        const Log& log = at->second;
+        offsets += log.end().value -
+                   std::max(log.described.start, log.extents.empty() ? Offset{0} : log.extents.front().first).value;
+        count += std::ssize(log.extents);
+        for (const Extent& extent : log.extents) bytes += static_cast<std::int64_t>(extent.bytes);
+      }
+      topics.push_back(Json::Object{{"topic", topic.name},
+                                    {"partitions", topic.partition_count},
+                                    {"offsets", offsets},
+                                    {"objects", count},
+                                    {"bytes", bytes}});
+    }
+    return Json::Object{{"cluster_id", description_.cluster_id},
+                        {"folder", objects::hex_of(folder_)},
+                        {"restored", !is_dry_run},
+                        {"groups", std::int64_t{std::ssize(description_.groups)}},
+                        {"topics", std::move(topics)}};
+  }
+
+  void restore_topic(const Description::Topic& described) {
+    NewTopic wanted{described.name, described.id, described.partition_count, described.config, false, {}};
+    wanted.config["remote.storage.name"] = store_;
+    const auto made = ask_actor<TopicsApplied>(
+        archive_, [](Tier& tier) { return tier.services.catalog; }, CreateTopics{{wanted}});
+    const TopicRef topic = find_topic(described.name);
+    if (!topic || topic->id != described.id)
+      throw StepFailed("the topic '" + described.name +
+                       "' cannot be made: " + (made.topics.empty() ? made.reason : made.topics.front().reason));
+    for (auto at = logs_.lower_bound({topic->id, {}}); at != logs_.end() && at->first.first == topic->id; ++at) {
+      if (!at->second.ahead.empty()) upload_ahead_batches(*topic, at->first.second, at->second);
+      if (const PartitionPlacement* partition = topic->partition(at->first.second))
+        inherit(*topic, *partition, at->second);
+    }
+  }
+
+  /// Into the old folder, where the next try would find it as one of the log's.
+  void upload_ahead_batches(const Topic& topic, PartitionIndex index, Log& log) {
+    objects::ObjectWriter writer;
+    for (const auto& [behind, batch] : log.ahead) writer.add(*read_batch_header(batch), batch);
+    note_aborted(log.ahead, log.end(), writer);
+    const Timestamp now = look_at_tier(archive_, 0, [](Tier& tier) { return tier.loop().wall_clock(); });
+    Extent extent{{folder_, topic.id, index, log.tiered_end(), log.end(), {}, now}, store_};
+    const std::vector<Bytes> parts = writer.finish(extent);
+    extent.bytes = writer.bytes() + extent.index_bytes;
+    needed(archive_.stores.put({store_, topic.name}, key_of(extent), parts, true), store_);
+    log.extents.push_back(std::move(extent));
+    log.ahead.clear();
+  }
+
+  void inherit(const Topic& topic, const PartitionPlacement& partition, const Log& log) {
+    for (std::size_t done = 0; done == 0 || done < log.extents.size(); done += Tier::kChangesAtOnce) {
+      const auto some = std::span(log.extents).subspan(done, std::min(Tier::kChangesAtOnce, log.extents.size() - done));
+      const auto is_taken = std::make_shared<bool>(true);
+      ask_tier(archive_, archive_.loops.front()->loop_of(partition.shard),
+               [id = partition.id, start = log.described.start, end = log.end(), is_taken,
+                extents = std::vector(some.begin(), some.end())](Tier& tier, const Tier::Then& then) {
+                 if (!tier.inherit(id, start, end, extents, then)) *is_taken = false, then();
+               });
+      if (!*is_taken) throw StepFailed("the topic '" + topic.name + "' has been written to before it was restored");
+    }
+  }
+
+  /// A group may have read more than was uploaded. What is written there from now on is new to it.
+  void restore_group(const Description::Group& group) {
+    CommitOffsets commit;
+    commit.group = group.name;
+    commit.of_share_group = group.is_share_group;
+    for (const Description::Position& position : group.positions) {
+      const TopicRef topic = find_topic(position.topic);
+      const Log* log = topic ? find_log(topic->id, PartitionIndex(position.partition)) : nullptr;
+      if (!log) continue;
+      CommittedOffset& offset =
+          commit.offsets.emplace_back(OffsetKey{position.topic, position.partition}, CommittedOffset{}).second;
+      offset.offset = std::min(position.offset, log->end());
+      offset.metadata = position.metadata;
+      offset.topic_id = topic->id;
+      offset.committed = look_at_tier(archive_, 0, [](Tier& tier) { return tier.loop().wall_clock(); });
+    }
+    const auto whom = [all = archive_.coordinators, name = group.name](Tier& tier) {
+      return coordinator_of(tier.services, all, name).value_or(all.front());
+    };
+    for (const kafka::ErrorCode error : ask_actor<OffsetsCommitted>(archive_, whom, commit).errors)
+      if (error != kafka::ErrorCode::none)
+        throw StepFailed(
+            fmt::format("the group '{}' does not take its offsets (Kafka's error {}): has it members already?",
+                        group.name, static_cast<int>(error)));
+  }
+
+  Archive& archive_;
+  const std::string store_;
+  objects::Folder folder_;
+  Description description_;
+  std::map<TopicId, std::int32_t> partition_counts_;
+  std::map<std::pair<TopicId, PartitionIndex>, Log> logs_;
+  std::set<std::string> taken_;  ///< keys
+  std::vector<SerialName> serial_names_;
+  std::vector<std::pair<std::string, std::string>> needless_;  ///< store and key
+};
+
+}  // namespace
+
+Report Archive::restore(const std::string& store, const std::string& folder, bool is_dry_run) try {
+  return Restore(*this, store).run(folder, is_dry_run);
+} catch (const std::exception& failure) {
+  return Unexpected{std::string(failure.what())};
+}
+
+}  // namespace braid::tier

@@ -1,0 +1,102 @@
+// Braid, Apache-2.0.
+//
+// The manifests of a loop's shards (records.hpp). What is in memory is what is durable: a change is applied when its
+// log has it, by the same function that replays the log.
+#include "actors/log/health/node_health.hpp"
+#include "actors/tier/records.hpp"
+#include "actors/tier/tier.hpp"
+
+namespace braid::tier {
+
+namespace {
+constexpr std::int64_t kTryManifestAgainMs = 1000;
+constexpr std::size_t kLoadedAtOnce = 16;
+}  // namespace
+
+void Tier::open_manifests(const Topic& topic) {
+  folder_ = topic.id;
+  std::vector<std::vector<ShardId>> to_load(kLoadedAtOnce);
+  for (const PartitionPlacement& partition : topic.partitions) {
+    if (!services.has(partition.shard)) continue;
+    manifests_.emplace(partition.shard, Manifest{{services.partitions, partition.id, StateLog::in_each_shard()}});
+    if (const LogState log = services.log_of(partition.shard).state(partition.id); log.log_start < log.end)
+      to_load[manifests_.size() % kLoadedAtOnce].push_back(partition.shard);
+  }
+  for (std::vector<ShardId>& shards : to_load) {
+    if (shards.empty()) continue;
+    ++loading_;
+    load_manifest(std::move(shards));
+  }
+}
+
+void Tier::load_manifest(std::vector<ShardId> shards) {
+  if (shards.empty()) {
+    if (--loading_ > 0) return;
+    is_loaded_ = true;
+    services.health->has_read("the manifests of object stores");
+    for (const Then& then : std::exchange(when_loaded_, {})) then();
+    if (!folder_ && logs_.empty()) return;
+    is_sweeping_ = true;
+    return sweep_from(PartitionId{0}, {});
+  }
+  const ShardId shard = shards.back();
+  manifests_.at(shard).log.recover(
+      this, [this, shard](const Bytes& key, const std::optional<Bytes>& value) { apply(shard, key, value); },
+      [this, shard](const DamagedRange& range) { report_damage(services, shard, range); },
+      [this, shards](Errc error) mutable {
+        if (error == Errc::none) shards.pop_back();
+        later(error == Errc::none ? 0 : kTryManifestAgainMs, [this, shards] { load_manifest(shards); });
+      });
+}
+
+void Tier::change(ShardId shard, std::vector<StateChange> changes, Then then) {
+  Manifest& manifest = manifests_.at(shard);
+  manifest.log.put(this, changes, loop().wall_clock(), [this, shard, &manifest, changes, then](Errc error) {
+    if (error != Errc::none) {
+      ++manifest.repeating;
+      return later(kTryManifestAgainMs, [this, shard, &manifest, changes, then] {
+        --manifest.repeating;
+        change(shard, changes, then);
+      });
+    }
+    for (const StateChange& each : changes) apply(shard, each.key, each.value);
+    snapshot_if_due(manifest);
+    sweep_later();
+    then();
+  });
+}
+
+void Tier::apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& value) {
+  const auto record = read_record(key, value);
+  Log* log = record ? find_log(record->partition) : nullptr;
+  if (record && record->start && log && *record->start < log->start) return;  // overtaken while it was repeated
+  // What a later version has written is kept, too.
+  std::map<std::string, std::string>& records = manifests_.at(shard).records;
+  value ? static_cast<void>(records[key.str()] = value->str()) : static_cast<void>(records.erase(key.str()));
+  if (!record) return;
+  if (!log && (record->start || record->state == ObjectState::live)) {
+    log = &logs_[record->partition];
+    log->shard = shard;
+  }
+  if (!record->extent) return log ? static_cast<void>(log->start = record->start.value_or(Offset{0})) : void();
+  if (log) log->extents.erase(*record->extent);
+  loose_.erase(key.str());
+  if (record->state == ObjectState::live) log->extents.insert(*record->extent);
+  // A leader before this one may still be sending it.
+  if (record->state == ObjectState::loose)
+    loose_[key.str()] = {shard, *record->extent, is_loaded_ ? 0 : after_late_requests_ms()};
+}
+
+void Tier::snapshot_if_due(Manifest& manifest) {
+  if (!manifest.log.snapshot_due() || manifest.repeating > 0) return;
+  manifest.log.snapshot(this, [&records = manifest.records, last = std::make_shared<std::string>()](StateSlice& slice) {
+    auto at = records.upper_bound(*last);
+    for (; at != records.end() && !slice.is_full(); ++at) {
+      slice.add({Bytes::copy(at->first), Bytes::copy(at->second)});
+      *last = at->first;
+    }
+    return at != records.end();
+  });
+}
+
+}  // namespace braid::tier

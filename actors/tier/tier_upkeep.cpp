@@ -1,0 +1,109 @@
+// Braid, Apache-2.0.
+//
+// What the keeper, a check and a restore ask of a tier.
+#include "actors/tier/records.hpp"
+#include "actors/tier/tier.hpp"
+
+namespace braid::tier {
+namespace {
+
+/// Stands for offsets that only objects have, so that the log goes on behind them on every replica.
+Bytes batch_of_nothing(Offset base, std::int32_t last_offset_delta) {
+  ByteWriter out(kBatchHeaderBytes);
+  write_batch_header(out.grow(kBatchHeaderBytes), {.base_offset = base,
+                                                   .batch_length = kBatchHeaderBytes - kBatchPrefixBytes,
+                                                   .partition_leader_epoch = LeaderEpoch{0},
+                                                   .last_offset_delta = last_offset_delta});
+  return out.finish();
+}
+
+}  // namespace
+
+std::vector<Tier::Described> Tier::describe_from(PartitionId first) const {
+  std::vector<Described> described;
+  for (auto at = logs_.lower_bound(first); at != logs_.end() && described.size() < kChangesAtOnce; ++at) {
+    const auto place = services.directory.find_partition(at->first);
+    if (!place) continue;
+    described.push_back({place->topic, place->index, {at->second.start}});
+    for (const Extent& extent : at->second.extents.all()) {
+      if (extent.folder == folder_) break;
+      described.back().partition.inherited[extent.folder] = extent.end;
+    }
+  }
+  return described;
+}
+
+void Tier::flush() {
+  for (auto& [partition, log] : logs_)
+    if (const auto place = services.directory.find_partition(partition);
+        place && place->topic->settings.storage == TopicStorage::object)
+      log.flush_to = std::min(services.log_of(log.shard).committed_end(partition),
+                              services.log_of(log.shard).state(partition).disk_end);
+}
+
+bool Tier::is_flushed() const {
+  return std::ranges::all_of(logs_, [this](const auto& it) {
+    const auto place = it.second.flush_to.value > 0 ? services.directory.find_partition(it.first) : std::nullopt;
+    return !place || place->topic->settings.storage != TopicStorage::object ||
+           uploaded_end(it.first, it.second) >= it.second.flush_to;
+  });
+}
+
+std::vector<Tier::Named> Tier::list_named(ShardId shard, const std::string& after) const {
+  std::vector<Named> named;
+  if (!folder_) return named;
+  const std::map<std::string, std::string>& records = manifests_.at(shard).records;
+  for (auto at = records.upper_bound(after); at != records.end() && named.size() < kChangesAtOnce; ++at)
+    if (const auto record = read_record(Bytes::copy(at->first), Bytes::copy(at->second)); record && record->extent)
+      named.push_back({at->first, *record->extent, record->state == ObjectState::live});
+  return named;
+}
+
+void Tier::confirm_term(ShardId shard, Then then) {
+  folder_ ? change(shard, {{Bytes::literal("term"), std::nullopt}}, std::move(then)) : then();
+}
+
+std::optional<Tier::Hole> Tier::find_hole(const objects::ObjectName& name) const {
+  const auto partition = partition_of(name);
+  const Log* log = partition ? find_log(*partition) : nullptr;
+  if (!log) return std::nullopt;
+  Hole hole{log->extents.covered_from(std::max(name.first, log->start)),
+            std::min(name.end, local_start(*partition, *log))};
+  if (const auto next = log->extents.behind(hole.first); next != log->extents.all().end())
+    hole.end = std::min(hole.end, next->first);
+  return hole.first < hole.end ? std::optional(hole) : std::nullopt;
+}
+
+bool Tier::inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents, Then then) {
+  const auto shard = services.find_shard(partition);
+  if (!shard) return false;
+  ShardLog& local = services.log_of(*shard);
+  local.create(partition);
+  const LogState state = local.state(partition);
+  // The last two: a restore that broke off has been here.
+  if (state.end.value != 0 && state.end != end && state.log_start < end) return false;
+  for (Offset at = state.end; at < end;) {
+    const auto delta = static_cast<std::int32_t>(std::min<std::int64_t>(end.value - at.value, 1 << 30) - 1);
+    const AppendRequest filler{.partition = partition,
+                               .batch = batch_of_nothing(at, delta),
+                               .base_offset = at,
+                               .last_offset = Offset(at.value + delta)};
+    if (local.append(filler, [](Errc) {}) != Errc::none) return false;
+    at = Offset(filler.last_offset.value + 1);
+  }
+  // Before the manifest in the shard's log: that is durable only with this.
+  if (state.log_start < end && local.set_log_start(partition, end, [](Errc) {}) != Errc::none) return false;
+  std::vector changes{start_record(partition, start)};
+  for (const Extent& extent : extents) changes.push_back(object_record(partition, extent, ObjectState::live));
+  change(*shard, std::move(changes), std::move(then));
+  return true;
+}
+
+void Tier::relist(const Extent& extent, bool is_listed, Then then) {
+  const auto partition = partition_of(extent);
+  if (!partition) return then();
+  change(*services.find_shard(*partition),
+         {object_record(*partition, extent, is_listed ? ObjectState::live : ObjectState::gone)}, std::move(then));
+}
+
+}  // namespace braid::tier

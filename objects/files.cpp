@@ -1,0 +1,59 @@
+// Braid, Apache-2.0.
+#include "objects/files.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <system_error>
+
+namespace braid::objects {
+namespace {
+
+struct Descriptor {
+  int number;
+  ~Descriptor() {
+    if (number >= 0) ::close(number);
+  }
+};
+
+}  // namespace
+
+StoreError file_error(const std::string& path) {
+  const int error = errno;
+  return {path + ": " + std::generic_category().message(error), error == ENOENT};
+}
+
+Outcome<StoreError> write_file(const std::string& path, std::span<const Bytes> parts, bool is_synced) {
+  const Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
+  if (file.number < 0) return Unexpected{file_error(path)};
+  for (const Bytes& part : parts)
+    for (std::string_view rest = part.view(); !rest.empty();) {
+      const ssize_t written = ::write(file.number, rest.data(), rest.size());
+      if (written < 0 && errno != EINTR) return Unexpected{file_error(path)};
+      if (written > 0) rest.remove_prefix(static_cast<std::size_t>(written));
+    }
+  if (is_synced && ::fsync(file.number) != 0) return Unexpected{file_error(path)};
+  return ok;
+}
+
+StoreResult<Bytes> read_file(const std::string& path, std::uint64_t position, std::size_t length) {
+  const Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (file.number < 0) return Unexpected{file_error(path)};
+  BlockRef block = BlockRef::make(length);
+  std::uint8_t* const data = block->data();
+  for (std::size_t have = 0; have < length;) {
+    const ssize_t got = ::pread(file.number, data + have, length - have, static_cast<off_t>(position + have));
+    if (got < 0 && errno != EINTR) return Unexpected{file_error(path)};
+    if (got == 0) return Unexpected{StoreError{"it has another size than it had", true}};
+    if (got > 0) have += static_cast<std::size_t>(got);
+  }
+  return Bytes(std::move(block), data, length);
+}
+
+Outcome<StoreError> sync_folder(const std::string& path) {
+  const Descriptor folder{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (folder.number < 0 || ::fsync(folder.number) != 0) return Unexpected{file_error(path)};
+  return ok;
+}
+
+}  // namespace braid::objects

@@ -1,0 +1,458 @@
+# Braid, Apache-2.0.
+#
+# Old records go to an object store and come back (docs/storage.md). BRAID_STORE says which store it is.
+import itertools
+import json
+import os
+import random
+import signal
+import socket
+import socket
+import subprocess
+import threading
+import time
+import urllib.request
+
+import confluent_kafka
+import confluent_kafka.admin
+from confluent_kafka import TopicPartition
+
+import launch
+import object_stores
+from authority import Authority
+from broker import HOST, eventually
+from cluster_clients import amqp_channel
+from kafka_requests import ask, found
+from kafka_requests import ask, found
+from tier_case import HASTY, TIERED, TierCase, bytes_below, values
+from tls_case import PATIENCE_S, content_of
+
+LONG = bool(os.environ.get("BRAID_LONG"))
+
+
+class Reading(TierCase):
+    def test_records_leave_the_disk_and_all_readers_get_them_back(self):
+        node = self.alone("tier.object_bytes=5MiB", "tier.upload_interval=1s", "kafka.group_share_heartbeat_interval=200ms")
+        self.create("t")
+        records, began = values(0, 24000), int(time.time() * 1000) - 10000
+        for part, timestamp in enumerate([began, began + 2000, began + 1000]):
+            self.produce("t", records[part * 8000:][:8000], timestamp=timestamp)
+        self.wait_until_cold("t")
+        eventually(lambda: bytes_below(node.data / "journal") < 8 << 20, "the journals give their files back")
+        node.restart(by_force=True)
+        self.assertEqual([self.offset("t", which) for which in (-1, -2, -3, -4, -5, -6)], [24000, 0, 8000, 24000, 23999, 24000])
+        self.assertEqual([self.offset("t", began + later) for later in (0, 1, 2001)], [0, 8000, -1])
+        self.assertEqual(node.braid("topic", "describe", "t")["partitions"][0]["log_start"], 0)
+        self.assertReads("t", records)
+        self.assertReads("t", records[12345:], offset=12345)
+        channel = amqp_channel(node)
+        channel.basic_qos(prefetch_count=1000)
+        stream = channel.consume("t", arguments={"x-stream-offset": 7990}, inactivity_timeout=PATIENCE_S)
+        self.assertEqual([body for _, _, body in itertools.islice(stream, 20)], records[7990:8010])
+        self.configure("sharing", {"share.auto.offset.reset": "earliest"}, "group")
+        sharing = self.kafka(confluent_kafka.ShareConsumer, group_id="sharing")
+        sharing.subscribe(["t"])
+        self.assertEqual(eventually(lambda: list(sharing.poll(0.2)))[0].value(), records[0])
+        sharing.close()
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            self.assertEqual(found(ask(connection, "DescribeLogDirs", 4, topic="t", partitions=[0]), "partition_size"), [0])
+        shown = json.load(urllib.request.urlopen(f"http://{node.host}:{node.ports['http']}/api/v1/topics/t/messages?from=start&limit=2"))
+        self.assertEqual([each["offset"] for each in shown["messages"]], [0, 1])
+        self.assertGreater(self.figure(node, 'tier_got_bytes_total{topic="t"}'), 24000000)
+        eventually(lambda: self.figure(node, 'tier_objects{topic="t"}') == len(self.objects()))
+
+    def test_the_disk_cache_spares_the_store(self):
+        node = self.alone("limits.memory_budget_bytes=32MiB")
+        self.create("t")
+        self.produce("t", values(0, 8000))
+        self.wait_until_cold("t")
+        self.assertReads("t", values(0, 8000))
+        eventually(lambda: self.figure(node, "tier_cache_bytes") > 8000000)
+        fetched = self.figure(node, "tier_cache_misses_total")
+        self.assertReads("t", values(0, 8000))
+        self.assertEqual(self.figure(node, "tier_cache_misses_total"), fetched)
+        for block in (node.data / "cache").iterdir():
+            block.write_bytes(block.read_bytes().replace(b"0007", b"0008"))
+        self.assertReads("t", values(0, 8000))
+
+    def test_transactions_are_what_they_were(self):
+        node = self.alone()
+        self.create("t")
+        producers = [self.kafka(confluent_kafka.Producer, transactional_id=name) for name in "ab"]
+        for producer in producers:
+            producer.init_transactions(PATIENCE_S)
+            producer.begin_transaction()
+        for round in range(2):
+            for name, producer in zip("ab", producers):
+                producer.produce("t", f"{name}{round}")
+                producer.flush(PATIENCE_S)
+        producers[1].abort_transaction(PATIENCE_S)
+        self.create("other")
+        self.produce("other", [b"x"])
+        self.wait_until_cold("other")
+        self.assertEqual(self.offset("t", -5), -1, "what is open is not uploaded")
+        producers[0].commit_transaction(PATIENCE_S)
+        eventually(lambda: self.offset("t", -4) == 6)
+        node.restart(by_force=False)
+        self.assertReads("t", [b"a0", b"a1"])
+        self.assertReads("t", [b"a0", b"b0", b"a1", b"b1"], isolation_level="read_uncommitted")
+
+    def test_settings_that_cannot_hold_are_refused(self):
+        node = self.alone()
+        for config, words in [({"cleanup.policy": "compact"}, "compacted"), ({"remote.storage.name": "warm"}, "no store 'warm'")]:
+            self.assertRaisesRegex(confluent_kafka.KafkaException, f"INVALID_CONFIG.*{words}", self.create, "t", TIERED | config)
+        self.create("t")
+        self.produce("t", [b"kept"])
+        self.wait_until_cold("t")
+        node.settings.remove(self.stores)
+        node.restart(by_force=False)
+        self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_CONFIG.*names no object store", self.create, "u")
+        consumer = self.consumer("t")
+        eventually(lambda: "tier.stores does not name it" in self.problems(node))
+        self.assertIsNone(consumer.poll(0), "what cannot be read is not passed over")
+        node.settings.append(self.stores)
+        node.restart(by_force=False)
+        self.assertEqual(eventually(lambda: (message := consumer.poll(1)) and not message.error() and message.value()), b"kept")
+        consumer.close()
+
+
+class Tidiness(TierCase):
+    def test_what_is_deleted_leaves_no_object(self):
+        node = self.alone()
+        for name in ("size", "time", "off"):
+            self.create(name)
+            self.produce(name, values(0, 2000))
+        self.create("quick", {"storage": "object"}, 3)
+        self.produce("quick", values(0, 10), partition=2)
+        for name in ("size", "time", "off"):
+            self.wait_until_cold(name)
+        held = lambda name: next((each for each in node.braid("storage", "status")["topics"] if each["name"] == name))
+        next(iter(self.admin().delete_records([TopicPartition("size", 0, 777)]).values())).result()
+        node.restart(by_force=True)
+        self.assertReads("size", values(777, 2000))
+        self.configure("size", {"retention.bytes": "300000"})
+        eventually(lambda: 0 < held("size")["stored_bytes"] < 900000)
+        self.assertGreaterEqual(held("size")["stored_bytes"], 300000)
+        self.assertReads("size", values(self.offset("size", -2), 2000))
+        self.configure("time", {"retention.ms": "1"})
+        eventually(lambda: self.offset("time", -2) == 2000)
+        self.configure("off", {"remote.storage.enable": "false"})
+        self.produce("off", [b"stays"])
+        self.assertReads("off", values(0, 2000) + [b"stays"])
+        self.configure("off", {"remote.log.delete.on.disable": "true"})
+        eventually(lambda: self.offset("off", -2) == 2000)
+        self.assertReads("off", [b"stays"])
+        for each in self.admin().delete_topics(["size", "time", "quick"]).values():
+            each.result()
+        eventually(lambda: not self.store.keys(self.prefix), lambda: self.store.keys(self.prefix))
+
+    def test_a_slow_partition_keeps_one_growing_object(self):
+        self.alone()
+        self.create("t", {"remote.storage.enable": "true"})
+        for number in range(4):
+            self.produce("t", values(number, number + 1))
+            eventually(lambda: self.offset("t", -5) == number)
+        eventually(lambda: len(self.objects()) == 1, self.objects)
+        self.assertEqual(self.offset("t", -4), 0)
+        self.configure("t", {"local.retention.ms": "0"})
+        self.wait_until_cold("t")
+        self.assertReads("t", values(0, 4))
+
+    def test_a_check_finds_and_mends_and_damage_is_never_served(self):
+        node = self.alone("tier.cache_bytes=0")
+        self.create("t")
+        self.produce("t", values(0, 2000))
+        self.wait_until_cold("t")
+        eventually(lambda: self.is_tidy(node) and len(self.objects()) == self.figure(node, 'tier_objects{topic="t"}'))
+        first, second, *_ = self.objects()
+        content, stray, foreign = self.store.read(second), first.rpartition("-")[0] + "-1", self.prefix + "/notes.txt"
+        self.store.write(stray, self.store.read(first))
+        self.store.write(foreign, b"not Braid's")
+        self.store.write(second, content.replace(b"0000", b"0001", 1))
+        consumer = self.consumer("t")
+        eventually(lambda: "does not match its checksum" in self.problems(node))
+        self.store.write(second, content)
+        self.assertEqual(self.to_end(consumer), values(0, 2000))
+        eventually(lambda: not self.problems(node))
+
+        self.store.delete(second)
+        findings = lambda: sorted(json.loads(node.tries("storage", "check", "-o", "json").stdout)["findings"], key=lambda each: each["problem"])
+        missing, _ = both = findings()
+        self.assertEqual([(each["problem"], f"{self.prefix}/{each['key']}") for each in both], [("missing", second), ("stray", stray)])
+        self.assertEqual((node.tries("storage", "check").returncode, stray in self.objects()), (3, True))
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertEqual((findings(), stray in self.objects(), self.store.read(foreign)), ([], False, b"not Braid's"))
+        self.assertReads("t", values(0, missing["first"]) + values(missing["end"], 2000))
+        self.store.write(second, content)
+        self.assertEqual([each["problem"] for each in findings()], ["unlisted"])
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertReads("t", values(0, 2000))
+
+
+class Restoring(TierCase):
+    def test_a_new_cluster_goes_on_from_the_store_alone(self):
+        lost = self.alone("tier.upload_interval=1h", "topic_defaults.retention=30d")
+        self.create("t", partitions=2)
+        self.create("quick", {"storage": "object"})
+        self.produce("t", values(0, 2000), partition=1)
+        eventually(lambda: self.offset("t", -5, 1) > 1500)
+        next(iter(self.admin().delete_records([TopicPartition("t", 1, 10)]).values())).result()
+        catalogs = lambda: [key for key in self.store.keys(self.prefix) if "/catalog/" in key]
+        for group, offset in ("behind", 500), ("ahead", 2000):
+            consumer = self.kafka(confluent_kafka.Consumer, group_id=group)
+            consumer.commit(offsets=[TopicPartition("t", 1, offset, "a note")], asynchronous=False)
+            consumer.close()
+            eventually(lambda: len(keys := catalogs()) == 1 and self.tried(lambda: group.encode() in self.store.read(keys[0])))
+        self.produce("quick", values(0, 100))
+        lost.empty()
+
+        self.nodes = self.formed(self.stores, *HASTY)
+        entrance = self.nodes[1]
+        self.assertEqual((entrance.braid("restore", "--store", "cold", "--dry-run")["groups"], entrance.topics()), (2, set()))
+        entrance.braid("restore", "--store", "cold", "--yes")
+        self.killed(self.nodes)
+        end = self.offset("t", -1, 1)
+        self.assertGreater(end, 1500)
+        self.assertReads("quick", values(0, 100))
+        self.produce("t", [b"new"], partition=1)
+        self.assertReads("t", values(10, end) + [b"new"], partition=1)
+        for group, first in ("behind", 500), ("ahead", end):
+            self.assertReads("t", values(first, end) + [b"new"], partition=1, offset=confluent_kafka.OFFSET_STORED, group_id=group)
+        self.assertEqual(self.serving(*self.nodes).braid("topic", "describe", "t")["settings"]["retention.ms"]["value"], str(30 * 86400000))
+
+        # And once more, from objects of two clusters.
+        self.wait_until_cold("t", 1)
+        for node in self.nodes:
+            node.empty()
+        third = self.alone()
+        third.braid("restore", "--store", "cold", "--yes")
+        self.assertReads("t", values(10, end) + [b"new"], partition=1)
+        self.assertReads("quick", values(0, 100))
+
+    def tried(self, question):
+        try:
+            return question()
+        except Exception:  # each client has its own for what has just gone
+            return None
+
+
+class Mishaps(TierCase):
+    def problems_found(self, node):
+        return sorted(each["problem"] for each in json.loads(node.tries("storage", "check", "-o", "json").stdout)["findings"])
+
+    def test_one_place_under_two_names_loses_nothing(self):
+        if self.proxy:
+            self.skipTest("a directory is easy to disguise")
+        first = self.stores
+        twice = lambda path: f"{first[:-1]}, {{name: warm, prefix: {self.prefix}, kind: directory, url: {self.store.root}{path}}}]"
+        self.assertIn("the prefix of another store", self.node(2).on_data("serve", "--set", twice("/")).stderr)
+        self.stores = twice("/.")
+        node = self.alone()
+        self.create("t")
+        self.produce("t", values(0, 1000))
+        self.wait_until_cold("t")
+        eventually(lambda: self.is_tidy(node), lambda: self.problems_found(node))
+        node.empty()
+        self.alone().braid("restore", "--store", "cold", "--yes")
+        self.assertReads("t", values(0, 1000))
+
+    def test_what_was_given_up_can_be_put_back_after_later_uploads(self):
+        node = self.alone()
+        self.create("t")
+        self.produce("t", [b"old"])
+        self.wait_until_cold("t")
+        key, = self.objects()
+        content = self.store.read(key)
+        self.store.delete(key)
+        node.braid("storage", "check", "--mend", "--yes")
+        self.produce("t", [b"new"])
+        self.wait_until_cold("t")
+        self.store.write(key, content)
+        self.assertEqual(self.problems_found(node), ["unlisted"])
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertReads("t", [b"old", b"new"])
+
+    def test_an_object_of_after_the_backup_does_not_stand_for_new_records(self):
+        node = self.alone()
+        self.create("t", {"remote.storage.enable": "true"})
+        self.produce("t", [b"before"])
+        eventually(lambda: self.offset("t", -5) == 0)
+        node.braid("backup", node.directory / "backup")
+        for _ in range(3):
+            node.restart(by_force=False)
+        self.produce("t", [b"behind", b"the backup"])
+        eventually(lambda: self.offset("t", -5) == 2 and len(self.objects()) == 1)
+        node.empty()
+        self.assertEqual(node.on_data("restore", node.directory / "backup").returncode, 0)
+        self.start(node)
+        self.configure("t", {"local.retention.ms": "0"})
+        self.wait_until_cold("t")
+        node.braid("storage", "check", "--mend", "--yes")
+        self.create("later")
+        self.produce("t", [b"new"])
+        self.wait_until_cold("t")
+        self.assertReads("t", [b"before", b"new"])
+        eventually(lambda: self.is_tidy(node), lambda: self.problems_found(node))
+        self.produce("later", [b"x"])
+        self.wait_until_cold("later")
+        node.empty()
+        self.assertEqual(len(self.alone().braid("restore", "--store", "cold", "--dry-run")["topics"]), 2)
+
+    def test_offsets_that_only_memory_had_are_not_taken_for_uploaded(self):
+        node = self.alone()
+        self.create("t", {"durability": "memory"})
+        self.produce("t", values(0, 10))
+        self.configure("t", {"durability": "sync", "remote.storage.enable": "true"})
+        self.create("other")
+        for _ in range(2):
+            self.produce("other", [b"x"])
+            self.wait_until_cold("other")
+        node.restart(by_force=True)
+        first = self.offset("t", -1)
+        self.produce("t", [b"kept"])
+        self.configure("t", TIERED)
+        self.wait_until_cold("t")
+        self.assertReads("t", [b"kept"], offset=first)
+
+    def test_a_fetch_that_does_not_wait_is_not_held_up_by_the_store(self):
+        node = self.alone()
+        self.create("t")
+        self.produce("t", [b"x"])
+        self.wait_until_cold("t")
+        self.set_mood("hanging")
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            answer = ask(connection, "Fetch", 4, topic="t", partition=0, fetch_offset=0, replica_id=-1, max_wait_ms=0, min_bytes=1,
+                         max_bytes=1000, partition_max_bytes=1000)
+        self.assertEqual((found(answer, "error_code")[-1], found(answer, "high_watermark")), (0, [1]))
+        self.set_mood("well")
+
+
+class Encrypted(TierCase):
+    def test_a_store_is_trusted_by_its_certificate_only(self):
+        node = self.node(1, *HASTY)
+        authority = Authority(node.directory, "stores")
+        identity, held = authority.issue("localhost", address=HOST), launch.Ports()
+        both = node.directory / "store.pem"
+        both.write_bytes(content_of(identity.certificate) + content_of(identity.key))
+        (node.directory / "haproxy").write_text(f"listen store\n bind {HOST}:{held.numbers[0]} ssl crt {both}\n server store {HOST}:{self.store.port}\n")
+        front = subprocess.Popen(["haproxy", "-q", "-db", "-n", "100", "-f", node.directory / "haproxy"])
+        self.addCleanup(front.wait)
+        self.addCleanup(front.kill)
+        setting = self.stores.replace(f"http://{HOST}:{self.proxy.port}", f"https://{HOST}:{held.numbers[0]}")
+        node.settings.append(setting)
+        self.nodes = self.start(node)
+        self.create("t")
+        self.produce("t", [b"secret"])
+        eventually(lambda: "certificate" in self.problems(node), lambda: self.problems(node))
+        self.assertEqual(self.store.keys(self.prefix), [])
+        node.settings[-1] = setting.replace("}]", f", ca: {authority.certificate}}}]")
+        node.restart(by_force=False)
+        self.wait_until_cold("t")
+        self.assertReads("t", [b"secret"])
+
+    @classmethod
+    def setUpClass(cls):
+        cls.store = object_stores.started(cls, "moto")
+
+
+class Trouble(TierCase):
+    def test_an_outage_stops_uploads_and_is_named_while_writes_go_on(self):
+        node = self.alone()
+        self.create("t")
+        self.create("quick", {"storage": "object"})
+        self.produce("t", values(0, 1000))
+        self.produce("quick", [b"first"])
+        self.wait_until_cold("t")
+        self.set_mood("failing")
+        reader = self.consumer("t")
+        waiting, answers = self.kafka(confluent_kafka.Producer, enable_idempotence=True), []
+        waiting.produce("quick", b"second", on_delivery=lambda error, _: answers.append(error))
+        self.produce("t", values(1000, 3000))
+        eventually(lambda: "'cold' cannot be written to" in self.problems(node) and "wait on the disk" in self.problems(node), lambda: self.problems(node))
+        self.assertGreater(self.figure(node, 'tier_failing_seconds{store="cold"}'), 0)
+        self.assertReads("t", values(1000, 3000), offset=1000)
+        self.assertEqual((self.offset("t", -4), self.offset("t", -5), reader.poll(0), waiting.flush(0), answers), (1000, 999, None, 1, []))
+        self.set_mood("well")
+        self.assertEqual((waiting.flush(PATIENCE_S), answers), (0, [None]))
+        self.assertEqual(self.to_end(reader), values(0, 3000))
+        self.assertReads("quick", [b"first", b"second"])
+        self.wait_until_cold("t")
+        eventually(lambda: "written" not in self.problems(node))
+
+    def test_every_acknowledged_record_is_read_once_whatever_nodes_and_store_do(self):
+        self.nodes = self.formed(self.stores, *HASTY)
+        self.create("t", partitions=2)
+        self.create("quick", {"storage": "object"})
+        places, seed = [("t", 0), ("t", 1), ("quick", 0)], int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
+        print(f"BRAID_TEST_SEED={seed}")
+        chance, sent, acknowledged, failures, ends = random.Random(seed), [0], [0], [], threading.Event()
+        producer = self.kafka(confluent_kafka.Producer, enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000,
+                              socket_connection_setup_timeout_ms=3000, topic_metadata_refresh_interval_ms=500)
+
+        def delivered(error, message):
+            failures.extend([error] if error else [])
+            acknowledged[0] += message.topic() == "t"
+
+        def write():
+            while not ends.wait(0.05):
+                for (topic, partition), value in itertools.product(places, values(sent[0], sent[0] + 10)):
+                    producer.produce(topic, value, partition=partition, on_delivery=delivered)
+                sent[0] += 10
+                producer.poll(0)
+
+        def goes_on():
+            wanted = acknowledged[0] + 400
+            eventually(lambda: acknowledged[0] > wanted, "writes go on", 90)
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        self.addCleanup(ends.set)
+        moods = ["failing", "hanging", "late"] + ["failing", "hanging", "late", "cutting", "spoiling", "cutting"] * LONG
+        chance.shuffle(moods)
+        for number, mood in enumerate(moods):
+            goes_on()
+            self.set_mood(mood)
+            goes_on()
+            victim = self.serving(*self.nodes)
+            if number % 3 == 0:
+                victim.kill()
+                self.serving(*self.nodes)
+                self.set_mood("well")
+                self.start(victim)
+            elif number % 3 == 1:  # it wakes in the middle of its uploads, long after it was deposed
+                victim.freeze()
+                self.serving(*(node for node in self.nodes if node is not victim))
+                self.set_mood("well")
+                goes_on()
+                victim.process.send_signal(signal.SIGCONT)
+            self.set_mood("well")
+            self.whole(*self.nodes)
+        ends.set()
+        writer.join()
+        self.assertEqual((producer.flush(120), failures), (0, []))
+        self.assertTrue(not self.proxy or self.proxy.troubled)
+        for place in places[:2]:
+            self.wait_until_cold(*place)
+
+        # A node that comes anew copies none of what is in the store, and serves all of it.
+        leader = self.serving(*self.nodes)
+        new = next(node for node in self.nodes if node is not leader)
+        self.produce("t", values(0, 8000), partition=0)
+        self.wait_until_cold("t")
+        new.empty()
+        self.start(new)
+        self.whole(*self.nodes)
+        self.assertLess(bytes_below(new.data / "journal"), 4 << 20)
+        leader.braid("partition", "transfer", new.id, "--yes")
+        self.serving(new)
+        # Only what the sleeper sent when its successor had long deleted it.
+        eventually(lambda: new.tells("storage", "status")["loose_objects"] == 0, timeout_s=90)
+        self.assertLessEqual({each["problem"] for each in new.braid("storage", "check", "--mend", "--yes")["findings"]}, {"stray"})
+        self.set_mood("spoiling" if self.proxy else "well")
+        readers = [self.consumer(topic, partition=partition) for topic, partition in places]
+        if self.proxy and "Hadoop" not in type(self.store).__name__:  # its data nodes are not behind the proxy
+            eventually(lambda: "does not match its checksum" in new.text())
+        self.set_mood("well")
+        for reader, more in zip(readers, [values(0, 8000), [], []]):
+            self.assertTrue(self.to_end(reader) == values(0, sent[0]) + more)
+        eventually(lambda: self.is_tidy(new), lambda: new.tries("storage", "check").stdout)
