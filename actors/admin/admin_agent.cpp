@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/admin/admin_agent.hpp"
 
+#include "actors/log/cold_logs.hpp"
+
 namespace braid {
 
 AdminAgent::behavior_type AdminAgent::make_behavior() {
@@ -80,7 +82,7 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           if (!there.has(log.shard)) continue;
           const ShardLog& shard = there.log_of(log.shard);
           const LogState state = shard.state(log.partition);
-          log.start = state.log_start;
+          log.start = there.cold ? there.cold->log_start(log.partition, state.log_start) : state.log_start;
           log.end =
               is_queue_partition(log.partition) ? state.end : std::max(shard.committed_end(log.partition), log.start);
           log.bytes = state.bytes;

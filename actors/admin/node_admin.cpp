@@ -8,6 +8,7 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/definitions.hpp"
+#include "actors/admin/extension_routes.hpp"
 #include "actors/admin/group_lag.hpp"
 #include "actors/admin/topic_page.hpp"
 #include "actors/door/caller.hpp"
@@ -311,7 +312,8 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
 }
 
 void NodeAdmin::metrics(AdminReply<std::string> reply) {
-  gather_figures([reply](const NodeFigures& node) { reply(exposition(node)); });
+  gather_figures(
+      [this, reply](const NodeFigures& node) { reply(exposition(node) + extension_figures(services_.hooks)); });
 }
 
 void NodeAdmin::measure_lag(const std::optional<std::string>& group, AdminReply<GroupLags> reply) {

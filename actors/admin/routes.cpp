@@ -34,7 +34,9 @@ constexpr RouteTableOf kRouteTables[] = {
     {overview_routes, About::clients},
     {client_routes, About::clients},
     {upkeep_routes, About::this_node},
+    {extension_routes, About::this_node},
     {backup_routes, About::data},
+    {storage_routes, About::data},
     {trace_routes, About::data},
     {passage_routes, About::data},
     {cluster_routes, About::catalog},
@@ -156,6 +158,11 @@ std::vector<const AdminRoute*> all_routes() {
 FoundRoute find_route(std::string_view method, std::string_view path) {
   if (method == "HEAD") method = "GET";
   if ((is_registry_path(path) || is_rabbitmq_path(path)) && path.ends_with('/')) path.remove_suffix(1);
+  if (path.starts_with(kExtensionPaths)) {
+    const auto rest = unescaped(path.substr(kExtensionPaths.size()));
+    if (!rest) return {nullptr, {}, no_such_path(path)};
+    return {route_to_extension(method), {*rest}, wrong_method(path, "GET, POST, PUT, DELETE"), false, true};
+  }
   std::string allow;
   for (const RouteTableOf& table : kRouteTables)
     for (const AdminRoute& route : table.routes()) {

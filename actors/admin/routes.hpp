@@ -136,9 +136,14 @@ std::span<const AdminRoute> binding_routes();
 std::span<const AdminRoute> rabbitmq_broker_routes();
 std::span<const AdminRoute> upkeep_routes();
 std::span<const AdminRoute> backup_routes();
+std::span<const AdminRoute> storage_routes();
 std::span<const AdminRoute> trace_routes();
 std::span<const AdminRoute> passage_routes();
 std::span<const AdminRoute> place_routes();
+std::span<const AdminRoute> extension_routes();
+/// The same for each path under /ext/, which they get as their one name; their body is any text. Null: not that method.
+const AdminRoute* route_to_extension(std::string_view method);
+inline constexpr std::string_view kExtensionPaths = "/ext/";
 /// Of all of them.
 std::vector<const AdminRoute*> all_routes();
 

@@ -14,6 +14,7 @@
 //   session_channel.cpp      methods of a channel, one after the other
 //   session_define.cpp       exchanges, queues and bindings
 //   session_publish.cpp      messages in, returns and confirms
+//   session_hooks.cpp        both ways through the hooks of extensions
 //   session_consume.cpp      consumers and basic.get
 //   session_deliver.cpp      messages out
 //   session_stream.cpp       topics as streams
@@ -45,6 +46,13 @@
 #include "codecs/amqp/encoder.hpp"
 #include "runtime/connection_actor.hpp"
 #include "runtime/turn_time.hpp"
+
+namespace braid {
+class HookedMessage;
+namespace ext {
+enum class Verdict : std::uint8_t;
+}
+}  // namespace braid
 
 namespace braid::amqp {
 
@@ -227,6 +235,17 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   template <class Ok, class Request, class Method>
   void change_queue_binding(Channel& channel, const Method& method, bool nowait);
 
+  // session_hooks.cpp
+  void publish_hooked(Channel& channel, const Bytes& read);
+  void publish_judged(Channel& channel, const Bytes& read, ext::Verdict verdict, const HookedMessage& message);
+  /// False: the client does not get it. Else `message` is what it gets, until the next call.
+  bool hook_delivery(std::string_view queue, MessageRecord& message);
+  Bytes share_body(const RunWalker& walker, std::string_view body) const {
+    return body.data() == revised_body_.view().data() ? revised_body_ : walker.share(body);
+  }
+  /// As if the client had acknowledged it.
+  void settle_withheld(Channel& channel, std::uint64_t tag);
+
   // session_publish.cpp
   void handle(Channel& channel, const BasicPublish& method);
   /// Whether a mandatory message that only the bridge would get (actors/topic_bridge) reaches somebody.
@@ -272,6 +291,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// How many of a run the channel may have now.
   std::uint32_t allowance(const Channel& channel, const Consumer& consumer, const MessageRun& run) const;
   /// That many of a run; what is left over comes back.
+  /// Shows the delivery with the last tag to hooks and spans. False: it is withheld.
+  bool watch_delivery(const Channel& channel, const Consumer& consumer, MessageRecord& message);
   std::optional<MessageRun> write_run(Channel& channel, Consumer& consumer, const MessageRun& run, std::uint32_t most);
   std::uint64_t room(const Channel& channel) const;
   void deliver_parked(Channel& channel);
@@ -362,8 +383,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   const PublishWays* ways_ = nullptr;  ///< since the first publish that was allowed
   PublishBatches batches_;
-  Timestamp arrived_{-1};     ///< of this turn's publishes
-  CompletionWindow flights_;  ///< batches on their way
+  Bytes revised_properties_, revised_body_;  ///< by hooks
+  std::vector<std::uint64_t> withheld_;      ///< likewise: tags of the run that is being written
+  Timestamp arrived_{-1};                    ///< of this turn's publishes
+  CompletionWindow flights_;                 ///< batches on their way
   std::uint64_t in_flight_bytes_ = 0, backlog_bytes_ = 0;
   struct Waiting {
     std::uint64_t behind;  ///< flights before this one

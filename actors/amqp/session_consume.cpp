@@ -99,6 +99,7 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   consumer.settled_here = method.no_ack && consumer.on_demand;
   request.prefetch = prefetch;
   request.window_bytes = settings().delivery_window_bytes;
+  access_.announce_subscription(consumer.queue_name);
   channel.consumers.emplace(consumer.tag, consumer.number);
   consumers_.emplace(consumer.number, std::move(made));
   ++services_.metrics.amqp_consumers;
@@ -244,13 +245,17 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
   RecordView record;
   if (!walker.next(record)) return write(channel.number, BasicGetEmpty{});
   MessageRecord message;
-  record_reader_.read(record, message);
+  record_reader_.read(record, run.amendment, message);
   const std::uint64_t tag = channel.next_tag++;
   if (!no_ack) {
     const std::int64_t timeout_ms = settle_timeout_ms(place, settings());
     channel.unacknowledged.add(
         {tag, 1, run.priority, place.loop, false, run.first, place.queue, channel.getter, loop().now_ms(), timeout_ms});
     note_timeout(timeout_ms);
+  }
+  if (services_.delivery_hooks && !hook_delivery(name, message)) {
+    settle_withheld(channel, tag);
+    return write(channel.number, BasicGetEmpty{});
   }
   BasicGetOk answer;
   answer.delivery_tag = {tag};
@@ -259,7 +264,8 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
   answer.routing_key = message.routing_key;
   answer.message_count = static_cast<std::uint32_t>(std::min<std::uint64_t>(reply.ready, UINT32_MAX));
   encode_content(out(message.body.size()), channel.number, frame_max_, answer,
-                 told_of_returns(message.properties, run, place.type == QueueType::quorum), walker.share(message.body));
+                 told_of_returns(message.properties, run, place.type == QueueType::quorum),
+                 share_body(walker, message.body));
   ++services_.metrics.amqp_delivered;
   if (services_.spans) [[unlikely]]
     services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,

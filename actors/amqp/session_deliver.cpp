@@ -48,6 +48,7 @@ void Session::deliver(const DeliverMessages& message) {
     channel->parked->push_back({consumer.number, *std::move(rest)});
     ++consumer.parked;
   }
+  if (services_.delivery_hooks) deliver_parked(*channel);  // what they withhold leaves room
 }
 
 std::uint64_t Session::room(const Channel& channel) const {
@@ -72,24 +73,24 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
   method.consumer_tag = consumer.tag;
   method.redelivered = run.redelivered;
   const std::uint64_t first_tag = channel.next_tag;
+  const bool is_watched = services_.delivery_hooks || services_.spans;
   std::uint32_t walked = 0;
   while (walked < most && walker.next(record)) {
     if (walked++ == 0 && !run.redelivered && !consumer.stream)
       services_.metrics.amqp_delivery.add_us((loop().wall_clock().value - record.timestamp.value) * 1000);
-    record_reader_.read(record, message);
+    record_reader_.read(record, run.amendment, message);
     method.delivery_tag = {channel.next_tag++};
+    if (is_watched) [[unlikely]]
+      if (!watch_delivery(channel, consumer, message)) continue;
     method.exchange = message.exchange;
     method.routing_key = message.routing_key;
     const auto properties = consumer.stream ? with_header(message.properties, "x-stream-offset",
                                                           FieldValue::integer(record.offset.value), scratch_)
                                             : told_of_returns(message.properties, run, consumer.counts_returns);
-    if (services_.spans) [[unlikely]]
-      services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,
-                                 {id(), channel.number, consumer.no_ack ? 0 : method.delivery_tag.value});
     // What is copied anyway needs no reference to the log's memory.
     const bool shared = message.body.size() >= FrameWriter::share_from_bytes;
     encode_content(frames, channel.number, frame_max_, method, properties,
-                   shared ? walker.share(message.body) : Bytes::literal(message.body));
+                   shared ? share_body(walker, message.body) : Bytes::literal(message.body));
   }
   if (walked == 0) return {};
   const Held held{first_tag, walked,         run.priority,    consumer.loop,   true,
@@ -99,6 +100,8 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
   else if (consumer.settled_here)
     settlements_.add(held, Settlement::acknowledge);
   services_.metrics.amqp_delivered += walked;
+  if (is_watched) [[unlikely]]
+    for (const std::uint64_t tag : std::exchange(withheld_, {})) settle_withheld(channel, tag);
   if (run.redelivered) services_.metrics.amqp_redelivered += walked;
   std::optional<MessageRun> rest;
   if (walked < run.count) rest = walker.rest(walked);
@@ -108,6 +111,20 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
       !std::exchange(consumer.grant_due, true))
     grants_due_.push_back(consumer.number);
   return rest;
+}
+
+[[gnu::noinline]] bool Session::watch_delivery(const Channel& channel, const Consumer& consumer,
+                                               MessageRecord& message) {
+  const std::uint64_t tag = channel.next_tag - 1;
+  if (services_.delivery_hooks && !hook_delivery(consumer.queue_name, message)) {
+    --services_.metrics.amqp_delivered;  // its run is counted whole
+    withheld_.push_back(tag);
+    return false;
+  }
+  if (services_.spans)
+    services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,
+                               {id(), channel.number, consumer.no_ack ? 0 : tag});
+  return true;
 }
 
 std::string_view Session::told_of_returns(std::string_view properties, const MessageRun& run, bool counts_returns) {

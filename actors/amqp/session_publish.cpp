@@ -59,7 +59,7 @@ bool Session::check_publish(Channel& channel, const BasicProperties& properties,
 
 void Session::publish(Channel& channel, const Bytes& read) {
   ++services_.metrics.amqp_published;
-  publish_message(channel, read, Reach::unknown);
+  services_.store_hooks ? publish_hooked(channel, read) : publish_message(channel, read, Reach::unknown);
 }
 
 void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) {

@@ -52,6 +52,7 @@ void Session::consume_stream(Channel& channel, const BasicConsume& method, const
       name, {nullptr, begin, QueueConsumer(SessionActor(this)), consumer->number, channel.prefetch});
   if (!consumer->stream) return fail(channel, access_.refusal(), id_of_method);
   if (!method.nowait) write(channel.number, BasicConsumeOk{consumer->tag});
+  access_.announce_subscription(name);
   channel.consumers.emplace(consumer->tag, consumer->number);
   consumers_.emplace(consumer->number, std::move(consumer));
   ++services_.metrics.amqp_consumers;

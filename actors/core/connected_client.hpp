@@ -13,7 +13,7 @@
 namespace braid {
 
 struct ClientFacts {
-  /// Of filters, channels and consumers, each.
+  /// Of filters, channels, consumers and senders, each.
   static constexpr std::size_t kMostDetails = 1000;
 
   std::uint64_t id = 0;  ///< of its actor
@@ -43,10 +43,16 @@ struct ClientFacts {
     std::int64_t timeout_ms = 0;  ///< 0: none
     bool may_wait = false;        ///< for the single active consumer of its queue to go
   };
+  /// A link on which a client of AMQP 1.0 sends.
+  struct Sender {
+    std::string link, address;  ///< without an address each message has its own
+    std::uint32_t credit = 0;
+  };
   // Details.
   std::vector<std::string> filters;
   std::vector<Channel> channels;
   std::vector<Consumer> consumers;
+  std::vector<Sender> senders;
 };
 
 class ConnectedClient {

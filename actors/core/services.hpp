@@ -24,6 +24,7 @@
 
 namespace braid {
 
+class Hooks;
 class Json;
 class SpanRecorder;
 
@@ -47,6 +48,9 @@ struct LoopServices {
   std::vector<FilterCounts> filter_counts;
   /// Publishes the facts, an object, under "$events/" and the name (actors/sessions/events.hpp).
   std::function<void(std::string_view name, const Json& facts)> publish_event = [](std::string_view, const Json&) {};
+  Hooks* hooks = nullptr;  ///< null without extensions
+  /// The same while any wants to see messages before they are stored, or delivered; else null.
+  Hooks *store_hooks = nullptr, *delivery_hooks = nullptr;
   SpanRecorder* recorder = nullptr;
   SpanRecorder* spans = nullptr;  ///< the same while it has to be told of messages, else null
 };

@@ -2,7 +2,9 @@
 #include "actors/door/caller.hpp"
 
 #include "actors/core/connected_client.hpp"
+#include "actors/door/caller_view.hpp"
 #include "actors/door/door.hpp"
+#include "actors/hooks/hooks.hpp"
 
 namespace braid {
 
@@ -32,6 +34,19 @@ Caller Caller::deputy() const {
   made.limited_->rights = rights();
   made.limited_->seen = limited_->seen;
   return made;
+}
+
+Caller Caller::of_extension(Door& door, const char* name, const std::string& role) {
+  Caller made(door, name, nullptr);
+  made.unlimited_ = role.empty();
+  if (!role.empty()) made.adopt({Login::accepted, {}, {std::string("extension:") + name, {}, {role}}});
+  return made;
+}
+
+std::vector<std::string> CallerView::roles() const {
+  if (!caller_.limited_) return {};
+  const security::Roles all = caller_.rights().roles();
+  return {all.begin(), all.end()};
 }
 
 void Caller::describe(ClientFacts& facts) const {
@@ -65,6 +80,9 @@ bool Caller::takes_anonymous() const {
 bool Caller::can_judge(const security::Claim& claim) const {
   if (loop_services().settings.security.authentication == Authentication::off)
     return claim.by == security::Claim::By::nothing;
+  if (const Hooks* hooks = loop_services().hooks;
+      hooks && !hooks->sources.empty() && claim.by == security::Claim::By::password)
+    return true;
   return door_.house().verifier.load()->can_judge(claim, *door_.accounts());
 }
 
@@ -117,7 +135,27 @@ Login Caller::adopt(const security::Verdict& verdict) {
   return Login::accepted;
 }
 
+void Caller::announce(std::string_view client_id) {
+  Hooks* const hooks = loop_services().hooks;
+  if (!hooks || announced_id_ || !is_in()) return;
+  constexpr std::size_t most_bytes = 1024;  // since nobody counts it
+  announced_id_ = std::make_unique<std::string>(client_id.substr(0, most_bytes));
+  const CallerView client(*this);
+  hooks->tell({ext::Event::Kind::connected, &client});
+}
+
+void Caller::announce_subscription(std::string_view name) const {
+  if (!announced_id_) return;
+  const CallerView client(*this);
+  loop_services().hooks->tell({ext::Event::Kind::subscribed, &client, name});
+}
+
 void Caller::leave() {
+  if (announced_id_) {
+    const CallerView client(*this);
+    loop_services().hooks->tell({ext::Event::Kind::disconnected, &client});
+    announced_id_.reset();
+  }
   attempt_.reset();
   unlimited_ = false;
   if (!limited_) return;

@@ -34,6 +34,8 @@ class Caller {
 
   /// One with the same rights and no connection, for work that may outlive this: it is in, and never logs in again.
   Caller deputy() const;
+  /// Likewise, for an extension: with the rights of that role, or without one all.
+  static Caller of_extension(Door& door, const char* name, const std::string& role);
 
   LoopServices& loop_services() const;
   /// Its protocol, its user and its connection.
@@ -67,6 +69,9 @@ class Caller {
   security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;
   /// Its place among the connections, for the session of another protocol that it turns out to speak.
   Admission give_up_admission() { return std::move(admission_); }
+  /// For the hooks of extensions: it is connected, until `leave`; it has subscribed to a filter or a queue.
+  void announce(std::string_view client_id);
+  void announce_subscription(std::string_view name) const;
   /// It is outside again. In the session's `on_exit` at the latest.
   void leave();
 
@@ -110,6 +115,7 @@ class Caller {
   std::uint64_t rights_version() const;
 
  private:
+  friend class CallerView;
   friend class Door;
   struct Limited {
     security::Rights rights;
@@ -138,6 +144,7 @@ class Caller {
   Admission admission_;
   std::shared_ptr<LoginAttempt> attempt_;
   std::unique_ptr<Limited> limited_;
+  std::unique_ptr<std::string> announced_id_;  ///< null without extensions
   bool unlimited_ = false;
 };
 

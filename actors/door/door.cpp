@@ -2,6 +2,7 @@
 #include "actors/door/door.hpp"
 
 #include "actors/door/caller.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "config/check.hpp"
 
 namespace braid {
@@ -119,11 +120,31 @@ void Door::compute_next() {
         for (Job& job : *jobs)
           if (const Attempt attempt = job.attempt.lock()) {
             attempt->verdict = std::move(job.verdict);
-            attempt->verdict ? judge(attempt) : consult(attempt);
+            if (!ask_extensions(attempt)) attempt->verdict ? judge(attempt) : consult(attempt);
           } else if (!job.verdict || job.verdict->is != Verdict::Is::accepted) {
             count_given_up(job.trace);
           }
       });
+}
+
+bool Door::ask_extensions(const Attempt& attempt) {
+  const Claim& claim = attempt->claim;
+  if (!services_.hooks || services_.hooks->sources.empty() || claim.by != Claim::By::password ||
+      (attempt->verdict && attempt->verdict->is != Verdict::Is::refused))
+    return false;
+  if (const security::User* user = accounts_->find_user(claim.user); user && user->password.is_set()) return false;
+  const auto answered = [this, weak = std::weak_ptr(attempt),
+                         trace = trace_of(*attempt)](const std::optional<ext::Identity>& known) {
+    const Attempt still = weak.lock();
+    if (!still) return known ? void() : count_given_up(trace);
+    if (known)
+      still->verdict =
+          security::vouched({still->claim.user, known->tenant, {known->roles.begin(), known->roles.end()}}, *accounts_);
+    still->verdict ? judge(still) : consult(still);
+  };
+  services_.hooks->authenticate({std::string(attempt->protocol), claim.user, claim.secret, attempt->from.text()},
+                                answered);
+  return true;
 }
 
 void Door::consult(const Attempt& attempt) {

@@ -84,6 +84,8 @@ class Door {
   void take_later(const Attempt& attempt, std::int64_t delay_ms, Step step);
   void recall(const Attempt& attempt);
   void compute_next();
+  /// False when no extension may be asked about it.
+  bool ask_extensions(const Attempt& attempt);
   void consult(const Attempt& attempt);
   void judge(const Attempt& attempt);
   void count_given_up(const Attempt& trace);

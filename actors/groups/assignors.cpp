@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "actors/groups/streams/tasks.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -23,8 +24,10 @@ class Assignment {
   }
 
   void by_ranges() {
-    const auto order = [this](std::uint32_t m) -> const std::string& {
-      return input_.members[m].instance ? *input_.members[m].instance : input_.members[m].id;
+    // Static members first: they keep their places when others come and go.
+    const auto order = [this](std::uint32_t m) {
+      const AssignmentInput::Member& member = input_.members[m];
+      return std::pair<bool, std::string_view>(!member.instance, member.instance ? *member.instance : member.id);
     };
     for (std::uint32_t t = 0; t < topics_.size(); ++t) {
       std::vector<std::uint32_t> members = subscribers_[t];
@@ -55,6 +58,24 @@ class Assignment {
     // Each move lowers the sum of the squares of the loads, so this ends.
     hopeless_.resize(owned_.size());
     while (even_out()) {
+    }
+  }
+
+  /// When it fails, things stay as they are.
+  void ask_extension(const PluggedAssignor& plugged) {
+    ext::Assignment asked{plugged.group, {}, {}};
+    for (std::uint32_t m = 0; m < owned_.size(); ++m) {
+      asked.members.push_back({input_.members[m].id, input_.members[m].rack.value_or("")});
+      for (const auto& [partition, t] : owned_[m])
+        asked.partitions.push_back({topics_[t]->name, partition, plugged.rack, subscribers_[t], m});
+    }
+    std::ranges::sort(asked.partitions, {}, [](const auto& each) { return std::pair(each.topic, each.index); });
+    if (!plugged.hooks.assign(asked)) return;
+    owned_.assign(owned_.size(), {});
+    std::uint32_t t = 0;
+    for (const ext::Assignment::Partition& each : asked.partitions) {
+      while (topics_[t]->name != each.topic) ++t;
+      owned_[each.member].push_back({each.index, t});
     }
   }
 
@@ -208,7 +229,8 @@ class Assignment {
 TargetAssignment assign_partitions(const AssignmentInput& input) {
   if (input.assignor == Assignor::sticky) return assign_tasks(input);
   Assignment assignment(input);
-  if (input.assignor == Assignor::uniform) assignment.uniformly();
+  if (input.assignor == Assignor::uniform || input.assignor == Assignor::of_extension) assignment.uniformly();
+  if (input.assignor == Assignor::of_extension) assignment.ask_extension(*input.plugged);
   if (input.assignor == Assignor::range) assignment.by_ranges();
   if (input.assignor == Assignor::simple) assignment.simply();
   return assignment.result();

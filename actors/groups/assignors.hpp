@@ -9,6 +9,8 @@
 //   simple    for share groups (KIP-932): each subscriber has some of each topic, and partitions are shared only where
 //             there are fewer of them than subscribers
 //   sticky    for Streams groups (streams/tasks.hpp)
+//
+// An extension's begins with what `uniform` has found.
 #pragma once
 
 #include <vector>
@@ -19,12 +21,20 @@
 
 namespace braid {
 
+class Hooks;
+
+struct PluggedAssignor {
+  const Hooks& hooks;
+  std::string group, rack;  ///< of this node, which leads all partitions
+};
+
 struct AssignmentInput {
   struct Member {
     std::string id;
     std::optional<std::string> instance;  ///< ranges go by it, so that a static member finds its own again
     std::shared_ptr<const ConsumerSubscription> subscription;
     PartitionSetRef target;  ///< so far
+    std::optional<std::string> rack = {};
   };
   std::int32_t epoch = 0;
   Assignor assignor = Assignor::uniform;
@@ -32,6 +42,7 @@ struct AssignmentInput {
   std::vector<Member> members;
   std::shared_ptr<const StreamsTopology> topology = {};  ///< these two for `sticky`
   std::size_t standbys = 0;
+  std::shared_ptr<const PluggedAssignor> plugged = {};  ///< for `of_extension`
 };
 
 struct TargetAssignment {

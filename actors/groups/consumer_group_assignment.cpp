@@ -22,6 +22,7 @@ constexpr std::size_t kLookedUpNames = 2000;
 
 void ConsumerGroup::assign_if_small() {
   if (!is_stale() || members_.size() > kSmallMembers || name_count_ > kSmallNames || pattern_count_ > 0) return;
+  if (chosen_assignor() == Assignor::of_extension) return;  // nobody knows how long it takes
   std::vector<TopicRef> topics = named_topics();
   std::size_t partitions = 0;
   for (const TopicRef& topic : topics) partitions += topic->partitions.size();
@@ -59,10 +60,11 @@ AssignmentInput ConsumerGroup::input_with(std::vector<TopicRef> topics) {
   stale_ = false;
   is_assigning_ = true;
   seen_version_ = directory_.version();
-  AssignmentInput input{epoch_, chosen_assignor(), std::move(topics), {}, topology_, limits_.standbys};
+  AssignmentInput input{epoch_,    chosen_assignor(), std::move(topics), {},
+                        topology_, limits_.standbys,  limits_.assignor};
   input.members.reserve(members_.size());
   for (const auto& [id, member] : members_)
-    input.members.push_back({id, member.instance, member.subscription, member.target});
+    input.members.push_back({id, member.instance, member.subscription, member.target, member.rack});
   return input;
 }
 
@@ -73,6 +75,7 @@ Assignor ConsumerGroup::chosen_assignor() const {
   std::array<std::size_t, std::size(kAssignorNames)> votes{};
   for (const auto& [id, member] : members_)
     if (member.assignor) ++votes[static_cast<std::size_t>(*member.assignor)];
+  if (limits_.assignor && std::ranges::max(votes) == 0) return Assignor::of_extension;
   return static_cast<Assignor>(std::ranges::max_element(votes) - votes.begin());
 }
 

@@ -22,7 +22,7 @@ using NameSetRef = std::shared_ptr<const std::set<std::string>>;
 /// Whole names.
 using NamesOfTopics = std::map<TopicId, std::string>;
 
-enum class Assignor : std::uint8_t { uniform, range, simple, sticky };
+enum class Assignor : std::uint8_t { uniform, range, simple, sticky, of_extension };
 /// Those that a member may ask for; `simple` is the one of share groups, `sticky` that of Streams groups.
 inline constexpr std::string_view kAssignorNames[] = {"uniform", "range"};
 

@@ -9,6 +9,7 @@
 #include "actors/groups/commit.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/groups/offsets_records.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/log/health/node_health.hpp"
 
 namespace braid {
@@ -100,6 +101,8 @@ GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
       },
       [this](const GroupChanged& message) {
         if (Entry* entry = known(message.group)) entry->is = message;
+        if (services_.hooks)
+          services_.hooks->tell({ext::Event::Kind::group_changed, nullptr, message.group, to_string(message.state)});
       },
       [this](const KeepGroup& request) { return keep(request); },
       [this](const DescribeGroup& request) { return describe(request); },
@@ -166,7 +169,10 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     entry.is.kind = kept->kind();
   }
   const auto limits = [&services = services_, group](GroupKind kind) {
-    return group_limits(services.settings.kafka_protocol, services.directory.group_settings(group), kind);
+    GroupLimits its = group_limits(services.settings.kafka_protocol, services.directory.group_settings(group), kind);
+    if (services.hooks && services.hooks->assignor())
+      its.assignor = std::make_shared<PluggedAssignor>(PluggedAssignor{*services.hooks, group, services.settings.rack});
+    return its;
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
                                      std::move(restored), kept->consumers);

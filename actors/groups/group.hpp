@@ -32,13 +32,16 @@ namespace braid {
 /// What consumers call their kind of group; the only metadata that a broker ever looks into.
 inline constexpr std::string_view kConsumerProtocol = "consumer";
 
+struct PluggedAssignor;
+
 struct GroupLimits {
   std::int64_t initial_rebalance_delay_ms = 3000;
   std::int64_t min_session_timeout_ms = 6000;
   std::int64_t max_session_timeout_ms = 1800000;
   std::size_t max_members = 10000;
   std::int64_t consumer_session_timeout_ms = 45000, consumer_heartbeat_interval_ms = 5000;  ///< of KIP-848
-  std::size_t standbys = 0;  ///< of each task of a Streams group
+  std::size_t standbys = 0;                              ///< of each task of a Streams group
+  std::shared_ptr<const PluggedAssignor> assignor = {};  ///< of an extension
 };
 
 /// Names a request that waits for its answer; chosen by the caller, unique within the group.

@@ -43,6 +43,7 @@ bool takes_delays(const KafkaSettings& settings, std::string_view topic) {
 BatchRefusal take_out_delayed(const DelayTerms& terms, Bytes& batch, std::vector<DelayedRecords>& delayed) {
   AppendBatch as_it_came;
   as_it_came.batch = batch;
+  as_it_came.trusted = terms.is_checked;
   const CheckedBatch checked =
       check_batch(as_it_came, {terms.topic.settings, terms.now, terms.max_inflated_bytes, true});
   if (checked.error != Errc::none) return {to_error_code(checked.error), to_string(checked.error)};

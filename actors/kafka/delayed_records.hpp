@@ -28,6 +28,7 @@ struct DelayTerms {
   Timestamp now;
   std::size_t max_inflated_bytes;
   std::int64_t max_delay_ms;
+  bool is_checked = false;  ///< the batch, before hooks have changed it
 };
 
 /// Where it finds any, `batch` is checked as its partition would, and becomes what is left of it.

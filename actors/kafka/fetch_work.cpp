@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/core/spans.hpp"
+#include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
 #include "actors/kafka/record_count.hpp"
@@ -37,9 +38,7 @@ void FetchWork::start() {
     answered_ = true;
     return respond();
   }
-  const std::uint64_t most =
-      std::min(session_.settings().max_fetch_bytes, session_.services().budget.largest_request_bytes());
-  budget_ = std::clamp<std::int64_t>(request_.max_bytes, 0, static_cast<std::int64_t>(most));
+  budget_ = std::clamp<std::int64_t>(request_.max_bytes, 0, session_.most_fetched_bytes());
   wanted_ = std::min<std::int64_t>(request_.min_bytes, std::max<std::int64_t>(budget_, 1));
   if (request_.max_wait_ms <= 0 || wanted_ <= 0 || session_.draining()) due_ = true;
   if (!due_) session_.set_deadline(call_, request_.max_wait_ms, [self] { self->hurry(); });
@@ -244,7 +243,8 @@ void FetchWork::read(std::size_t index, bool at_least_one) {
   request.current_leader_epoch = source.epoch;
   request.last_read_epoch = source.last_read_epoch;
   request.committed_only = committed_only();
-  if (!due_) {
+  // Only a read that can be parked is not held up by an object store.
+  if (!due_ || !session_.services().settings.tier.stores.empty()) {
     request.park = WakeTarget(SessionActor(&session_));
     request.token = source.at.id.value;
   }
@@ -387,6 +387,8 @@ void FetchWork::fill_response() {
                 ++t;
                 return {};
               } else if (i < sources_.size()) {
+                if (session_.services().delivery_hooks) [[unlikely]]
+                  if (Next next = pass_hooks(sources_[i]); next.more) return next;
                 tell_of(sources_[i++]);
                 return {};
               } else if (kept_session_ && response_.responses.empty() && parked_everywhere()) {
@@ -404,6 +406,18 @@ FetchResponse::Topic& FetchWork::place_of(std::size_t topic) {
     response_.responses.push_back({named.name, named.id, {}});
   }
   return response_.responses[*named.place];
+}
+
+Next FetchWork::pass_hooks(Source& source) {
+  if (!hooked_ && source.batches.empty()) return {.more = false};
+  if (!hooked_)
+    hooked_ = std::make_shared<HookedFetch>(session_, open_topic(topics_[source.topic]), source.batches, true);
+  Next next = hooked_->step();
+  if (next.more || !std::exchange(hooked_, nullptr)->is_shut()) return next;
+  source.batches.clear();
+  source.failed = true;
+  source.place.error_code = ErrorCode::kafka_storage_error;  // which every client tries again, from where it is
+  return next;
 }
 
 void FetchWork::tell_of(Source& source) {

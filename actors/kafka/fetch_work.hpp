@@ -22,7 +22,9 @@
 
 namespace braid::kafka {
 
+class HookedFetch;
 class Session;
+struct Next;
 
 class FetchWork : public std::enable_shared_from_this<FetchWork> {
  public:
@@ -103,6 +105,8 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   static bool must_tell(Source& source);
   void fill_response();
   FetchResponse::Topic& place_of(std::size_t topic);
+  /// One step of that; it wants no more when the source has what hooks leave of its batches.
+  Next pass_hooks(Source& source);
   void tell_of(Source& source);
   void keep_new_session();
   void respond();
@@ -114,6 +118,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   FetchResponse response_;
   std::vector<TopicName> topics_;
   std::vector<Source> sources_;
+  std::shared_ptr<HookedFetch> hooked_;
   bool wants_session_ = false;    ///< a new one
   FetchSessionRef kept_session_;  ///< that this is the next fetch of
   std::int32_t expected_epoch_ = 0;

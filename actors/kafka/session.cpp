@@ -225,6 +225,10 @@ void Session::start(Bytes frame) {
     count_kept();
   }
   call.number = queue_.open(working_bytes(call.key, bytes));
+  // Before these it may yet say who it is.
+  if (services_.hooks && call.key != ApiKey::api_versions && call.key != ApiKey::sasl_handshake &&
+      call.key != ApiKey::sasl_authenticate)
+    access_.announce(client_id_);
   // Before its answer: what stands behind it in the same read waits too.
   charge_request(call);
   const Timed timed(*this);

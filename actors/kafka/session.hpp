@@ -177,6 +177,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
         [finish](const caf::error&) mutable { finish(Reply{ErrorCode::coordinator_not_available}); });
   }
 
+  /// Of records in one answer; it has one batch all the same.
+  std::int64_t most_fetched_bytes();
   /// No request is begun behind a second ShareFetch that is not answered: each may bring megabytes.
   void begin_share_fetch() { ++share_fetches_; }
   void end_share_fetch(std::size_t bytes) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/log/cold_logs.hpp"
 #include "actors/log/services.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
@@ -68,6 +69,7 @@ void gather_metrics(const std::vector<LogServices*>& all, Loop& home, std::funct
         node.memory_used_bytes = services->budget.used_bytes();
         node.memory_budget_bytes = services->budget.limit_bytes();
         node.topics = topics;
+        if (services->cold) node.tier = services->cold->figures();
         node.disk_free_bytes = services->disk_space->free_bytes();
         gathering->done(node);
       });

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/core/metrics.hpp"
+#include "actors/log/tier_figures.hpp"
 #include "actors/metrics/client_figures.hpp"
 #include "cluster/shards/order.hpp"
 #include "persistence/journal/journal.hpp"
@@ -31,6 +32,7 @@ struct NodeFigures {
   std::uint64_t memory_used_bytes = 0, memory_budget_bytes = 0;
   std::uint64_t disk_free_bytes = 0;
   std::uint64_t topics = 0;
+  TierFigures tier;
   // Not gathered from the loops: who shows them fills them in.
   ClientFigures pushed;
   std::uint64_t started_s = 0;  ///< since 1970

@@ -18,6 +18,7 @@ constexpr auto kNone = MetricUnit::none;
 constexpr auto kBytes = MetricUnit::bytes;
 constexpr auto kSeconds = MetricUnit::seconds;
 constexpr std::string_view kMqtt = "protocol=\"mqtt\"", kKafka = "protocol=\"kafka\"", kAmqp = "protocol=\"amqp\"";
+constexpr std::string_view kTieredLabel = "topic=\"orders\"", kStoreLabel = "store=\"cold\"";
 constexpr std::string_view kFilterLabel = "filter=\"plant/#\"";
 constexpr std::string_view kPushedLabels =
     "client_id=\"billing\",client_instance_id=\"...\",name=\"org.apache.kafka...\",user=\"ann\"";
@@ -61,6 +62,20 @@ void write_of_filters(PrometheusText& text, const NodeFigures& node) {
   for (const LoopFigures& loop : node.loops)
     for (const FilterCounts& its : loop.filters) all[its.filter] += its.*count;
   for (const auto& [filter, sum] : all) text.sample(sum, metric_label("filter", filter));
+}
+template <std::uint64_t TierFigures::Topic::*figure>
+void write_of_tiered(PrometheusText& text, const NodeFigures& node) {
+  for (const TierFigures::Topic& topic : node.tier.topics)
+    text.sample(topic.*figure, metric_label("topic", topic.name));
+}
+template <std::uint64_t TierFigures::Store::*figure>
+void write_of_stores(PrometheusText& text, const NodeFigures& node) {
+  for (const TierFigures::Store& store : node.tier.stores)
+    text.sample(store.*figure, metric_label("store", store.name));
+}
+template <std::uint64_t TierFigures::*figure>
+void write_of_tier(PrometheusText& text, const NodeFigures& node) {
+  text.sample(node.tier.*figure);
 }
 void write_not_kept(PrometheusText& text, const NodeFigures& node) {
   text.sample(node.pushed.dropped);
@@ -307,6 +322,41 @@ const Metric kTable[] = {
     {"records_superseded", kNone, kCounter, "", "Records that compaction has removed",
      &LoopMetrics::records_superseded},
     {"compacted", kBytes, kCounter, "", "Batches that compaction has gone through", &LoopMetrics::compacted_bytes},
+    {"tier_objects", kNone, kGauge, kTieredLabel, "Objects that a topic has in object stores",
+     write_of_tiered<&TierFigures::Topic::objects>},
+    {"tier_stored", kBytes, kGauge, kTieredLabel, "Their size", write_of_tiered<&TierFigures::Topic::stored_bytes>},
+    {"tier_waiting", kBytes, kGauge, kTieredLabel, "Records that are in no object of their own yet",
+     write_of_tiered<&TierFigures::Topic::waiting_bytes>},
+    {"tier_puts", kNone, kCounter, kTieredLabel, "Requests that write an object; without a topic those that serve many",
+     write_of_tiered<&TierFigures::Topic::puts>},
+    {"tier_gets", kNone, kCounter, kTieredLabel, "Requests that read a part of one",
+     write_of_tiered<&TierFigures::Topic::gets>},
+    {"tier_deletes", kNone, kCounter, kTieredLabel, "Requests that delete one",
+     write_of_tiered<&TierFigures::Topic::deletes>},
+    {"tier_lists", kNone, kCounter, kTieredLabel, "Requests for a page of a list",
+     write_of_tiered<&TierFigures::Topic::lists>},
+    {"tier_put", kBytes, kCounter, kTieredLabel, "Written to object stores",
+     write_of_tiered<&TierFigures::Topic::put_bytes>},
+    {"tier_got", kBytes, kCounter, kTieredLabel, "Read from them", write_of_tiered<&TierFigures::Topic::got_bytes>},
+    {"tier_monthly_writes", kNone, kGauge, kTieredLabel, "Puts and lists in 30 days, at the rate since this node leads",
+     write_of_tiered<&TierFigures::Topic::monthly_writes>},
+    {"tier_monthly_reads", kNone, kGauge, kTieredLabel, "Gets, likewise",
+     write_of_tiered<&TierFigures::Topic::monthly_reads>},
+    {"tier_monthly_put", kBytes, kGauge, kTieredLabel, "Written, likewise",
+     write_of_tiered<&TierFigures::Topic::monthly_put_bytes>},
+    {"tier_monthly_got", kBytes, kGauge, kTieredLabel, "Read, likewise",
+     write_of_tiered<&TierFigures::Topic::monthly_got_bytes>},
+    {"tier_failures", kNone, kCounter, kStoreLabel, "Requests to an object store that have failed",
+     write_of_stores<&TierFigures::Store::failures>},
+    {"tier_failing", kSeconds, kGauge, kStoreLabel, "For how long it has kept failing; 0 while it works",
+     write_of_stores<&TierFigures::Store::failing_s>},
+    {"tier_loose_objects", kNone, kGauge, "", "Objects that are on their way, or wait to be deleted",
+     write_of_tier<&TierFigures::loose_objects>},
+    {"tier_cache", kBytes, kGauge, "", "Blocks of objects on the disk", write_of_tier<&TierFigures::cache_bytes>},
+    {"tier_cache_hits", kNone, kCounter, "", "Blocks that were not in memory, and came from there",
+     write_of_tier<&TierFigures::cache_hits>},
+    {"tier_cache_misses", kNone, kCounter, "", "Those that had to come from a store",
+     write_of_tier<&TierFigures::cache_misses>},
     {"journal_writes", kNone, kCounter, "", "Writes to journals; each is for all that a turn of a loop brought",
      &Journal::Statistics::writes},
     {"journal_syncs", kNone, kCounter, "", "Times that journals had the disk make durable what was written",

@@ -179,7 +179,7 @@ void Session::publish_read() {
 }
 
 bool Session::is_publishing() const {
-  return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting) ||
+  return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting) || awaits_hook_ ||
          (access_.delays() && access_.delays()->in_flight_bytes() != 0);
 }
 

@@ -9,6 +9,7 @@
 // session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session
 // with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away, rates),
 // session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
+// Extensions see messages in session_hooks.cpp.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,10 @@
 #include "codecs/mqtt/topic_alias.hpp"
 #include "config/json.hpp"
 #include "runtime/connection_actor.hpp"
+
+namespace braid {
+class HookedMessage;
+}
 
 namespace braid::mqtt {
 
@@ -74,6 +79,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(const Connect& connect);
   /// Behind the log-in.
   void claim_client();
+  void claim_with_will();
   /// What a CONNACK tells an MQTT 5 client.
   PropertyWriter connack_properties() const;
   void claimed(const ClientClaimed& reply);
@@ -108,10 +114,19 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// What `handle` does with a publish, where anything may be in its way.
   void publish_inspected(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
   ReasonCode pass_on(std::string_view topic, const Publish& publish, Acknowledger::Receipt receipt);
+  ReasonCode store(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt);
   /// The filter that the client means, in `room` if it is another; nothing when it is none.
   std::optional<std::string_view> meant_filter(std::string_view said, std::string& room);
   bool rewrite(std::string_view& name, Rewritten use, std::string& room);
   void subscribe_automatically();
+
+  // session_hooks.cpp
+  ReasonCode store_hooked(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt);
+  ReasonCode store_revised(const HookedMessage& message, std::int64_t delay_ms, Publish publish,
+                           Acknowledger::Receipt receipt);
+  void hook_will();
+  /// What the client gets in its place, until the next call; null: nothing.
+  const Publication* hook_delivery(const Publication& publication, std::string_view name);
 
   // session_watch.cpp
   /// With who the client is.
@@ -336,7 +351,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   };
   std::unique_ptr<Probe> probe_;
   Timestamp accepted_at_;
-  bool is_limited_ = false;  ///< in what it may publish, or how quickly
+  bool is_limited_ = false;   ///< in what it may publish, or how quickly
+  bool awaits_hook_ = false;  ///< a publish does, and so all behind it
   BudgetShare budget_;
   KeptMemory kept_;
   Acknowledger acknowledger_;

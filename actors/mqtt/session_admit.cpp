@@ -101,7 +101,7 @@ void Session::draw_from_rates(std::size_t bytes) {
 }
 
 bool Session::is_held_back() const {
-  return (pace_ && pace_->pause.running()) || (access_.delays() && access_.delays()->has_enough());
+  return awaits_hook_ || (pace_ && pace_->pause.running()) || (access_.delays() && access_.delays()->has_enough());
 }
 
 }  // namespace braid::mqtt

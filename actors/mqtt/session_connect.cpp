@@ -103,11 +103,16 @@ void Session::claim_client() {
   DecodeLimits limits = decoder_.limits();
   limits.max_packet_bytes = services_.settings.mqtt_protocol.max_packet_bytes;
   decoder_.set_limits(limits);
+  will_&& services_.store_hooks ? hook_will() : claim_with_will();
+}
+
+void Session::claim_with_will() {
   if (const auto said = std::exchange(will_, nullptr)) {
     // Before MQTT 5 a forbidden will is dropped, as a forbidden publish is.
     std::string room;
-    if (std::string_view name = said->topic.view();
-        rewrite(name, Rewritten::publish, room) && is_open_to_clients(name) && access_.allow_publish(name)) {
+    const bool is_rewritten = services_.store_hooks != nullptr;  // before they saw it
+    if (std::string_view name = said->topic.view(); (is_rewritten || rewrite(name, Rewritten::publish, room)) &&
+                                                    is_open_to_clients(name) && access_.allow_publish(name)) {
       WillMessage will = *said;
       will.topic = Bytes::copy(name);
       will.publisher = client_number(access_.whole_id());
@@ -187,6 +192,7 @@ void Session::accept(bool resumed) {
   ++services_.metrics.mqtt_packets_sent;
   last_received_ms_ = loop().now_ms();
   accepted_at_ = loop().wall_clock();
+  access_.announce(client_id_);
   if (keep_alive_s_ != 0) watch_keep_alive();
   if (services_.settings.mqtt_protocol.client_events)
     tell_event("client/connected", {{"version", to_string(level_)},

@@ -86,10 +86,13 @@ void Session::tell_standing() {
 }
 
 void Session::write_publish(const Delivery& delivery) {
-  const auto& publication = *delivery.publication;
+  const Publication* shown = delivery.publication.get();
   OutboundPublish publish;
-  publish.topic = publication.topic.view();
+  publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) return;
+  if (services_.delivery_hooks) [[unlikely]]
+    if (!(shown = hook_delivery(*shown, publish.topic))) return;
+  const Publication& publication = *shown;
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
   publish.subscription_identifiers = delivery.subscription_identifiers;

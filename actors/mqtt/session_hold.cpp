@@ -34,11 +34,16 @@ bool Session::holds_enough() const {
 
 void Session::wait_for_room() {
   held_->timer = after(kLookForRoomMs, [this] {
-    if (services_.disk_space->low() || subscribing_ != 0) return wait_for_room();
+    if (services_.disk_space->low() || subscribing_ != 0 || awaits_hook_) return wait_for_room();
     const std::string packets = std::move(held_->packets);
     held_.reset();
     in_read_ = true;
     for (std::string_view left = packets; !left.empty() && phase_ == Phase::connected;) {
+      if (awaits_hook_) {
+        held_ = std::make_unique<Held>(Held{std::string(left), {}});
+        wait_for_room();
+        break;
+      }
       Packet packet;
       const auto step = decoder_.next(left, packet);
       assert(step.status == Decoder::Status::packet && "it was decoded when it came");

@@ -38,7 +38,10 @@ ReasonCode Session::pass_on(std::string_view topic, const Publish& publish, Ackn
   if (!rewrite(meant.name, Rewritten::publish, room) || meant.name.starts_with(kDelayedPrefix))
     return ReasonCode::topic_name_invalid;
   if (!is_open_to_clients(meant.name)) return ReasonCode::not_authorized;
+  return services_.store_hooks ? store_hooked(meant, publish, receipt) : store(meant, publish, receipt);
+}
 
+ReasonCode Session::store(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt) {
   // Others have waited for room (session_hold.cpp).
   if (meant.delay_ms != 0 && publish.qos == QoS::at_most_once && services_.disk_space->low()) {
     ++services_.metrics.delayed_refused;

@@ -235,6 +235,8 @@ void Session::subscribed(Subscribing& work) {
   else
     services_.metrics.mqtt_auto_subscribed +=
         static_cast<std::uint64_t>(std::ranges::count_if(work.reasons, is_granted));
+  for (std::size_t i = 0; i < work.said.size(); ++i)
+    if (is_granted(work.reasons[i])) access_.announce_subscription(work.said[i]);
   tell_changed("session/subscribed", work);
   if (work.has_shared && stream().is_relayed()) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();
@@ -245,7 +247,7 @@ void Session::subscribed(Subscribing& work) {
 }
 
 void Session::note_for_event(Subscribing& work, std::string_view filter) const {
-  if (services_.settings.mqtt_protocol.session_events && work.said.size() == work.reasons.size() &&
+  if ((services_.settings.mqtt_protocol.session_events || services_.hooks) && work.said.size() == work.reasons.size() &&
       work.said.size() < kMostFiltersInEvent)
     work.said.emplace_back(filter);
 }
@@ -254,7 +256,8 @@ void Session::tell_changed(std::string_view event, const Subscribing& work) {
   Json::Array filters;
   for (std::size_t i = 0; i < work.said.size(); ++i)
     if (is_granted(work.reasons[i])) filters.push_back(work.said[i]);
-  if (!filters.empty()) tell_event(event, {{"filters", std::move(filters)}});
+  if (!filters.empty() && services_.settings.mqtt_protocol.session_events)
+    tell_event(event, {{"filters", std::move(filters)}});
 }
 
 void Session::forget_retained(const std::vector<Bytes>& filters) {

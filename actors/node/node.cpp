@@ -13,6 +13,8 @@
 #include "actors/core/spans.hpp"
 #include "actors/core/websocket_stream.hpp"
 #include "actors/door/follower.hpp"
+#include "actors/extensions/loader.hpp"
+#include "actors/extensions/node_extensions.hpp"
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/disk_watch.hpp"
@@ -29,6 +31,7 @@
 #include "actors/sessions/delay_release.hpp"
 #include "actors/sessions/events.hpp"
 #include "actors/sessions/sys_topics.hpp"
+#include "actors/tier/archive.hpp"
 #include "actors/tls/acceptor.hpp"
 #include "actors/topic_bridge/bridge.hpp"
 #include "actors/transactions/coordinator.hpp"
@@ -82,7 +85,9 @@ Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover 
   assert(loops_.size() <= max_loops);
 }
 
-Node::~Node() = default;
+Node::~Node() {
+  if (!services_.empty() && services_.front()->archive) services_.front()->archive->end();
+}
 
 Outcome<std::string> Node::open() {
   const auto disk_space = std::make_shared<DiskSpace>();
@@ -119,6 +124,7 @@ Outcome<std::string> Node::open() {
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
+  if (auto opened = open_extensions(); !opened) return opened;
   open_relays();
   open_admin_ports();
   open_traces();
@@ -221,6 +227,12 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     amqp::Access access(caller("amqp"), services);
     amqp::spawn_session(std::move(access), std::move(stream),
                         [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
+  } else if (listener.ends_with("@extension")) {
+    const std::string name = listener.substr(0, listener.rfind('@'));
+    if (const char* protocol = extensions_ ? extensions_->protocol_name(loop, name) : nullptr) {
+      Caller its = caller(protocol);
+      extensions_->accept(loop, name, std::move(its), std::move(stream));
+    }
   } else if (const NamedListener* terms = find_mqtt_listener(listener)) {
     if (terms->protocol == ListenerProtocol::mqtt_websocket) {
       const auto policy = websocket_policy(services.settings, *stream);
@@ -334,6 +346,8 @@ void Node::spawn_residents() {
     services->clients = clients;
     services->queues = queues;
   }
+  tier::Archive::open({all.begin(), all.end()}, coordinators,
+                      [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
   spawn_bridges();
   const SchemaRegistry registry = spawn_schema_registry(*all.front());
   guard_against_failure("the schema registry", registry);
@@ -359,6 +373,17 @@ void Node::open_admin_ports() {
     relayed_admin_ports_.push_back({.api = port.api, .is_behind_entrance = true});
     admin_ports_.push_back(std::move(port));
   }
+}
+
+Outcome<std::string> Node::open_extensions() {
+  auto loaded = load_extensions(settings_);
+  if (!loaded) return Unexpected{format_mistake(loaded.error().front())};
+  if (loaded->empty()) return ok;
+  std::vector<NodeExtensions::OfLoop> all;
+  for (std::size_t i = 0; i < loops_.size(); ++i)
+    all.push_back({*services_[i], *doors_[i], [this, i] { mqtt_extensions_[i]->follow_settings(); }});
+  extensions_ = std::make_unique<NodeExtensions>(std::move(*loaded), std::move(all));
+  return ok;
 }
 
 void Node::open_traces() {
@@ -407,6 +432,7 @@ void Node::stop(std::function<void(bool)> done) {
                      if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
                      relays_[services.loop.index().value].stop();
                      services.clients_may_come.clear();
+                     if (extensions_) extensions_->stop(services.loop.index().value);
                      doors_[services.loop.index().value]->audit().flush();
                      finished();
                    }));

@@ -34,6 +34,7 @@
 namespace braid {
 
 class NodeAdmin;
+class NodeExtensions;
 class SpanRecorder;
 namespace mqtt {
 class Extensions;
@@ -131,6 +132,8 @@ class Node {
   void spawn_residents();
   void open_admin_ports();
   void open_traces();
+  /// Before any other actor, so that no message passes them by.
+  Outcome<std::string> open_extensions();
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
   ConnectionGate& gate_of(const std::string& listener) { return listener.ends_with("http") ? admin_gate_ : gate_; }
   void open_relays();
@@ -178,6 +181,7 @@ class Node {
   std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop
   std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;     ///< by loop
   std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;   ///< by the names of those that have it
+  std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;
   bool first_start_ = false;
   std::atomic<bool> has_lost_term_ = false;

@@ -8,6 +8,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/version_of_link.hpp"
 #include "cluster/catalog_door.hpp"
 #include "config/check.hpp"
 #include "runtime/log.hpp"
@@ -133,7 +134,9 @@ CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
     growing_ = growing;
     backend = growing;
   }
-  return spawn_catalog_door(home, backend, std::move(directories), {.budget = &budget_});
+  CatalogServiceOptions options{.budget = &budget_};
+  for (const StoreSetting& store : settings_.tier.stores) options.stores.push_back(store.name);
+  return spawn_catalog_door(home, backend, std::move(directories), std::move(options), common_version_at(start_.link));
 }
 
 }  // namespace braid

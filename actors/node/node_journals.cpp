@@ -7,6 +7,7 @@
 #include "actors/log/shard_places.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/version_of_link.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/crc32c.hpp"
 #include "model/max_loops.hpp"
@@ -176,6 +177,7 @@ void Node::open_lanes() {
     if (!all.empty()) options.copies_paid_until_us = all.front()->options().copies_paid_until_us;
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
+    options.version = common_version_at(start_.link);
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
     all.push_back(services->lane);
   }

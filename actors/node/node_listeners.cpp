@@ -2,9 +2,10 @@
 //
 // The node's ports and sockets, and its bridges to other MQTT brokers.
 //
-// A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT that is
-// "NAME@PROTOCOL", so that its settings hold wherever the session comes to be.
+// A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT, or is
+// an extension's, that is "NAME@PROTOCOL", so that its settings hold wherever the session comes to be.
 #include "actors/admin/node_admin.hpp"
+#include "actors/extensions/node_extensions.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/mqtt_bridge/bridge.hpp"
@@ -38,6 +39,10 @@ Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
     return protocol == ListenerProtocol::http ||
            (has_journals() && (own.is_broker || (protocol == ListenerProtocol::kafka && own.is_journal)));
   };
+  Outcome<std::string> started = ok;
+  for (std::size_t i = 0; extensions_ && started && i < loops_.size(); ++i)
+    run_on(i, [&] { started = extensions_->check_started(i); });
+  if (!started) return Unexpected{started.error()};
   NodeAddresses addresses;
   for (const NamedListener& listener : all_listeners(settings_)) {
     if (!is_served(listener.protocol)) continue;
@@ -71,8 +76,8 @@ Result<Address, std::string> Node::open_listener(const NamedListener& listener, 
 }
 
 SessionFactory Node::session_factory(std::size_t loop, const NamedListener& listener, bool is_further) {
-  const std::string name =
-      (is_further && is_mqtt(listener.protocol) ? listener.name + '@' : "") + std::string(to_string(listener.protocol));
+  const bool is_named = is_further && (is_mqtt(listener.protocol) || listener.protocol == ListenerProtocol::extension);
+  const std::string name = (is_named ? listener.name + '@' : "") + std::string(to_string(listener.protocol));
   // Kafka's clients go to the leader themselves.
   const bool is_relayed = listener.protocol != ListenerProtocol::kafka && listener.protocol != ListenerProtocol::http;
   SessionFactory factory = [=, this](std::unique_ptr<Stream> stream, Admission admission) {

@@ -132,6 +132,8 @@ class Router : public Pinned<RouterActor::base> {
   bool to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication, std::uint32_t besides,
                  const Routing* routing = nullptr);
   SharedStrategy strategy_of(std::uint32_t group) const;
+  /// The place of the member that an extension wants, if one does.
+  std::optional<std::uint64_t> ask_extensions(std::uint32_t group, const Publication& publication);
   routing::Turn turn_for(SharedStrategy strategy, const Publication& publication);
   routing::Standing standing_of(const routing::Posting& member, const Publication& publication,
                                 SharedStrategy strategy) const;

@@ -3,6 +3,7 @@
 // From a published batch to one message for each session that gets any of it.
 #include "actors/core/damaged_batch.hpp"
 #include "actors/core/inflation.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -211,6 +212,19 @@ SharedStrategy Router::strategy_of(std::uint32_t group) const {
   return settings.shared_strategy;
 }
 
+std::optional<std::uint64_t> Router::ask_extensions(std::uint32_t group, const Publication& publication) {
+  if (services_.hooks->strategies.empty()) return std::nullopt;
+  std::vector<ext::Choice::Member> members;
+  groups_.any(group, [&](const routing::Posting& member) {
+    const Subscriber& subscriber = subscribers_[member.subscriber()];
+    members.push_back({subscriber.client, subscriber.connected, subscriber.busy});
+    return false;
+  });
+  spend(members.size());
+  return services_.hooks->choose_member(
+      {groups_.name(group), publication.topic.view(), publication.payload.view(), members});
+}
+
 routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publication) {
   switch (strategy) {
     case SharedStrategy::random:
@@ -250,13 +264,17 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
                        std::uint32_t besides, const Routing* routing) {
   const MqttSettings& settings = services_.settings.mqtt_protocol;
-  const SharedStrategy strategy = settings.shared_groups.empty() ? settings.shared_strategy : strategy_of(group);
+  SharedStrategy strategy = settings.shared_groups.empty() ? settings.shared_strategy : strategy_of(group);
+  routing::Turn turn = strategy == SharedStrategy::round_robin ? routing::Turn{} : turn_for(strategy, *publication);
+  if (services_.hooks) [[unlikely]]
+    if (const auto wanted = ask_extensions(group, *publication)) {
+      turn = {wanted};
+      strategy = SharedStrategy::hash_topic;  // which does not go round who is busy
+    }
   const auto standing = [&](const routing::Posting& member) {
     spend(1);
     return member.subscriber() == besides ? routing::Standing::unfit : standing_of(member, *publication, strategy);
   };
-  const routing::Turn turn =
-      strategy == SharedStrategy::round_robin ? routing::Turn{} : turn_for(strategy, *publication);
   const routing::Posting* chosen = groups_.choose(group, standing, turn);
   if (!chosen) return false;
   if (const std::uint64_t session = subscribers_[chosen->subscriber()].session;

@@ -27,15 +27,6 @@ Verdict accepted(Principal principal, const Accounts& accounts) {
   return {Verdict::Is::accepted, {}, complete(std::move(principal), accounts)};
 }
 
-/// Of somebody whom a token or a source vouches for. Where people choose their own names one will choose `admin`.
-Verdict vouched(Principal principal, const Accounts& accounts) {
-  const User* user = accounts.find_user(principal.name);
-  if (user && user->password.is_set()) return refused("a user of that name has a password here");
-  if (!principal.tenant.empty() && (!is_valid_tenant(principal.tenant) || (user && user->tenant != principal.tenant)))
-    return refused("the tenant is none, or not that user's");
-  return accepted(std::move(principal), accounts);
-}
-
 const Password* password_of(std::string_view name, const Accounts& accounts) {
   const User* user = accounts.find_user(name);
   return user && user->password.is_set() ? &user->password : nullptr;
@@ -64,6 +55,15 @@ bool is_within(std::int64_t span_ms, std::int64_t since_ms, std::int64_t now_ms)
 }
 
 }  // namespace
+
+/// Where people choose their own names one will choose `admin`.
+Verdict vouched(Principal principal, const Accounts& accounts) {
+  const User* user = accounts.find_user(principal.name);
+  if (user && user->password.is_set()) return refused("a user of that name has a password here");
+  if (!principal.tenant.empty() && (!is_valid_tenant(principal.tenant) || (user && user->tenant != principal.tenant)))
+    return refused("the tenant is none, or not that user's");
+  return accepted(std::move(principal), accounts);
+}
 
 std::string make_token(std::string_view name, User& user) {
   std::string token = std::string(kTokenBegins) + to_base64(name) + '.' + random_word();

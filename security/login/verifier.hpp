@@ -65,6 +65,9 @@ class Verifier {
   std::array<std::atomic<std::int64_t>, 2> failed_ms_ = {};  ///< of service and directory
 };
 
+/// Of somebody whom a token, a source or an extension vouches for.
+Verdict vouched(Principal principal, const Accounts& accounts);
+
 /// A bearer token for scripts; `user` keeps its digest, in the place of an earlier one's.
 std::string make_token(std::string_view name, User& user);
 

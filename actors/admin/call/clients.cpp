@@ -24,7 +24,7 @@ void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientF
           }
           ClientFacts facts;
           const bool is_in = describe_entry(at->first, at->second, with_details, facts);
-          steps += 2 + facts.filters.size() + facts.channels.size() + facts.consumers.size();
+          steps += 2 + facts.filters.size() + facts.channels.size() + facts.consumers.size() + facts.senders.size();
           if (is_in) visit(facts);
         }
         return false;

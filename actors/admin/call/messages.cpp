@@ -45,6 +45,7 @@ struct PropertiesAsJson {
 }  // namespace
 
 std::optional<MessageFilter> MessageFilter::of(AdminCall& call) {
+  if (!call.may_pass_by(call.services.delivery_hooks)) return std::nullopt;
   const std::string name = call.given.text("name");
   MessageFilter filter{call.given.text("contains"), name, call.given.text("header"), mqtt::valid_topic_filter(name),
                        static_cast<std::size_t>(call.given.number("max_value_bytes", 64 << 10))};

@@ -71,6 +71,11 @@ Json::Object client_json(const std::string& prefix, ClientFacts client, const Se
   if (client.has_session) object.emplace_back("session", *client.has_session);
   for (const ClientFacts::Consumer& consumer : client.consumers) client.filters.push_back(consumer.queue);
   if (with_details) object.emplace_back("reads", Json::Array(client.filters.begin(), client.filters.end()));
+  Json::Array senders;
+  for (const ClientFacts::Sender& each : client.senders)
+    senders.push_back(
+        Json::Object{{"link", each.link}, {"address", each.address}, {"credit", count_json(each.credit)}});
+  if (!senders.empty()) object.emplace_back("sends", std::move(senders));
   return object;
 }
 

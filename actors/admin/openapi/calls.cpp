@@ -187,7 +187,8 @@ constexpr CallText kMqttCalls[] = {
 constexpr CallText kClientsCalls[] = {
     {"GET /api/v1/clients", "A page of the connections of this node", "{clients:[Client] ..Page}",
      "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}"},
-    {"GET /api/v1/clients/{id}", "A connection, and the filters or queues that it reads", "{..Client reads:[text]}"},
+    {"GET /api/v1/clients/{id}", "A connection, the filters or queues that it reads, and the links that it sends on",
+     "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}"},
     {"DELETE /api/v1/clients/{id}", "Ends a connection", "{kicked:text}"},
 };
 
@@ -383,6 +384,9 @@ constexpr CallText kUpkeepCalls[] = {
     {"PATCH /api/v1/log", "Changes them until its next start; null takes a component's back", "Levels", "",
      "{level?:Level components?:map(Level|null)}"},
     {"GET /api/v1/log/lines", "The last lines of its log", "figures"},
+    {"GET /api/v1/extensions", "The extensions of this node",
+     "{interface:int extensions:[{name:text state:text runs:[text] from:text about:text why:text "
+     "settings:[{setting:text value:text says:text}]}]}"},
     {"GET /api/v1/trace", "Where a message would go, and why not: one of an MQTT name, or one to an exchange",
      "{steps:[{kind:text name:text gets:bool why:text}] complete:bool}",
      "{name?:text exchange?:text routing_key?:text vhost?:text}"},
@@ -394,6 +398,18 @@ constexpr CallText kUpkeepCalls[] = {
     {"GET /api/v1/backups/{backup}/{file}/{block}", "A block of one of them, counted from 0", "bytes", "{unless?:text}",
      "", "200 204"},
     {"DELETE /api/v1/backups/{backup}", "Lets them go"},
+    {"GET /api/v1/storage", "What object stores hold of each topic, and the requests of a month at the rate so far",
+     "{stores:[{name:text failures:int problem:text|null}] topics:[{name:text|null objects:int stored_bytes:int "
+     "waiting_bytes:int monthly_writes:int monthly_reads:int monthly_put_bytes:int monthly_got_bytes:int}] "
+     "cache_bytes:int loose_objects:int}"},
+    {"POST /api/v1/storage/check", "Compares manifests and object stores, and may mend what differs",
+     "{objects:int bytes:int found:int mended:bool findings:[{problem:'missing'|'wrong_size'|'unlisted'|'stray' "
+     "topic:text partition:int first:int end:int remedy:text store:text key:text}]}",
+     "", "{mend?:bool}"},
+    {"POST /api/v1/storage/restore", "Takes over the topics and groups that a lost cluster has left in an object store",
+     "{cluster_id:text folder:text restored:bool groups:int topics:[{topic:text partitions:int offsets:int objects:int "
+     "bytes:int}]}",
+     "", "{store:text folder?:text dry_run?:bool}"},
 };
 
 constexpr CallSection kCallSections[] = {

@@ -177,6 +177,7 @@ void take_more(AdminCall& call, amqp::Access& access, const amqp::QueuePlace& pl
 }
 
 void take_from_queue(AdminCall& call) {
+  if (!call.may_pass_by(call.services.delivery_hooks)) return;
   open_vhost(call, [&call](amqp::Access& access, const amqp::VhostView& vhost) {
     if (const auto place = find_queue_to_read(call, access, vhost))
       take_more(call, access, *place, call.share<TakenMessages>());

@@ -21,7 +21,7 @@ std::optional<std::pair<std::uint8_t, Offset>> parse_message_id(std::string_view
 
 QueuedMessage::QueuedMessage(const MessageRun& run) : run_(run) {
   RunWalker(run).next(record_);
-  reader_.read(record_, message);
+  reader_.read(record_, run.amendment, message);
   if (decode_properties(message.properties, amqp::stored_limits, properties)) properties = {};
 }
 

@@ -57,7 +57,10 @@ struct DescribeConsumersWork {
     place.group_state = Text::literal(to_string(group.state));
     place.group_epoch = group.epoch;
     place.assignment_epoch = group.assignment_epoch;
-    place.assignor_name = Text::literal(kShares ? "simple" : kAssignorNames[static_cast<std::size_t>(group.assignor)]);
+    place.assignor_name = Text::literal(kShares ? "simple"
+                                        : group.assignor == Assignor::of_extension
+                                            ? "extension"
+                                            : kAssignorNames[static_cast<std::size_t>(group.assignor)]);
     if (request.include_authorized_operations)
       place.authorized_operations = authorized_operations(rights, {Kind::group, place.group_id.view()});
     for (const DescribedConsumer& member : group.members) {

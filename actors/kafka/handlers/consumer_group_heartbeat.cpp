@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/groups/partition_set.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/text.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -145,7 +146,9 @@ void take_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRe
   heartbeat.rack = string(request.rack_id);
   heartbeat.may_describe = session.access().topic_filter();
   if (request.rebalance_timeout_ms >= 0) heartbeat.rebalance_timeout_ms = request.rebalance_timeout_ms;
-  if (request.server_assignor) {
+  // That of an extension is what a group has whose members ask for none.
+  const Extension* plugged = session.services().hooks ? session.services().hooks->assignor() : nullptr;
+  if (request.server_assignor && !(plugged && request.server_assignor->view() == plugged->assignor_name)) {
     const auto known = std::ranges::find(kAssignorNames, request.server_assignor->view());
     if (known == std::end(kAssignorNames))
       return tell_consumer(session, call, {ErrorCode::unsupported_assignor, "the assignors are uniform and range"});

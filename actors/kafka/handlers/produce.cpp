@@ -8,6 +8,7 @@
 #include "actors/kafka/delayed_records.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
+#include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
 #include "actors/kafka/produce_batch.hpp"
@@ -142,6 +143,7 @@ class Appender {
 
   Next step() {
     if (prepared_) return append_prepared();
+    if (hooked_) return pass_hooks();
     if (t_ == request_.topic_data.size()) {
       work_->asked_all(request_.timeout_ms);
       return {.more = false};
@@ -202,6 +204,32 @@ class Appender {
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);
     if (refusal.error != ErrorCode::none) return fail(refusal);
+    if (!work_->session.services().store_hooks) return prepare(std::move(batch));
+    hooked_ = std::make_shared<HookedProduce>(work_->session, known_, data.index, std::move(batch));
+    return {};
+  }
+
+  Next pass_hooks() {
+    HookedProduce& hooked = *hooked_;
+    const Next next = hooked.step([this] { return suspend(); });
+    if (!hooked_) return {.more = false};
+    if (next.more) return next;
+    judged_ = std::move(hooked_);
+    if (hooked.refusal().error != ErrorCode::none) return fail(hooked.refusal());
+    return hooked.is_empty() ? send(hooked.batch()) : prepare(hooked.batch());
+  }
+
+  /// All of this goes to the result, which goes on with it.
+  std::function<void()> suspend() {
+    Session& session = work_->session;
+    session.hold_requests();
+    return [&session, rest = std::make_shared<Appender>(std::move(*this))] {
+      in_slices(session, [rest] { return rest->step(); });
+      session.release_requests();
+    };
+  }
+
+  Next prepare(Bytes batch) {
     const Settings& settings = work_->session.services().settings;
     const bool delays = takes_delays(settings.kafka_protocol, known_->name);
     if (!delays && !wants_other_codec(known_->settings, batch)) {
@@ -212,7 +240,12 @@ class Appender {
     // Inflating and compressing take milliseconds where a batch is large.
     prepared_ = std::make_shared<Preparation>(Preparation{known_.ref(), std::move(batch), {}});
     const std::size_t most = max_inflated_bytes(known_->settings, work_->session.services().budget);
-    const DelayTerms terms{*known_, data.index, work_->session.loop().wall_clock(), most, settings.limits.max_delay_ms};
+    const DelayTerms terms{*known_,
+                           place().index,
+                           work_->session.loop().wall_clock(),
+                           most,
+                           settings.limits.max_delay_ms,
+                           judged_ && judged_->is_changed()};
     return {.elsewhere = [one = prepared_, most, delays, terms] {
       one->refusal = prepare_for(one->topic->settings, most, one->batch);
       if (delays && one->refusal.error == ErrorCode::none)
@@ -242,7 +275,13 @@ class Appender {
       if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
       work->have(work->response.responses[t].partition_responses[p], partition, appended);
     };
-    if (!delayed.empty())
+    append.trusted = judged_ && judged_->is_changed();
+    if (judged_ && !judged_->routed.empty())
+      send_and_delay(partition, std::move(append), std::move(delayed),
+                     [judged = judged_, work = work_, have](const Appended& own) {
+                       append_routed(work->session, judged->routed, own, have);
+                     });
+    else if (!delayed.empty())
       send_and_delay(partition, std::move(append), std::move(delayed), std::move(have));
     else if (transaction_ && peek_batch_header(append.batch.span())->is_transactional())
       send_in_transaction(std::move(append), std::move(have));
@@ -287,6 +326,7 @@ class Appender {
   std::size_t t_ = 0, p_ = 0;  ///< topic and partition that are next
   OpenTopic known_;
   std::shared_ptr<Preparation> prepared_;
+  std::shared_ptr<HookedProduce> hooked_, judged_;      ///< the batch while hooks look at it, and behind that
   std::shared_ptr<const OpenTransaction> transaction_;  ///< null without a transactional id
 };
 

@@ -4,7 +4,9 @@
 // the rest by the group, which has the sessions and reads the partitions.
 #include <algorithm>
 
+#include "actors/hooks/hooks.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
+#include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
 
 namespace braid::kafka {
@@ -121,10 +123,31 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
         shared.error == ErrorCode::coordinator_load_in_progress || shared.error == ErrorCode::group_id_not_found)
       return refuse(ErrorCode::share_session_not_found, "the group is not there, or not ready");
     if (shared.error != ErrorCode::none) return refuse(shared.error, {});
+    kFetches&& session_.services().delivery_hooks ? pass_hooks(shared.lock_ms) : respond(shared.lock_ms);
+  }
+
+  /// What they withhold is a gap to the consumer, which says so.
+  void pass_hooks(std::int64_t lock_ms) {
+    in_slices(session_,
+              [this, self = this->shared_from_this(), lock_ms, at = named_.begin(),
+               hooked = std::shared_ptr<HookedFetch>()]() mutable -> Next {
+                if (session_.services().delivery_hooks->withholds_all())
+                  return session_.disconnect("an extension is stopped"), Next{.more = false};
+                if (at == named_.end()) return respond(lock_ms), Next{.more = false};
+                if (!hooked && !at->second.batches.empty())
+                  hooked = std::make_shared<HookedFetch>(
+                      session_, session_.access().open_topic(Verb::read, at->first.topic), at->second.batches, false);
+                if (Next next = hooked ? hooked->step() : Next{.more = false}; next.more) return next;
+                hooked.reset();
+                ++at;
+                return {};
+              });
+  }
+
+  void respond(std::int64_t lock_ms) {
     const std::size_t things = named_.size();
-    respond_with(session_, call_, things, [places = std::move(named_), lock_ms = shared.lock_ms]() mutable {
-      return response_of(places, lock_ms);
-    });
+    respond_with(session_, call_, things,
+                 [places = std::move(named_), lock_ms]() mutable { return response_of(places, lock_ms); });
   }
 
   static Response response_of(std::map<SharedKey, RecordsShared::Partition>& places, std::int64_t lock_ms) {
@@ -167,11 +190,12 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
 }  // namespace
 
 void share_fetch(Session& session, const Call& call, ShareFetchRequest request) {
+  // Before it acquires records, which would be passed over for good.
+  if (const Hooks* hooks = session.services().delivery_hooks; hooks && hooks->withholds_all())
+    return session.disconnect("an extension that has to see each record is stopped");
   ShareRecords wish;
   std::string_view fault;
-  const std::uint64_t most_bytes =
-      std::min(session.settings().max_fetch_bytes, session.services().budget.largest_request_bytes());
-  wish.wanted = {request.max_records, std::min<std::int64_t>(request.max_bytes, static_cast<std::int64_t>(most_bytes)),
+  wish.wanted = {request.max_records, std::min<std::int64_t>(request.max_bytes, session.most_fetched_bytes()),
                  request.share_acquire_mode == kExactNumber};
   wish.wait_ms = request.max_wait_ms;
   if (request.share_acquire_mode != kWholeBatches && request.share_acquire_mode != kExactNumber)

@@ -10,6 +10,10 @@
 #include "actors/mqtt/extensions/rates.hpp"
 #include "actors/mqtt/extensions/rewriter.hpp"
 
+namespace braid {
+struct Publication;
+}
+
 namespace braid::mqtt {
 
 /// What the loops of a node count together.
@@ -31,6 +35,7 @@ class Extensions {
   BanList bans;
   Rewriter rewriter;
   bool inspects_publishes = false, inspects_deliveries = false;
+  std::shared_ptr<const Publication> revised;  ///< by hooks, for the delivery that is being written
 
  private:
   void follow_filters();

@@ -1,0 +1,119 @@
+// Braid, Apache-2.0.
+#include "actors/admin/extension_routes.hpp"
+
+#include "actors/admin/routes.hpp"
+#include "actors/hooks/hooks.hpp"
+#include "actors/metrics/prometheus_text.hpp"
+#include "config/units.hpp"
+
+namespace braid {
+namespace {
+
+const ExtensionList& extensions_of(const Hooks* hooks) {
+  static const ExtensionList none;
+  return hooks ? hooks->extensions() : none;
+}
+
+Json extension_json(const Extension& it) {
+  Json::Array places, settings;
+  if (it.on_each_loop) places.push_back("each loop");
+  if (it.on_each_node) places.push_back("each node");
+  if (it.at_each_shard) places.push_back("each shard");
+  if (it.assign) places.push_back("assignor");
+  for (const auto& [key, value, about] : it.settings)
+    settings.push_back(Json::Object{{"setting", key}, {"value", value}, {"says", about}});
+  return Json::Object{{"name", it.name},
+                      {"state", it.is_stopped() ? "stopped" : "running"},
+                      {"runs", std::move(places)},
+                      {"from", it.origin},
+                      {"about", it.about},
+                      {"why", it.why_stopped()},
+                      {"settings", std::move(settings)}};
+}
+
+/// With their settings, which may be secrets.
+void list_extensions(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  Json::Array all;
+  for (const auto& each : extensions_of(request.caller->loop_services().hooks)) all.push_back(extension_json(*each));
+  reply({200, Json::Object{{"interface", std::int64_t{ext::kVersion}}, {"extensions", std::move(all)}}, {}});
+}
+
+AdminResponse response_of(ext::Response given) {
+  if (given.status < 200 || given.status > 599) return error_response(500, "extension_failed", "its status is none");
+  return {given.status,
+          Json(),
+          {},
+          std::move(given.body),
+          given.is_json ? "application/json" : "text/plain; charset=utf-8"};
+}
+
+void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  LoopServices& services = request.caller->loop_services();
+  const std::string& path = request.names.front();
+  const std::string name = path.substr(0, path.find('/'));
+  std::optional<std::size_t> shard;
+  if (const auto said = request.query.find("shard"); said != request.query.end())
+    shard = static_cast<std::size_t>(parse_integer(said->second).value_or(-1));
+  std::optional<Extension::Responder> responder;
+  for (const auto& each : extensions_of(services.hooks))
+    if (each->name == name) responder = each->find_responder(services.loop.index().value, shard);
+  if (!responder)
+    return reply(error_response(404, "not_found", "no extension of that name answers here now",
+                                "GET /api/v1/extensions lists them"));
+  const std::string* body = request.body->get<std::string>();
+  const ext::Request asked{std::string(request.route->method), path.substr(name.size()), request.query,
+                           body ? *body : std::string(), request.rights.principal().name};
+  const auto respond = [&home = services.loop, reply](ext::Response response) {
+    home.post([reply, response = std::move(response)] { reply(response_of(response)); });
+  };
+  responder->loop->post([answer = responder->answer, asked, respond] { answer(asked, respond); });
+}
+
+constexpr AdminRoute kExtensionRoutes[] = {
+    {"GET", "/api/v1/extensions", kAdminister, list_extensions},
+};
+
+constexpr AdminRoute kRoutesToExtensions[] = {
+    {"GET", "/ext/*", kLookAtCluster, ask_extension},
+    {"POST", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
+    {"PUT", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
+    {"DELETE", "/ext/*", kAdminister, ask_extension},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> extension_routes() {
+  return kExtensionRoutes;
+}
+
+const AdminRoute* route_to_extension(std::string_view method) {
+  const auto found = std::ranges::find(kRoutesToExtensions, method, &AdminRoute::method);
+  return found == std::end(kRoutesToExtensions) ? nullptr : found;
+}
+
+std::string extension_figures(const Hooks* hooks) {
+  if (!hooks) return {};
+  PrometheusText text;
+  const auto of_all = [&](std::string_view name, std::string_view type, std::string_view help,
+                          std::uint64_t (*value)(const Extension&)) {
+    text.family(name, type, help);
+    for (const auto& each : hooks->extensions()) text.sample(value(*each), metric_label("extension", each->name));
+  };
+  of_all("braid_extensions_stopped", "gauge", "1 when it has thrown, or was slow again and again",
+         [](const Extension& it) -> std::uint64_t { return it.is_stopped(); });
+  of_all("braid_extensions_dropped_total", "counter", "Messages that its hooks have dropped or withheld",
+         [](const Extension& it) { return it.dropped.load(); });
+  of_all("braid_extensions_refused_total", "counter", "Messages that its hooks have refused",
+         [](const Extension& it) { return it.refused.load(); });
+  of_all("braid_extensions_slow_total", "counter", "Calls that took over 10 ms, and answers that never came",
+         [](const Extension& it) { return it.slow_calls.load(); });
+  for (const auto& each : hooks->extensions())
+    for (const Extension::Figure& figure : each->figures) {
+      text.family(fmt::format("braid_extension_{}_{}{}", each->name, figure.what, figure.is_counter ? "_total" : ""),
+                  figure.is_counter ? "counter" : "gauge", figure.about.substr(0, figure.about.find_first_of("\\\n")));
+      text.written_sample(fmt::format(" {}", figure.value.load()));
+    }
+  return text.take();
+}
+
+}  // namespace braid

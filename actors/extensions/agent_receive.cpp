@@ -1,0 +1,200 @@
+// Braid, Apache-2.0.
+//
+// What an extension, or a client of its protocol, gets: by subscriptions, and from logs.
+#include "actors/core/inflation.hpp"
+#include "actors/door/caller_view.hpp"
+#include "actors/extensions/agent.hpp"
+#include "actors/routing/shared_groups.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::uint32_t kReadBytes = 128u << 10;
+/// No further batch of a read is opened behind so many.
+constexpr std::size_t kEnoughRecords = 2000, kEnoughInflatedBytes = 1u << 20;
+constexpr std::int64_t kLookAgainMs = 100;
+constexpr std::uint64_t kMostIdentifier = 0x0FFF'FFFF;
+constexpr std::size_t kSubscriptionBytes = 512;
+/// Of one message for a connection, each of whose subscriptions gets its own.
+constexpr std::size_t kMostCopies = 16;
+
+void add_records(BatchWalker& walker, Offset from, const ext::Record& like, ExtensionAgent::RecordsRead& into) {
+  for (RecordView record; walker.next(record);) {
+    if (record.offset < from) continue;
+    ext::Record& seen = into.records.emplace_back(like);
+    seen.key = record.key.value_or("");
+    if (record.value) seen.value = *record.value;
+    seen.time_ms = record.timestamp.value;
+    seen.offset = record.offset.value;
+    for (HeaderView each; record.headers.next(each);) seen.headers.push_back({each.key, each.value.value_or("")});
+  }
+}
+
+/// For another thread.
+void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t partition, std::size_t most_bytes,
+                 ExtensionAgent::RecordsRead& into) {
+  const ext::Record like{into.memory.emplace_back(Bytes::copy(topic)).view(), {}, {}, {}, -1, partition};
+  for (const Bytes& some : read.batches)
+    for (BatchSequence batches(some); batches.next();) {
+      if (into.records.size() >= kEnoughRecords || into.bytes >= kEnoughInflatedBytes) return;
+      const BatchHeader& header = batches.header();
+      const Offset from = std::exchange(into.next, std::max(into.next, header.next_offset()));
+      if (header.is_control() || is_aborted(read.aborted, header)) continue;
+      const auto records = batch_records(batches.batch(), header, most_bytes);
+      if (!records) {
+        BRAID_LOG_LIMITED(warning, "extension", {{"topic", topic}}, "the batch at {} is passed over: {}",
+                          header.base_offset.value, to_string(records.error()));
+        continue;
+      }
+      into.bytes += into.memory.emplace_back(*records).size();
+      BatchWalker walker(header, *records);
+      add_records(walker, from, like, into);
+    }
+}
+
+}  // namespace
+
+// -- subscriptions ----------------------------------------------------------------------------------------------------
+
+std::uint64_t ExtensionAgent::subscribe(std::string filter, std::function<void(const ext::Record&)> each,
+                                        ext::Done then) {
+  const std::uint64_t number = ++last_number_;
+  if (!mqtt_) return if_ready(then, {}), number;
+  subscriptions_[number] = std::make_shared<Subscription>(Subscription{std::move(filter), std::move(each)});
+  when_ready([this, number, then = std::move(then)] { subscribe_now(number, then); });
+  return number;
+}
+
+RouterActor ExtensionAgent::router_of(std::string_view whole) const {
+  return services.routers[mqtt::is_shared(whole) ? routing::share_loop(whole, services.loops) : loop().index().value];
+}
+
+void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) {
+  const auto found = subscriptions_.find(number);
+  if (found == subscriptions_.end()) return;
+  Subscription& it = *found->second;
+  const MqttSettings& limits = services.settings.mqtt_protocol;
+  const bool is_valid = mqtt::check_topic_filter(it.filter, limits.max_topic_levels) == mqtt::TopicFault::none &&
+                        subscriptions_.size() <= limits.max_subscriptions;
+  if (!is_valid || !mqtt_->subscribe(it.filter)) {
+    subscriptions_.erase(found);
+    return finish(then, is_valid ? ext::Status{ext::Status::Code::denied, "no rule allows that subscription"}
+                                 : ext::Status{ext::Status::Code::invalid, "that is no MQTT filter, or one too many"});
+  }
+  it.whole = mqtt_->whole_filter(it.filter);
+  Filter& filter = filters_[it.whole.str()];
+  if (filter.subscriptions.empty())
+    by_identifier_[filter.identifier = static_cast<std::uint32_t>(number % kMostIdentifier + 1)] = &filter;
+  filter.subscriptions.insert(number);
+  filter_bytes_ += kSubscriptionBytes + 3 * it.whole.size();
+  caller_.announce_subscription(it.filter);
+  const Subscribe request{.session = id(),
+                          .client = client_number(mqtt_->whole_id()),
+                          .subscriber = this,
+                          .filters = {{it.whole, {.qos = 1, .subscription_identifier = filter.identifier}}},
+                          .tenant = tenant_number_of_client(mqtt_->whole_id())};
+  ask(
+      this, router_of(it.whole.view()), request, [this, then](const Subscribed&) { finish(then, {}); },
+      [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); });
+  reconsider_flow();
+}
+
+void ExtensionAgent::unsubscribe(std::uint64_t number) {
+  const auto gone = subscriptions_.extract(number);
+  if (!gone || gone.mapped()->whole.empty()) return;
+  soon([this, number, whole = gone.mapped()->whole] {
+    const auto filter = filters_.find(whole.view());
+    filter->second.subscriptions.erase(number);
+    filter_bytes_ -= kSubscriptionBytes + 3 * whole.size();
+    if (!filter->second.subscriptions.empty()) return;
+    by_identifier_.erase(filter->second.identifier);
+    filters_.erase(filter);
+    ask(
+        this, router_of(whole.view()), Unsubscribe{id(), {whole}}, [](const Unsubscribed&) {},
+        [](const caf::error&) {});
+  });
+}
+
+void ExtensionAgent::deliver(const Delivery& delivery) {
+  const Publication& publication = *delivery.publication;
+  std::string_view said = publication.topic.view();
+  if (!mqtt_->receive(said)) return;
+  // It is about to be closed for that.
+  if (has_stream() && stream().unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return;
+  const CallerView client(caller_);
+  HookedMessage message(
+      client, {said, said, publication.payload.view(), {HookedHeaders::Form::mqtt, publication.properties.view()}});
+  if (has_stream() && services.delivery_hooks && !services.delivery_hooks->before_delivery(message)) return;
+  const auto headers = message.headers();
+  const ext::Record record{said, said, message.value(), {headers.begin(), headers.end()}, publication.published.value};
+  std::size_t copies = 0;
+  for (const std::uint32_t identifier : delivery.subscription_identifiers)
+    if (const auto filter = by_identifier_.find(identifier); filter != by_identifier_.end())
+      for (const std::uint64_t number : filter->second->subscriptions)
+        if (const auto found = subscriptions_.find(number); found != subscriptions_.end()) {
+          if (has_stream() && ++copies > kMostCopies) {
+            extension.say(log::Level::info, "a client is closed: too many of its subscriptions match one message");
+            return soon([this] { drain(); });
+          }
+          run([&record, alive = found->second] { alive->each(record); }, message.bytes());
+        }
+}
+
+// -- logs -------------------------------------------------------------------------------------------------------------
+
+void ExtensionAgent::read_topic(std::string topic, std::int32_t partition, Offset from, ReadDone then) {
+  const auto fail = [from, then](const ext::Status& status) {
+    then(std::make_shared<RecordsRead>(RecordsRead{status, {}, from}));
+  };
+  // It would not pass the hooks that its subscriptions do.
+  if (!kafka_ || (has_stream() && services.delivery_hooks))
+    return soon([fail] { fail({ext::Status::Code::denied, "it has not logged in, or hooks watch what clients get"}); });
+  when_ready([=, this] {
+    const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
+    open.partition(partition) ? read_on({open.ref(), topic, partition, from, true, then})
+                              : fail(status_from(open, topic));
+  });
+}
+
+void ExtensionAgent::read_on(const Reading& reading) {
+  const PartitionId partition = reading.topic->partition(PartitionIndex{reading.partition})->id;
+  const ReadBatches request{.from = reading.from,
+                            .max_bytes = kReadBytes,
+                            .park = reading.waits ? WakeTarget(this) : WakeTarget(),
+                            .token = partition.value,
+                            .committed_only = true};
+  services.partitions.request(this, partition, request, [this, partition, reading](const BatchesRead& read) {
+    read.parked ? parked_[partition].push_back(reading) : have_read(reading, read);
+  });
+}
+
+void ExtensionAgent::wake(PartitionId partition) {
+  if (const auto woken = parked_.extract(partition))
+    for (const Reading& each : woken.mapped()) read_on(each);
+}
+
+void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
+  if (read.error == Errc::offset_out_of_range && reading.from < read.log_start) {
+    reading.from = read.log_start;
+    return read_on(reading);
+  }
+  if (read.error == Errc::damaged) {  // which the node's health reports
+    reading.from = read.readable_from;
+    return read_on(reading);
+  }
+  const auto result = std::make_shared<RecordsRead>(RecordsRead{status_from(read.error), {}, reading.from});
+  if (read.error != Errc::none) return reading.then(result);
+  if (read.batches.empty()) {
+    if (!reading.waits && read.last_stable == read.high_watermark) return reading.then(result);
+    return void(start_timer(kLookAgainMs, [this, reading] { read_on(reading); }));
+  }
+  const std::size_t most = max_inflated_bytes(reading.topic->settings, services.budget);
+  loop().offload(
+      [=, said = reading.said, partition = reading.partition] { decode_read(read, said, partition, most, *result); },
+      guard([this, reading, result]() mutable {
+        reading.from = result->next;
+        result->records.empty() ? read_on(reading) : reading.then(result);
+      }));
+}
+
+}  // namespace braid

@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// What an extension, or a client of its protocol, publishes: in its order, and all of a turn together.
+#include "actors/door/caller_view.hpp"
+#include "actors/extensions/agent.hpp"
+#include "actors/routing/broker_names.hpp"
+#include "model/murmur2.hpp"
+
+namespace braid {
+namespace {
+
+/// What a message costs beside its bytes.
+constexpr std::size_t kSendingBytes = 256;
+constexpr std::size_t kSentAtOnce = 1000;
+
+ext::Status status_from(mqtt::ReasonCode reason) {
+  if (!is_failure(reason)) return {};
+  return {reason == mqtt::ReasonCode::packet_too_large ? ext::Status::Code::invalid : ext::Status::Code::unknown,
+          std::string(to_string(reason))};
+}
+
+}  // namespace
+
+std::vector<HeaderView> headers_of(const ext::Outgoing& message) {
+  std::vector<HeaderView> headers;
+  for (const auto& [name, value] : message.headers) headers.push_back({name, value});
+  return headers;
+}
+
+void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then) {
+  if (!mqtt_ || !services.has_residents) return if_ready(then, {});
+  // A connection is not read meanwhile; an instance can only be told.
+  if (!has_stream() && sending_bytes_ > services.settings.limits.max_inflight_bytes)
+    return soon([this, then] { finish(then, status_from(Errc::overloaded)); });
+  std::size_t bytes =
+      kSendingBytes + message.topic.size() + message.value.size() + (message.key ? message.key->size() : 0);
+  for (const auto& [header, value] : message.headers) bytes += header.size() + value.size();
+  ++sending_;
+  memory_.set(sending_bytes_ += bytes);
+  outbox_.push_back({way, std::move(message), [this, bytes, then = std::move(then)](const ext::Status& status) {
+                       --sending_;
+                       memory_.set(sending_bytes_ -= bytes);
+                       finish(then, status);
+                       reconsider_flow();
+                     }});
+  if (!std::exchange(is_sending_due_, true)) when_ready([this] { send_waiting(); });
+}
+
+void ExtensionAgent::send_waiting() {
+  for (std::size_t i = 0; i < kSentAtOnce && !outbox_.empty() && !awaits_hook_; ++i) {
+    Sending next = std::move(outbox_.front());
+    outbox_.pop_front();
+    has_stream() && services.store_hooks ? pass_hooks(std::move(next)) : send_now(next);
+  }
+  is_sending_due_ = !outbox_.empty() || awaits_hook_;
+  if (is_sending_due_ && !awaits_hook_) soon([this] { send_waiting(); });
+  if (mqtt_->publisher()) mqtt_->publisher()->flush(this, std::bind_front(&ExtensionAgent::published, this));
+  published({}, mqtt::ReasonCode::success);
+}
+
+void ExtensionAgent::pass_hooks(Sending sending) {
+  const ext::Outgoing& said = sending.message;
+  std::string_view whole = said.topic;
+  if (sending.way == Way::by_name ? !mqtt::valid_topic_name(whole) || !mqtt_->allow_publish(whole)
+                                  : !kafka_->open_topic(Verb::write, whole))
+    return send_now(sending);  // which says why not
+  const CallerView client(caller_);
+  HookedMessage message(client,
+                        {said.topic, said.key ? *said.key : said.topic, said.value, {HookedHeaders::Form::kafka, {}}});
+  for (const auto& [header, value] : said.headers) message.set_header(header, value);
+  const auto judged = [this, way = sending.way, then = sending.then, key = said.key, retain = said.retain](
+                          ext::Verdict verdict, const HookedMessage& it) {
+    if (verdict == ext::Verdict::refuse) return then({ext::Status::Code::denied, "an extension refuses the message"});
+    if (verdict == ext::Verdict::drop) return then({});
+    Sending revised{way, {std::string(it.topic()), key, std::string(it.value()), {}, retain}, then};
+    for (const ext::Header& each : it.headers()) revised.message.headers.emplace_back(each.name, each.value);
+    send_now(revised);
+  };
+  if (const ext::Verdict verdict = services.store_hooks->before_store(message); verdict != ext::Verdict::later)
+    return judged(verdict, message);
+  awaits_hook_ = true;
+  message.when_judged(guard([this, judged](ext::Verdict verdict, const HookedMessage& it) {
+    awaits_hook_ = false;
+    judged(verdict, it);
+    send_waiting();
+  }));
+}
+
+void ExtensionAgent::send_now(const Sending& sending) {
+  if (services.disk_space->low()) return sending.then({ext::Status::Code::unavailable, "the disk has too little room"});
+  if (const ext::Status begun = sending.way == Way::by_name ? publish_now(sending) : append_now(sending); !begun)
+    sending.then(begun);
+}
+
+ext::Status ExtensionAgent::publish_now(const Sending& sending) {
+  using namespace mqtt;
+  const ext::Outgoing& message = sending.message;
+  if (check_topic_name(message.topic, services.settings.mqtt_protocol.max_topic_levels) != TopicFault::none ||
+      !is_open_to_clients(message.topic) || message.topic.starts_with(kDelayedPrefix))
+    return {ext::Status::Code::invalid, "that is no MQTT name to publish under"};
+  if (std::string_view whole = message.topic; !mqtt_->allow_publish(whole))
+    return {ext::Status::Code::denied, fmt::format("no rule allows to publish under '{}'", message.topic)};
+  PropertyWriter block;
+  for (const auto& [header, value] : message.headers) block.user(header, value);
+  Publish publish;
+  publish.payload = message.value;
+  publish.qos = QoS::at_least_once;
+  publish.retain = message.retain;
+  if (parse_properties(block.view(), place(PacketType::publish), Sender::client, UINT16_MAX, publish.properties))
+    return {ext::Status::Code::invalid, "the message has too many headers"};
+  const Acknowledger::Receipt receipt = acknowledger_.open(PacketId(1), publish.qos);
+  unacknowledged_.push_back(sending.then);
+  mqtt_->publish(message.topic, publish, acknowledger_, receipt, loop().wall_clock(), {});
+  acknowledger_.close(receipt);
+  return {};
+}
+
+void ExtensionAgent::published(const std::vector<mqtt::Acknowledger::Receipt>& receipts, mqtt::ReasonCode reason) {
+  for (const auto receipt : receipts) acknowledger_.finish(receipt, reason);
+  acknowledger_.drain([this](const mqtt::Acknowledger::Ready& ready) {
+    const ext::Done then = std::move(unacknowledged_.front());
+    unacknowledged_.pop_front();
+    then(status_from(ready.reason));
+  });
+}
+
+ext::Status ExtensionAgent::append_now(const Sending& sending) {
+  const ext::Outgoing& record = sending.message;
+  const kafka::OpenTopic topic = kafka_->open_topic(Verb::write, record.topic);
+  if (!topic) return status_from(topic, record.topic);
+  BatchBuilder batch;
+  if (!can_take(*topic, record) || !batch.add(loop().wall_clock(), record.key, record.value, headers_of(record)))
+    return status_from(Errc::invalid_record);
+  AppendBatch request;
+  request.batch = batch.finish();
+  request.source = this;
+  topic.partition(partition_of(*topic, record, loop().index().value))
+      ->request(this, std::move(request),
+                [then = sending.then](const Appended& reply) { then(status_from(reply.error)); });
+  return {};
+}
+
+bool can_take(const Topic& topic, const ext::Outgoing& record) {
+  return !topic.internal && (record.key || !topic.settings.compacts());
+}
+
+std::int32_t partition_of(const Topic& topic, const ext::Outgoing& record, std::uint64_t sender) {
+  const std::size_t count = topic.partitions.size();
+  return record.key ? partition_for_key(*record.key, static_cast<std::int32_t>(count)).value
+                    : static_cast<std::int32_t>(sender % count);
+}
+
+}  // namespace braid

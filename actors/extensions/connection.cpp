@@ -1,0 +1,174 @@
+// Braid, Apache-2.0.
+#include "actors/extensions/connection.hpp"
+
+#include "actors/core/connected_client.hpp"
+#include "actors/door/caller_view.hpp"
+
+namespace braid {
+namespace {
+
+/// Publishes of one connection that are not answered; past so many it is not read.
+constexpr std::size_t kMostSending = 4096;
+
+class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
+ public:
+  ExtensionSession(caf::actor_config& config, Loop& loop, Services& its_services, Extension& its_extension,
+                   const Accepted& accepted, Caller caller, std::unique_ptr<Stream> stream)
+      : ExtensionAgent(config, loop, its_services, its_extension, std::move(caller), std::move(stream)),
+        accepted_(accepted),
+        kept_(services.budget) {}
+
+  bool describe_client(ClientFacts& facts, bool) override {
+    caller_.describe(facts);
+    facts.client_id = client_.id();
+    return caller_.is_in() && !is_ending_;
+  }
+  void kick(std::string_view) override {
+    soon([this] { drain(); });
+  }
+
+  void on_exit() override {
+    if (closed_) extension.call(loop(), closed_);
+    take_ = nullptr;
+    closed_ = nullptr;
+    --services.metrics.connections;
+    services.sessions.remove(id());
+    ExtensionAgent::on_exit();
+  }
+
+ private:
+  class Face final : public AgentFace<ext::Connection> {
+   public:
+    explicit Face(ExtensionSession& session) : AgentFace(session), it_(session) {}
+    void on_data(std::function<std::size_t(std::string_view)> take) override {
+      it_.take_ = std::make_shared<decltype(take)>(std::move(take));
+    }
+    void on_close(std::function<void()> closed) override { it_.closed_ = std::move(closed); }
+    void log_in(std::string user, std::string password, std::string client_id, ext::Done then) override {
+      const bool is_again = it_.mqtt_ || std::exchange(it_.is_logging_in_, true);
+      it_.soon([=, this] {
+        is_again ? it_.finish(then, {ext::Status::Code::invalid, "it has logged in before"})
+                 : it_.log_in({security::Claim::By::password, user, password}, client_id, then);
+      });
+    }
+    const ext::Client& client() const override { return it_.client_; }
+    void write(std::string_view bytes) override {
+      if (!it_.is_closed_ && it_.has_stream()) it_.stream().write(Bytes::copy(bytes));
+      if (it_.mqtt_) it_.charge(Direction::consume, bytes.size());
+    }
+    void close() override {
+      it_.is_ending_ = true;
+      it_.soon([this] { it_.reconsider_flow(); });
+    }
+
+   private:
+    ExtensionSession& it_;
+  };
+
+  const LimitSettings& limits() const { return services.settings.limits; }
+
+  void begin() override {
+    services.sessions.add(id(), {DrainTarget(AgentActor(this)), this, loop().wall_clock().value});
+    ++services.metrics.connections;
+    ++services.metrics.connections_accepted;
+    stream().set_marks(limits().max_send_buffer_bytes / 8, limits().max_send_buffer_bytes / 2);
+    deadline_ = after(limits().handshake_timeout_ms, [this] { cut_off("no log-in within limits.handshake_timeout"); });
+    run([this] { accepted_(face_); });
+  }
+
+  void log_in(const security::Claim& claim, const std::string& client_id, const ext::Done& then) {
+    const auto answered = [=, this](Login login) {
+      is_logging_in_ = false;
+      if (login == Login::accepted) come_in(client_id);
+      finish(then, login == Login::accepted ? ext::Status{}
+                   : login == Login::refused
+                       ? ext::Status{ext::Status::Code::denied, "the log-in is refused"}
+                       : ext::Status{ext::Status::Code::unavailable, "the log-in cannot be checked now"});
+      reconsider_flow();
+    };
+    if (!claim.user.empty() || !claim.secret.empty()) return caller_.log_in(this, claim, answered);
+    const bool is_in = caller_.enter_unnamed();
+    if (!is_in) caller_.note_unnamed();
+    answered(is_in ? Login::accepted : Login::refused);
+  }
+
+  void come_in(const std::string& client_id) {
+    deadline_.cancel();
+    open_access(client_id);
+    caller_.announce(client_id);
+    caller_.watch(this, [this] {
+      if (caller_.rights().is_revoked()) cut_off("its user is no more, or its token has run out");
+    });
+  }
+
+  void received(ReceiveBuffer& buffer) override {
+    std::size_t taken = 1;
+    while (taken != 0 && buffer.size() != 0 && !has_enough()) {
+      taken = 0;
+      if (const auto take = take_)
+        run([&] { taken = std::min((*take)(buffer.readable()), buffer.size()); }, buffer.size());
+      buffer.skip(taken);
+      if (mqtt_) charge(Direction::produce, taken);
+    }
+    const std::size_t most = mqtt_ ? services.settings.mqtt_protocol.max_packet_bytes : security::kLoginFrameBytes;
+    if (taken == 0 && buffer.size() > most) return cut_off("a frame is too large");
+    reconsider_flow();
+  }
+  void drained() override { reconsider_flow(); }
+  void closed(CloseReason) override {
+    is_closed_ = true;
+    drain();
+  }
+  void drain() override {
+    is_ending_ = true;
+    reconsider_flow();
+  }
+
+  void charge(Direction direction, std::size_t bytes) {
+    mqtt_->charge(this, direction, bytes, [this] { reconsider_flow(); });
+  }
+
+  bool has_enough() {
+    return is_ending_ || is_logging_in_ || awaits_hook_ || routing_delayed_ != 0 || sending_ >= kMostSending ||
+           sending_bytes_ > limits().max_inflight_bytes || (sending_ != 0 && services.budget.exceeded()) ||
+           stream().unsent_bytes() > limits().max_send_buffer_bytes / 2 ||
+           (mqtt_ && (mqtt_->is_over_quota(Direction::produce) || mqtt_->is_over_quota(Direction::consume)));
+  }
+
+  void reconsider_flow() override {
+    if (is_ending_ && sending_ == 0 && closed_) run(std::exchange(closed_, nullptr));  // it may have last words
+    if (extension.is_stopped() || (is_ending_ && sending_ == 0)) return quit();
+    if (is_closed_) return;
+    // Nothing waits anywhere for a subscriber of this kind.
+    if (stream().unsent_bytes() > limits().max_send_buffer_bytes) return cut_off("it does not keep up");
+    kept_.set(this, filter_bytes_, [this] { cut_off("memory is short, and it has many subscriptions"); });
+    if (const bool pauses = has_enough(); std::exchange(is_paused_, pauses) != pauses)
+      pauses ? stream().pause_reading() : stream().resume_reading();
+  }
+
+  void cut_off(std::string_view why) {
+    extension.say(log::Level::info, fmt::format("{} is closed: {}", stream().peer().text(), why));
+    is_closed_ = true;
+    stream().abort();
+    drain();
+  }
+
+  Face face_{*this};
+  const CallerView client_{caller_};
+  const Accepted& accepted_;                                            ///< of the instance, whose state it has
+  std::shared_ptr<std::function<std::size_t(std::string_view)>> take_;  ///< it may put another in its place
+  std::function<void()> closed_;
+  KeptMemory kept_;
+  Timer deadline_;
+  bool is_logging_in_ = false, is_paused_ = false, is_ending_ = false, is_closed_ = false;
+};
+
+}  // namespace
+
+void spawn_extension_session(Services& services, Extension& extension, const Accepted& accepted, Caller caller,
+                             std::unique_ptr<Stream> stream) {
+  spawn_on<ExtensionSession>(services.loop, services, extension, std::cref(accepted), std::move(caller),
+                             std::move(stream));
+}
+
+}  // namespace braid

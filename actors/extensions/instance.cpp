@@ -1,0 +1,160 @@
+// Braid, Apache-2.0.
+#include "actors/extensions/instance.hpp"
+
+#include <stdexcept>
+
+#include "actors/extensions/shard.hpp"
+#include "model/internal_topics.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kStartAgainMs = 250;
+
+}  // namespace
+
+class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
+ public:
+  explicit Face(ExtensionInstance& instance) : AgentFace(instance), it_(instance), owner_(&instance.extension) {}
+
+  std::int32_t node() const override { return it_.services.settings.node_id; }
+  std::size_t index() const override { return it_.place_.index; }
+  std::size_t count() const override { return it_.place_.count; }
+  void on_request(Extension::Responder::Answer answer) override {
+    const auto guarded =
+        it_.guard([this, answer](const ext::Request& request, std::function<void(ext::Response)> respond) {
+          const auto soon = [this, respond](const ext::Response& response) { it_.soon([=] { respond(response); }); };
+          if (!it_.run([&] { answer(request, soon); })) respond({503, "the extension is stopped\n"});
+        });
+    owner_->set_responder(it_.place_.kind, index(), {&it_.loop(), guarded});
+  }
+
+  void before_store(std::function<ext::Verdict(ext::Message&)> hook) override {
+    hooks().add_before_store({owner_, hook});
+  }
+  void before_delivery(std::function<ext::Verdict(ext::Message&)> hook) override {
+    hooks().add_before_delivery({owner_, hook});
+  }
+  void on_event(std::function<void(const ext::Event&)> hook) override { hooks().listeners.push_back({owner_, hook}); }
+  void authenticate(std::function<void(const ext::Credentials&, Vouch)> source) override {
+    hooks().sources.push_back({owner_, source});
+  }
+  void choose_member(std::function<std::optional<std::size_t>(const ext::Choice&)> strategy) override {
+    hooks().strategies.push_back({owner_, strategy});
+  }
+  void on_connection(std::function<void(ext::Connection&)> accepted) override {
+    hooks();
+    it_.accepted = std::move(accepted);
+  }
+
+  const State& state() const override { return it_.state_->values(); }
+  std::int64_t position(std::string_view topic, std::int32_t partition) const override {
+    return it_.state_->position(topic, partition);
+  }
+  void commit(std::function<void(ext::Transaction&)> fill, ext::Done done) override {
+    it_.state_->commit([this, fill](ext::Transaction& transaction) { it_.run([&] { fill(transaction); }); },
+                       [this, done](const ext::Status& status) { it_.finish(done, status); });
+  }
+  void follow(std::string topic, std::function<void(const ext::Record&, ext::Transaction&)> each) override {
+    it_.state_->follow(std::move(topic), std::move(each));
+  }
+
+ private:
+  Hooks& hooks() const {
+    if (it_.place_.kind != Of::loop || !it_.is_starting_)
+      throw std::logic_error("hooks and parts are added while an instance of on_each_loop starts");
+    return *it_.services.hooks;
+  }
+
+  ExtensionInstance& it_;
+  Extension* const owner_;
+};
+
+ExtensionInstance::ExtensionInstance(caf::actor_config& config, Loop& loop, Services& its_services, Door& door,
+                                     Extension& its_extension, Place place)
+    : ExtensionAgent(config, loop, its_services, its_extension,
+                     Caller::of_extension(door, its_extension.name.c_str(), its_extension.role)),
+      door_(door),
+      place_(std::move(place)),
+      face_(std::make_unique<Face>(*this)) {}
+
+ExtensionInstance::~ExtensionInstance() = default;
+
+void ExtensionInstance::begin() {
+  if (!caller_.is_in()) return extension.stop("a user has the name that its role would have");
+  open_access("$extension/" + extension.name);
+  if (place_.kind == Of::node) return start([this] { extension.on_each_node(*face_); });
+  if (place_.kind == Of::shard) {
+    state_ = std::make_unique<ShardState>(*this);
+    return soon([this] { state_->recover([this] { start([this] { extension.at_each_shard(*face_); }); }); });
+  }
+  if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
+  place_.started();
+  if (!extension.at_each_shard) return;
+  when_ready([this] {
+    services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }));
+    if (place_.index == 0) create_state_topic();
+    start_shards();
+  });
+}
+
+/// It may take its time: it has a model to read, perhaps.
+void ExtensionInstance::start(const std::function<void()>& work) {
+  is_starting_ = true;
+  extension.attempt(work);
+  is_starting_ = false;
+}
+
+void ExtensionInstance::on_exit() {
+  extension.set_responder(place_.kind, place_.index, {});
+  if (place_.kind == Of::loop) services.hooks->remove(extension);
+  accepted = nullptr;
+  shards_.clear();
+  state_.reset();
+  ExtensionAgent::on_exit();
+}
+
+// -- shards -----------------------------------------------------------------------------------------------------------
+
+void ExtensionInstance::create_state_topic() {
+  if (const TopicRef topic = services.directory.find(state_topic_of(extension))) {
+    if (topic->partitions.size() != extension.shards)
+      extension.say(log::Level::warning,
+                    fmt::format("it keeps the {} shards that have its state", topic->partitions.size()));
+    return;
+  }
+  CreateTopics request;
+  NewTopic& topic = request.topics.emplace_back();
+  topic.name = state_topic_of(extension);
+  topic.partitions = static_cast<std::int32_t>(extension.shards);
+  topic.internal = true;
+  topic.config = {{"cleanup.policy", "compact"}, {"durability", "sync"}};
+  const auto look_again = [this](const TopicsApplied& made) {
+    if (services.directory.find(state_topic_of(extension))) return;
+    extension.say(log::Level::warning,
+                  "the log of its state cannot be made now" + (made.reason.empty() ? "" : ": " + made.reason));
+    start_timer(kStartAgainMs, [this] { create_state_topic(); });
+  };
+  ask(this, services.catalog, std::move(request), look_again, [](const caf::error&) {});
+}
+
+void ExtensionInstance::start_shards() {
+  const TopicRef topic = services.directory.find(state_topic_of(extension));
+  for (std::size_t i = 0; topic && i < topic->partitions.size(); ++i)
+    if (services.loop_of(topic->partitions[i].shard) == place_.index && !shards_.contains(i))
+      start_shard(i, topic->partitions.size());
+}
+
+void ExtensionInstance::start_shard(std::size_t index, std::size_t count) {
+  if (has_stopped_shards_) return;
+  const auto failed = guard([=, this] { start_timer(kStartAgainMs, [=, this] { start_shard(index, count); }); });
+  shards_[index] =
+      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, {}, failed});
+}
+
+void ExtensionInstance::stop_shards() {
+  has_stopped_shards_ = true;
+  for (const auto& [index, shard] : shards_) send(shard, DrainSession{});
+}
+
+}  // namespace braid

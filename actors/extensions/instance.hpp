@@ -1,0 +1,51 @@
+// Braid, Apache-2.0.
+//
+// An extension on one loop, once on its node, or at one of its shards: what is behind an ext::Host.
+#pragma once
+
+#include "actors/extensions/agent.hpp"
+
+namespace braid {
+
+class Door;
+class ShardState;
+
+class ExtensionInstance final : public ExtensionAgent {
+ public:
+  using Of = Extension::Responder::Of;
+  struct Place {
+    Of kind;
+    std::size_t index, count;
+    std::function<void()> started = {};  ///< of a loop
+    std::function<void()> failed = {};   ///< of a shard: it has ended, and should be started again
+  };
+  ExtensionInstance(caf::actor_config& config, Loop& loop, Services& its_services, Door& door, Extension& its_extension,
+                    Place place);
+  ~ExtensionInstance() override;
+  void on_exit() override;
+
+  /// Null unless it serves a protocol.
+  std::function<void(ext::Connection&)> accepted;
+  /// Of a loop: its shards end, and are not started again.
+  void stop_shards();
+
+ private:
+  friend class ShardState;
+  class Face;
+  void begin() override;
+  void drain() override { quit(); }
+  void start(const std::function<void()>& work);
+  void create_state_topic();
+  void start_shards();
+  void start_shard(std::size_t index, std::size_t count);
+
+  Door& door_;
+  const Place place_;
+  std::unique_ptr<Face> face_;
+  bool is_starting_ = false;
+  std::unique_ptr<ShardState> state_;         ///< of a shard
+  std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it
+  bool has_stopped_shards_ = false;
+};
+
+}  // namespace braid

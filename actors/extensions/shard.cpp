@@ -1,0 +1,211 @@
+// Braid, Apache-2.0.
+#include "actors/extensions/shard.hpp"
+
+#include "config/units.hpp"
+#include "model/internal_topics.hpp"
+
+namespace braid {
+namespace {
+
+/// The first letter of a record's key.
+constexpr char kOfValue = 'v', kOfPosition = 'p';
+constexpr std::int64_t kTransactionTimeoutMs = 60'000;
+/// Of a value in memory, beside its bytes.
+constexpr std::size_t kStateEntryBytes = 128;
+
+}  // namespace
+
+std::string state_topic_of(const Extension& extension) {
+  return std::string(kExtensionTopics) + extension.name;
+}
+
+/// A transaction of which nothing has left the instance yet.
+class ShardState::Draft final : public ext::Transaction {
+ public:
+  explicit Draft(ShardState& shard) : shard_(shard) {}
+  virtual ~Draft() = default;
+
+  std::optional<std::string> get(std::string_view key) const override {
+    if (const auto changed = changes.find(kOfValue + std::string(key)); changed != changes.end())
+      return changed->second;
+    const auto known = shard_.values_.find(key);
+    return known == shard_.values_.end() ? std::nullopt : std::optional(known->second);
+  }
+  void put(std::string key, std::optional<std::string> value) override { changes[kOfValue + key] = std::move(value); }
+  void advance(std::string_view topic, std::int32_t partition, std::int64_t next) override {
+    changes[kOfPosition + shard_.position_key(topic, partition)] = std::to_string(next);
+  }
+  void append(ext::Outgoing record) override {
+    const kafka::OpenTopic topic = shard_.it_.kafka_->open_topic(Verb::write, record.topic);
+    if (!topic) return void(status = status_from(topic, record.topic));
+    if (!can_take(*topic, record)) return void(status = status_from(Errc::invalid_record));
+    add(topic.ref(), partition_of(*topic, record, shard_.it_.place_.index), record.key, record.value,
+        headers_of(record));
+  }
+
+  /// Adds the changes to the batches, and closes these.
+  void seal() {
+    std::uint64_t bytes = shard_.memory_.bytes();
+    for (const auto& [key, value] : changes) {
+      add(shard_.topic_, shard_.partition_, key, value, {});
+      if (key.front() != kOfValue) continue;
+      if (value) bytes += kStateEntryBytes + key.size() + value->size();
+      if (const auto was = shard_.values_.find(key.substr(1)); was != shard_.values_.end())
+        bytes -= kStateEntryBytes + key.size() + was->second.size();
+    }
+    if (bytes > shard_.memory_.bytes() && bytes > shard_.it_.services.budget.limit_bytes() / 16)
+      status = {ext::Status::Code::unavailable, "the state of a shard may have a sixteenth of limits.memory_budget"};
+    for (auto& [id, part] : parts_) close(part);
+  }
+
+  std::map<std::string, std::optional<std::string>> changes;
+  std::vector<AppendInTransaction> batches;
+  ext::Status status;
+  std::size_t unanswered = 0;
+
+ private:
+  struct Part {
+    TopicRef topic;
+    std::int32_t partition;
+    BatchBuilder builder;
+    std::int32_t sequence = 0;  ///< each transaction has an epoch of its own
+  };
+
+  void add(const TopicRef& topic, std::int32_t partition, std::optional<std::string_view> key,
+           std::optional<std::string_view> value, std::span<const HeaderView> headers) {
+    BatchBuilder empty(static_cast<std::size_t>(topic->settings.max_message_bytes));
+    Part& part =
+        parts_.try_emplace(topic->partition(PartitionIndex{partition})->id, Part{topic, partition, std::move(empty)})
+            .first->second;
+    const Timestamp now = shard_.it_.loop().wall_clock();
+    if (part.builder.add(now, key, value, headers)) return;
+    close(part);
+    if (!part.builder.add(now, key, value, headers)) status = status_from(Errc::batch_too_large);
+  }
+
+  void close(Part& part) {
+    if (part.builder.empty()) return;
+    const ProducerIdentity& producer = shard_.producer_.identity;
+    const std::int32_t sequence = std::exchange(part.sequence, part.sequence + part.builder.count());
+    AppendBatch batch;
+    batch.batch = part.builder.finish(Compression::none, {producer.id, producer.epoch, sequence, true});
+    batch.trusted = batch.begins_at_zero = true;
+    batches.push_back({shard_.producer_, part.topic, part.partition, std::move(batch)});
+  }
+
+  ShardState& shard_;
+  std::map<PartitionId, Part> parts_;
+};
+
+ShardState::ShardState(ExtensionInstance& instance)
+    : it_(instance),
+      topic_(it_.services.directory.find(state_topic_of(it_.extension))),
+      partition_(static_cast<std::int32_t>(it_.place_.index)),
+      own_access_(Caller::of_extension(it_.door_, it_.extension.name.c_str(), {}), it_.services),
+      producer_{fmt::format("{}.{}", topic_->name, partition_), {}, true},
+      memory_(it_.services.budget, true) {}
+
+void ShardState::give_up(std::string_view why) {
+  if (std::exchange(has_given_up_, true)) return;
+  it_.extension.say(log::Level::info, fmt::format("shard {} starts again: {}", partition_, why));
+  it_.place_.failed();
+  it_.quit();
+}
+
+// -- what is committed ------------------------------------------------------------------------------------------------
+
+void ShardState::recover(std::function<void()> done) {
+  own_access_.begin_transactions(&it_, producer_.id, [this, done](const kafka::OpenTransaction& open) {
+    if (!open.coordinator) return give_up(to_string(open.error));
+    coordinator_ = *open.coordinator;
+    const auto timeout_ms =
+        std::min(kTransactionTimeoutMs, it_.services.settings.kafka_protocol.transaction_max_timeout_ms);
+    const auto begun = [this, done](const TransactionAnswer& answer) {
+      if (answer.error != kafka::ErrorCode::none) return give_up(to_string(answer.error));
+      producer_.identity = answer.identity;
+      read_state(Offset(0), done);
+    };
+    ask(&it_, coordinator_, InitTransactions{producer_, static_cast<std::int32_t>(timeout_ms)}, begun,
+        [this](const caf::error& error) { give_up(describe(error)); });
+  });
+}
+
+void ShardState::read_state(Offset from, const std::function<void()>& done) {
+  it_.read_on({topic_, topic_->name, partition_, from, false, [this, done](const Records& read) {
+                 if (!read->status) return give_up(read->status.text);
+                 if (read->records.empty()) return done();
+                 for (const ext::Record& each : read->records)
+                   apply(each.key, each.value.data() ? std::optional(each.value) : std::nullopt);
+                 read_state(read->next, done);
+               }});
+}
+
+void ShardState::apply(std::string_view key, std::optional<std::string_view> value) {
+  if (key.empty()) return;
+  ext::Shard::State& table = key.front() == kOfValue ? values_ : positions_;
+  std::uint64_t bytes = memory_.bytes();
+  if (const auto was = table.find(key.substr(1)); was != table.end()) {
+    bytes -= kStateEntryBytes + key.size() + was->second.size();
+    table.erase(was);
+  }
+  if (value) table.emplace(key.substr(1), *value);
+  memory_.set(bytes + (value ? kStateEntryBytes + key.size() + value->size() : 0));
+}
+
+std::string ShardState::position_key(std::string_view topic, std::int32_t partition) const {
+  const TopicRef found = it_.services.directory.find(topic);
+  const TopicId id = found ? found->id : TopicId();
+  return std::string(id.bytes.begin(), id.bytes.end()) + std::to_string(partition);
+}
+
+std::int64_t ShardState::position(std::string_view topic, std::int32_t partition) const {
+  const auto known = positions_.find(position_key(topic, partition));
+  return known == positions_.end() ? 0 : parse_integer(known->second).value_or(0);
+}
+
+// -- transactions -----------------------------------------------------------------------------------------------------
+
+void ShardState::commit(Fill fill, ext::Done done) {
+  commits_.emplace_back(std::move(fill), std::move(done));
+  if (commits_.size() == 1) it_.soon([this] { commit_next(); });
+}
+
+void ShardState::commit_next() {
+  const auto draft = std::make_shared<Draft>(*this);
+  commits_.front().first(*draft);
+  if (it_.extension.is_stopped()) return;  // perhaps in the midst of it
+  draft->seal();
+  if (it_.services.disk_space->low()) draft->status = {ext::Status::Code::unavailable, "the disk has too little room"};
+  draft->status && !draft->batches.empty() ? write(draft) : conclude(draft->status);
+}
+
+void ShardState::write(const std::shared_ptr<Draft>& draft) {
+  draft->unanswered = draft->batches.size();
+  const auto written = [this, draft](const AppendedInTransaction& answer) {
+    if (answer.error != kafka::ErrorCode::none) return give_up(to_string(answer.error));
+    if (answer.appended.error != Errc::none) return give_up(to_string(answer.appended.error));
+    if (--draft->unanswered == 0) end_transaction(draft);
+  };
+  for (AppendInTransaction& each : std::exchange(draft->batches, {}))
+    ask(&it_, coordinator_, std::move(each), written, [this](const caf::error& error) { give_up(describe(error)); });
+}
+
+void ShardState::end_transaction(const std::shared_ptr<Draft>& draft) {
+  const auto ended = [this, draft](const TransactionAnswer& answer) {
+    if (answer.error != kafka::ErrorCode::none) return give_up(to_string(answer.error));
+    producer_.identity = answer.identity;
+    for (const auto& [key, value] : draft->changes) apply(key, value);
+    conclude({});
+  };
+  ask(&it_, coordinator_, EndTransaction{producer_, Marker::commit}, ended,
+      [this](const caf::error& error) { give_up(describe(error)); });
+}
+
+void ShardState::conclude(const ext::Status& status) {
+  const ext::Done done = std::move(commits_.front().second);
+  commits_.pop_front();
+  if (!commits_.empty()) it_.soon([this] { commit_next(); });
+  done(status);
+}
+
+}  // namespace braid

@@ -1,0 +1,72 @@
+// Braid, Apache-2.0.
+//
+// What one shard of an extension keeps. Its values and its positions are records in a partition of a compacted topic of
+// the broker's, and it writes them as a transactional producer of Kafka would, with what it appends elsewhere. So there
+// is no second way to commit: replicas, recovery after a crash and the fencing of an earlier instance are those of
+// actors/transactions/. Memory has only what is committed; when that is in doubt the instance starts anew.
+#pragma once
+
+#include <list>
+
+#include "actors/extensions/instance.hpp"
+
+namespace braid {
+
+std::string state_topic_of(const Extension& extension);
+
+/// Part of its instance, in whose context all of it runs.
+class ShardState {
+ public:
+  explicit ShardState(ExtensionInstance& instance);
+
+  /// Ends what an earlier instance has left open, and reads what is committed.
+  void recover(std::function<void()> done);
+  const ext::Shard::State& values() const { return values_; }
+  std::int64_t position(std::string_view topic, std::int32_t partition) const;
+
+  using Fill = std::function<void(ext::Transaction&)>;
+  void commit(Fill fill, ext::Done done);
+  using Each = std::function<void(const ext::Record&, ext::Transaction&)>;
+  void follow(std::string topic, Each each);
+
+ private:
+  class Draft;
+  struct Followed {
+    std::string topic;
+    Each each;
+    std::set<std::int32_t> partitions = {};  ///< that are being read
+  };
+  using Records = std::shared_ptr<const ExtensionAgent::RecordsRead>;
+
+  // shard.cpp
+  void read_state(Offset from, const std::function<void()>& done);
+  /// With the letter of its kind.
+  void apply(std::string_view key, std::optional<std::string_view> value);
+  /// A topic that is made again under its name is read from its beginning.
+  std::string position_key(std::string_view topic, std::int32_t partition) const;
+  void commit_next();
+  void write(const std::shared_ptr<Draft>& draft);
+  void end_transaction(const std::shared_ptr<Draft>& draft);
+  void conclude(const ext::Status& status);
+  void give_up(std::string_view why);
+
+  // shard_follow.cpp
+  void find_partitions(Followed& followed);
+  void read_next(Followed& followed, std::int32_t partition, Offset from);
+  void work_through(Followed& followed, const Records& read, std::size_t first);
+  void try_again(Followed& followed, std::int32_t partition, const ext::Status& status);
+
+  ExtensionInstance& it_;
+  const TopicRef topic_;
+  const std::int32_t partition_;
+  kafka::Access own_access_;  ///< to its transactions, whatever its role may
+  TransactionCoordinator coordinator_;
+  TransactionalProducer producer_;
+  ext::Shard::State values_, positions_;
+  BudgetShare memory_;
+  std::deque<std::pair<Fill, ext::Done>> commits_;  ///< the first is under way
+  std::list<Followed> followed_;
+  bool has_given_up_ = false;
+};
+
+}  // namespace braid

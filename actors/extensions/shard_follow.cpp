@@ -1,0 +1,62 @@
+// Braid, Apache-2.0.
+//
+// Reading a topic exactly once: what some records have brought about is committed with the position behind them.
+#include "actors/extensions/shard.hpp"
+
+namespace braid {
+namespace {
+
+/// Of the loop, for the records of one transaction.
+constexpr std::int64_t kFillUs = 3000;
+constexpr std::size_t kMostRecordsOfTransaction = 5000;
+constexpr std::int64_t kFollowAgainMs = 1000;
+
+}  // namespace
+
+void ShardState::follow(std::string topic, Each each) {
+  Followed& followed = followed_.emplace_back(Followed{std::move(topic), std::move(each)});
+  it_.services.directory.on_change(it_.guard([this, &followed](const DirectoryChange&) { find_partitions(followed); }));
+  it_.soon([this, &followed] { find_partitions(followed); });
+}
+
+void ShardState::find_partitions(Followed& followed) {
+  const TopicRef topic = it_.services.directory.find(followed.topic);
+  for (std::size_t i = it_.place_.index; topic && i < topic->partitions.size(); i += it_.place_.count)
+    if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.insert(partition).second)
+      read_next(followed, partition, Offset(position(followed.topic, partition)));
+}
+
+void ShardState::read_next(Followed& followed, std::int32_t partition, Offset from) {
+  it_.read_topic(followed.topic, partition, from, [this, &followed, partition](const Records& read) {
+    read->status ? work_through(followed, read, 0) : try_again(followed, partition, read->status);
+  });
+}
+
+void ShardState::work_through(Followed& followed, const Records& read, std::size_t first) {
+  const std::int32_t partition = read->records.front().partition;
+  const auto behind = std::make_shared<std::size_t>(first);
+  const auto fill = [=, this, &followed](ext::Transaction& transaction) {
+    const std::int64_t until_us = it_.loop().now_us() + kFillUs;
+    const std::size_t most = std::min(read->records.size(), first + kMostRecordsOfTransaction);
+    do {
+      const ext::Record& record = read->records[*behind];
+      it_.run([&] { followed.each(record, transaction); }, record.key.size() + record.value.size());
+    } while (++*behind < most && it_.loop().now_us() < until_us);
+    transaction.advance(followed.topic, partition,
+                        *behind < read->records.size() ? read->records[*behind].offset : read->next.value);
+  };
+  commit(fill, [=, this, &followed](const ext::Status& status) {
+    if (!status) return try_again(followed, partition, status);
+    *behind < read->records.size() ? work_through(followed, read, *behind) : read_next(followed, partition, read->next);
+  });
+}
+
+void ShardState::try_again(Followed& followed, std::int32_t partition, const ext::Status& status) {
+  it_.extension.say(log::Level::warning, fmt::format("it cannot go on in '{}': {}", followed.topic, status.text));
+  it_.start_timer(kFollowAgainMs, [this, &followed, partition] {
+    followed.partitions.erase(partition);
+    find_partitions(followed);
+  });
+}
+
+}  // namespace braid

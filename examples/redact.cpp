@@ -1,0 +1,69 @@
+// Braid, Apache-2.0.
+//
+// An interceptor: readers without a role get JSON payloads without one of their fields, at whatever depth and by
+// whatever protocol. What is stored stays whole.
+//
+//   braid serve --extension redact.so --set extensions.redact.field=diagnosis --set
+//   extensions.redact.role_to_see=doctor
+#include <jansson.h>
+
+#include <braid/extension.hpp>
+#include <cstdlib>
+
+using namespace braid::ext;
+
+namespace {
+
+bool remove_everywhere(json_t* json, const std::string& field) {
+  bool has_removed = json_is_object(json) && json_object_del(json, field.c_str()) == 0;
+  for (void* at = json_object_iter(json); at; at = json_object_iter_next(json, at))
+    has_removed |= remove_everywhere(json_object_iter_value(at), field);
+  for (std::size_t i = 0; i < json_array_size(json); ++i)
+    has_removed |= remove_everywhere(json_array_get(json, i), field);
+  return has_removed;
+}
+
+/// Most payloads need not be parsed. A name may be spelt with escapes, and JSON may stand behind a schema's number.
+bool may_have(std::string_view payload, const std::string& field) {
+  const std::size_t first = payload.find_first_not_of(" \t\r\n");
+  if (first == payload.npos || (payload[first] != '{' && payload[first] != '['))
+    return payload.find('"' + field + '"') != payload.npos;
+  return payload.find(field) != payload.npos || payload.find('\\') != payload.npos;
+}
+
+/// Nothing: it is fine as it is.
+std::optional<std::string> redacted(std::string_view payload, const std::string& field, std::size_t most_bytes) {
+  const std::unique_ptr<json_t, decltype(&json_decref)> json(
+      payload.size() > most_bytes ? nullptr
+                                  : json_loadb(payload.data(), payload.size(), JSON_REJECT_DUPLICATES, nullptr),
+      json_decref);
+  if (!json) return "null";  // what cannot be read may have it all the same
+  if (!remove_everywhere(json.get(), field)) return std::nullopt;
+  const std::unique_ptr<char, decltype(&std::free)> text(json_dumps(json.get(), JSON_COMPACT | JSON_REAL_PRECISION(15)),
+                                                         std::free);
+  return text ? text.get() : "null";
+}
+
+}  // namespace
+
+BRAID_EXTENSION(redact, Definition& it) {
+  it.describe("Hides a field of JSON payloads from readers without a role");
+  const std::string field = it.text("field", "secret", "Its name.");
+  const std::string role = it.text("role_to_see", "trusted", "Who has it gets the field.");
+  const auto most_bytes = static_cast<std::size_t>(
+      it.size_bytes("max_bytes", 32 << 10, 1, 256 << 20, "Larger payloads that may have the field become null."));
+  Metric& hidden = it.counter("hidden", "Deliveries that were changed.");
+  if (field.empty()) it.mistake("field", "expected a name");
+  it.fail_closed();
+
+  it.on_each_loop([=, &hidden](Host& host) {
+    host.before_delivery([=, &hidden](Message& message) {
+      if (!may_have(message.value(), field) || message.client().has_role(role)) return Verdict::pass;
+      if (auto shown = redacted(message.value(), field, most_bytes)) {
+        message.set_value(std::move(*shown));
+        ++hidden;
+      }
+      return Verdict::pass;
+    });
+  });
+}
