@@ -134,6 +134,11 @@ class Broker:
         self.process.kill()
         self.process.wait()
 
+    def freeze(self):
+        """Until SIGCONT. Its threads go on for a moment after the signal was sent."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+
     def restart(self, by_force):
         if by_force:
             self.kill()

@@ -91,9 +91,11 @@ TEST_CASE("no confirmed AMQP message is lost and no committed acknowledgement fo
   CHECK(ledger.confirmed.size() > 0);
   AmqpClient client(broker.amqp());
   REQUIRE(client.connected());
+  const auto queue = client.declare("crash", {.passive = true});
+  REQUIRE(queue);
   REQUIRE(client.consume("crash", {.no_ack = true}));
   std::set<std::string> left;
-  while (const auto message = client.next(1000)) left.insert(message->body);
+  while (const auto message = client.next(left.size() < queue->messages ? 30000 : 200)) left.insert(message->body);
   std::size_t lost = 0;
   for (const auto& body : ledger.confirmed)
     if (!left.count(body) && !ledger.committed.count(body) && !ledger.unsure.count(body)) ++lost;

@@ -6,6 +6,7 @@
 
 #include "e2e/support/amqp.hpp"
 #include "e2e/support/broker.hpp"
+#include "e2e/support/command.hpp"
 #include "e2e/support/raw.hpp"
 
 using namespace braid::e2e;
@@ -308,9 +309,10 @@ TEST_CASE("limits that are not the broker's are refused in connection.tune-ok") 
         kHeader +
         method(0, 10, 11, long_text("") + short_text("PLAIN") + long_text("\0guest\0guest"s) + short_text("en_US")) +
         method(0, 10, 31, wrong));
-    const std::string all = socket.receive(100000, 1000);
-    const auto at = all.rfind("\0\x0a\0\x32"s);
-    REQUIRE(at != std::string::npos);
+    const std::string close = "\0\x0a\0\x32"s;
+    std::string all;
+    REQUIRE(eventually([&] { return (all += socket.receive_some(100)).find(close) != std::string::npos; }));
+    const auto at = all.find(close);
     CHECK((static_cast<unsigned char>(all[at + 4]) << 8 | static_cast<unsigned char>(all[at + 5])) == 530);
   }
 }

@@ -233,7 +233,7 @@ TEST_CASE("a consumer goes on over restarts, each of which is a new leader epoch
 TEST_CASE("a quiet topic does not keep the space that others gave back") {
   Broker broker({"storage.retention_check_interval=1s"});
   broker.create_topic("quiet");
-  broker.create_topic("busy", 8, {"retention.ms=1000"});
+  broker.create_topic("busy", 8);
   KafkaProducer producer(broker.bootstrap());
   std::set<std::string> kept;
   const std::string filling(100'000, 'x');
@@ -245,6 +245,10 @@ TEST_CASE("a quiet topic does not keep the space that others gave back") {
   }
   REQUIRE(producer.flush());
   CHECK(journal_bytes(broker) > 200'000'000);
+  // Only now: on a slow disk the first would be gone before the last is written.
+  REQUIRE(run(std::string(BRAID_BINARY) +
+              " topic alter busy --config retention.ms=1000 --broker 127.0.0.1:" + std::to_string(broker.http()))
+              .exit_code == 0);
   CHECK(eventually([&] { return journal_bytes(broker) < 10'000'000; }, 60'000));
 
   const auto keys = [&] {

@@ -49,9 +49,13 @@ TEST_CASE("metrics: promtool finds nothing to say, and a real Prometheus takes w
   const auto value_of = [&](const std::string& query) {
     return run("curl -s http://" + address + "/api/v1/query --data-urlencode 'query=" + query + "'").out;
   };
-  CHECK(eventually([&] { return value_of("up").find(",\"1\"]") != std::string::npos; }, 30000));
-  CHECK(value_of("braid_messages_received_total{protocol=\"mqtt\"}").find(",\"5\"]") != std::string::npos);
-  CHECK(value_of("braid_topics - braid_topics").find(",\"0\"]") != std::string::npos);
+  // Behind a scrape that took too long no series has a value.
+  const auto says = [&](const std::string& query, const std::string& value) {
+    return eventually([&] { return value_of(query).find(",\"" + value + "\"]") != std::string::npos; }, 30000);
+  };
+  CHECK(says("up", "1"));
+  CHECK(says("braid_messages_received_total{protocol=\"mqtt\"}", "5"));
+  CHECK(says("braid_topics - braid_topics", "0"));
 }
 
 TEST_CASE("metrics: what clients of each protocol did is what the figures say") {

@@ -18,7 +18,7 @@ namespace {
 std::size_t resident_kib(int pid) {
   std::ifstream status("/proc/" + std::to_string(pid) + "/status");
   for (std::string line; std::getline(status, line);)
-    if (line.starts_with("VmRSS:")) return std::stoul(line.substr(6));
+    if (line.starts_with("RssAnon:")) return std::stoul(line.substr(8));
   return 0;
 }
 std::size_t open_files(int pid) {

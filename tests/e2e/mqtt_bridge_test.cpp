@@ -94,10 +94,10 @@ TEST_CASE("Mosquitto is a bridge to Braid: in, out and both ways, without an ech
   // Retained where it was published, so where it arrives too, though the bridge was there already.
   REQUIRE(here.publish_and_wait("both/kept", "kept by braid", 1, true));
   CHECK(got(there, "kept by braid"));
-  CHECK(retained(mosquitto.port(), "both/kept") == "kept by braid");
+  CHECK(eventually([&] { return retained(mosquitto.port(), "both/kept") == "kept by braid"; }));
   REQUIRE(there.publish_and_wait("both/also", "kept by mosquitto", 1, true));
   CHECK(got(here, "kept by mosquitto"));
-  CHECK(retained(braid.mqtt(), "both/also") == "kept by mosquitto");
+  CHECK(eventually([&] { return retained(braid.mqtt(), "both/also") == "kept by mosquitto"; }));
 
   // An echo would be there by now: it would have come before this, on the same way.
   REQUIRE(here.publish_and_wait("both/x", "last of braid", 2));

@@ -153,7 +153,8 @@ TEST_CASE("a client that is silent for one and a half times its keep alive is dr
       CHECK(client.expect_disconnect() == 0x8d);
     else
       CHECK(client.ends());
-    CHECK(std::chrono::steady_clock::now() - begin >= std::chrono::milliseconds(1500));
+    // The broker's clock has whole milliseconds.
+    CHECK(std::chrono::steady_clock::now() - begin >= std::chrono::milliseconds(1499));
     CHECK(watcher.expect_publish().payload == "silent");
   }
 }

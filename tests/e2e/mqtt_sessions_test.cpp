@@ -70,8 +70,9 @@ TEST_CASE("a will with a delay comes when it is due") {
   watcher.subscribe("will/#", 1);
   MqttOptions options{.client_id = "delayed", .clean = false, .session_expiry_s = 1000, .will_delay_s = 1};
   options.will = MqttMessage{"will/one", "gone", 1, false, {}};
-  MqttClient(broker.mqtt(), options).drop();
+  MqttClient leaving(broker.mqtt(), options);
   const auto begin = Clock::now();
+  leaving.drop();
   REQUIRE(watcher.wait_received(1));
   CHECK(ms_since(begin) >= 900);
 }

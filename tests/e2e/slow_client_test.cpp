@@ -26,7 +26,7 @@ std::size_t status_kib(const Broker& broker, const std::string& name) {
   return 0;
 }
 std::size_t resident_kib(const Broker& broker) {
-  return status_kib(broker, "VmRSS:");
+  return status_kib(broker, "RssAnon:");
 }
 
 /// A client that behaves: it gets what it publishes, whatever others do.

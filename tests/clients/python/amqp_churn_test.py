@@ -9,17 +9,12 @@ import threading
 
 from pika import frame, spec
 
-from broker import AMQP, HOST, broker_pid, eventually, unique
-from pika_client import PROTOCOL, AmqpTest, Consumer, Raw
+from broker import AMQP, HOST, broker_memory, broker_pid, eventually, unique
+from pika_client import PROTOCOL, AmqpTest, Consumer, Raw, pump
 
 CONNECTIONS = 10000
 THREADS = 4
 MIB = 1 << 20
-
-
-def resident_bytes(pid):
-    with open(f"/proc/{pid}/statm") as statm:
-        return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
 def sockets(pid):
@@ -90,16 +85,17 @@ class Churn(AmqpTest):
         watcher = self.channel()
         watcher.exchange_declare(EXCHANGE, "topic")
         self.many(1000)  # what the broker allocates once
-        before, memory = self.settled_sockets(pid), resident_bytes(pid)
+        before, memory = self.settled_sockets(pid), broker_memory()
         self.many(CONNECTIONS)
         eventually(lambda: sockets(pid) <= before, lambda: f"{before} sockets, not {sockets(pid)}")
-        grown = resident_bytes(pid) - memory
+        grown = broker_memory() - memory
         print(f"resident memory: {memory / MIB:.1f} MiB before, {grown / MIB:+.1f} MiB after {CONNECTIONS} connections")
         self.assertLess(grown, 16 * MIB)
         # Nothing is bound where they all had bound a queue.
-        raw = Raw(self).open()
-        raw.send(raw.publish("churn.x", b"x", exchange=EXCHANGE, mandatory=True))
-        self.assertEqual(raw.method(spec.Basic.Return).reply_code, 312)
+        returned = []
+        watcher.add_on_return_callback(lambda _, method, *__: returned.append(method.reply_code))
+        eventually(lambda: watcher.basic_publish(EXCHANGE, "churn.x", b"x", mandatory=True) or pump(watcher.connection) or returned)
+        self.assertEqual(returned[0], 312)
         self.assertEqual(self.counts(watcher, self.queue(watcher, exclusive=True)), (0, 0))
 
     def settled_sockets(self, pid):

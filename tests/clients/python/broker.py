@@ -73,7 +73,7 @@ def broker_cpu_s():
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def broker_memory():
-    """The bytes that the broker has in memory."""
-    with open(f"/proc/{broker_pid()}/statm") as sizes:
-        return int(sizes.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+def broker_memory(pid=None):
+    """The bytes that the broker has in memory. Not its program: the system maps megabytes of that at a time, when it likes."""
+    with open(f"/proc/{pid or broker_pid()}/status") as status:
+        return next(int(line.split()[1]) << 10 for line in status if line.startswith("RssAnon"))

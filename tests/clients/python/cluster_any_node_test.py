@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # Clients of MQTT and AMQP through nodes that do not lead. Whole suites come that way too: see BRAID_CLUSTER in launch.py.
+import contextlib
 import http.client
 import json
 import os
@@ -67,7 +68,12 @@ class AnyNode(ShardsCase):
         self.assertIsNone(next(waiting)[2])
         two.kill()
         self.assertEqual(eventually(lambda: next(waiting)[2]), body)
-        second.queue_declare("own", exclusive=True)
+
+        def is_free():
+            with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
+                return second.connection.channel().queue_declare("own", exclusive=True)
+
+        eventually(is_free)
 
     def test_the_admin_port_answers_for_the_data_node_and_for_itself(self):
         self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}

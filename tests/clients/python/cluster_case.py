@@ -38,11 +38,15 @@ class Node(launch.Broker):
         self.case.assertEqual(done.returncode, 0, done.stderr)
         return json.loads(done.stdout)
 
+    def tells(self, *words):
+        """Its first answer to a question. While it starts anew, or misses the data node, it gives none."""
+        return json.loads(eventually(lambda: self.tries(*words, "-o", "json").stdout, lambda: self.tries(*words).stderr))
+
     def on_data(self, *words):
         return run(self.binary, *words, "--set", f"storage.path={self.data}")
 
     def topics(self):
-        return {each["name"] for each in self.braid("topic", "list") if not each["internal"]}
+        return {each["name"] for each in self.tells("topic", "list") if not each["internal"]}
 
     def probe(self, path):
         try:
@@ -73,6 +77,16 @@ class Node(launch.Broker):
     def ends_with(self, words):
         self.says(words)
         self.case.assertEqual(self.process.wait(PATIENCE_S), 1)
+
+    def binary_of(self, versions):
+        """A copy that calls itself another version (cluster/nodes/traits.cpp)."""
+        words = b" are the versions between Braid's nodes"
+        with open(self.binary, "rb") as own:
+            before, _, behind = own.read().partition(words)
+        copy = self.directory / versions
+        copy.write_bytes(before[:-len(versions)] + versions.encode() + words + behind)
+        shutil.copymode(self.binary, copy)
+        return copy
 
     def empty(self):
         self.kill()
@@ -117,7 +131,9 @@ class ClusterCase(unittest.TestCase):
         return nodes
 
     def formed(self, *settings):
-        return self.whole(*self.start(*self.seeds(*settings)))
+        nodes = self.whole(*self.start(*self.seeds(*settings)))
+        self.serving(*nodes)
+        return nodes
 
     def whole(self, *nodes):
         """Waits until each sees these and no others, and three of them vote."""

@@ -6,6 +6,7 @@ import itertools
 import pika
 
 from cluster_case import ClusterCase
+from tls_case import PATIENCE_S
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 AMQP_ENDS = (pika.exceptions.AMQPError, OSError)
@@ -16,9 +17,10 @@ def kafka_settings(nodes, **more):
             **{name.replace("_", "."): value for name, value in more.items()}}
 
 
-def amqp_channel(*nodes):
+def amqp_channel(*nodes, heartbeat=0, socket_timeout=PATIENCE_S, stack_timeout=PATIENCE_S):
     """The loop of pika's documentation: the first of the hosts that takes it."""
-    hosts = [pika.ConnectionParameters(node.host, node.ports["amqp"], heartbeat=4, socket_timeout=1, stack_timeout=2) for node in nodes]
+    hosts = [pika.ConnectionParameters(node.host, node.ports["amqp"], heartbeat=heartbeat, socket_timeout=socket_timeout,
+                                       stack_timeout=stack_timeout) for node in nodes]
     channel = pika.BlockingConnection(hosts).channel()
     channel.confirm_delivery()
     return channel

@@ -72,7 +72,7 @@ class Load:
         channel = None
         for number in self.numbers():
             try:
-                channel = channel or amqp_channel(*self.nodes)
+                channel = channel or amqp_channel(*self.nodes, heartbeat=4, socket_timeout=1, stack_timeout=2)
                 channel.basic_publish("", "load", number, PERSISTENT)
                 self.acknowledged["amqp"].append(number)
             except (*AMQP_ENDS, pika.adapters.utils.connection_workflow.AMQPConnectorException):
@@ -190,7 +190,7 @@ class LoadCase(ShardsCase):
 
     def pause(self, nodes):
         leader = self.serving(*nodes)
-        leader.process.send_signal(signal.SIGSTOP)
+        leader.freeze()
         self.serving(*(node for node in nodes if node is not leader))
         leader.process.send_signal(signal.SIGCONT)
         return lambda: None

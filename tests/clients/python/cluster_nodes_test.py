@@ -59,7 +59,7 @@ class Forming(ClusterCase):
             node.launch()
         for node in others:
             node.says("waiting for a majority")
-        eventually(lambda: one.braid("cluster", "status")["state"] == "no majority")
+        eventually(lambda: one.tells("cluster", "status")["state"] == "no majority")
         self.assertIn("in use by another process", one.on_data("cluster", "recover", "--force").stderr)
         self.assertEqual(one.stop(), 0)
         self.assertIn("are lost", one.on_data("cluster", "recover").stderr)
@@ -127,7 +127,7 @@ class GoingOn(ClusterCase):
     def test_who_was_told_created_finds_the_topic_on_every_node(self):
         one, two, three = nodes = self.formed()
         for number, (maker, late) in enumerate([(two, one), (one, three), (three, two)]):
-            late.process.send_signal(signal.SIGSTOP)
+            late.freeze()
             maker.braid("topic", "create", f"t{number}")
             late.process.send_signal(signal.SIGCONT)
             self.assertIn(f"t{number}", late.topics())
@@ -142,7 +142,7 @@ class GoingOn(ClusterCase):
         group.close()
         for node in nodes:
             node.braid("vhost", "list")
-        self.assertEqual([node.probe(path) for node in nodes for path in ("/healthz", "/metrics")], [200] * 6)
+        eventually(lambda: [node.probe(path) for node in nodes for path in ("/healthz", "/metrics")] == [200] * 6)
 
     def test_with_each_killed_in_turn(self):
         nodes = self.formed(SECRET)
@@ -205,7 +205,7 @@ class GoingOn(ClusterCase):
         heir.braid("node", "remove", leader.id, "--force")
         leader.ends_with("was removed from the cluster")
         self.serving(heir)
-        self.assertRegex(heir.tries("health").stderr, "lost")
+        eventually(lambda: "lost" in heir.tries("health").stderr)
         self.assertEqual(self.records(heir, "kept"), ["before", "later"])
 
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
@@ -244,10 +244,13 @@ class Refusing(ClusterCase):
     def test_who_cannot_prove_secret_or_token(self):
         one, *_ = nodes = self.formed(SECRET)
         token = one.braid("cluster", "join-token", "--valid-for", "1s")["token"]
+        runs_out = time.monotonic() + 1
         for settings, sentence in [([self.seed_list], "cluster.secret is not the same"),
                                    ([self.seed_list, "cluster.secret=another"], "cluster.secret is not the same"),
                                    ([self.seed_list, SECRET, "node.cluster_id=other"], 'cluster "other"'),
                                    ([f"cluster.join_token={token}"], "the join token has run out")]:
+            if token in settings[0]:
+                eventually(lambda: time.monotonic() > runs_out)
             guest = self.node(4, *settings)
             guest.launch()
             guest.says(sentence)

@@ -17,7 +17,7 @@ from tls_case import PATIENCE_S
 
 class Places(ShardsCase):
     def shards(self, asked):
-        return {each["id"]: each["shards"] for each in asked.braid("node", "list")["nodes"] if each["shards"] != "none"}
+        return {each["id"]: each["shards"] for each in asked.tells("node", "list")["nodes"] if each["shards"] != "none"}
 
     def are_on(self, asked, leader, *followers):
         wanted = {leader.id: "leader", **{node.id: "in sync" for node in followers}}
@@ -40,9 +40,9 @@ class Places(ShardsCase):
         began, four = time.monotonic(), self.joined(4)
         self.are_on(two, leader, four, *{two, three} - {leader})
         self.assertGreater(time.monotonic() - began, 3)
-        self.assertEqual(two.braid("node", "status", one.id)["drain"], "done")
+        eventually(lambda: two.braid("node", "status", one.id)["drain"] == "done")
         two.braid("node", "undrain", one.id)
-        self.assertEqual(one.probe("/readyz"), 200)
+        eventually(lambda: one.probe("/readyz") == 200)
         self.only_with_what_it_has(four, [*nodes, four])
         self.assertEqual(self.records(four, "kept"), values)
 
@@ -51,7 +51,7 @@ class Places(ShardsCase):
         four, five = self.joined(4, "node.rack=b"), self.joined(5, "node.rack=c")
         self.are_on(one, one, four, five)
         told = confluent_kafka.admin.AdminClient(kafka_settings([one]))
-        self.assertEqual(sorted(each.rack for each in told.describe_cluster().result().nodes), list("aaabc"))
+        eventually(lambda: sorted(each.rack for each in told.describe_cluster().result().nodes) == list("aaabc"))
         one.braid("settings", "set", "cluster.replicas", 5)
         self.are_on(one, *nodes, four, five)
         self.fill(one, "kept", ["five times"])

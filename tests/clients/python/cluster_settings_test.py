@@ -28,6 +28,7 @@ class SharedSettings(ClusterCase):
         self.assertNotIn("as the cluster has it", one.text())
         self.assertEqual(two.braid("topic", "create", "sensors")["partitions"], 3)
 
+        self.serving(*nodes)
         device = Mqtt(one.ports["mqtt"])
         device.publish("a/old", "x" * 2000)
         device.publish("a/new", "live")
@@ -125,7 +126,7 @@ class SharedUsers(ClusterCase):
 
     def test_a_node_that_was_away_does_not_act_on_terms_that_have_changed(self):
         one, two, _ = self.formed()
-        two.process.send_signal(signal.SIGSTOP)
+        two.freeze()
         eventually(lambda: one.probe("/healthz") == 503)
         one.braid("user", "create", "admin", "--role", "administrator", "--no-password")
         one.braid("settings", "set", "security.authentication", "required")

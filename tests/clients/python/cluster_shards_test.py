@@ -29,6 +29,7 @@ class Failover(ShardsCase):
     def test_kafka_keeps_records_producers_offsets_and_transactions(self):
         nodes = self.formed()
         admin = confluent_kafka.admin.AdminClient(kafka_settings(nodes[1:2]))
+        eventually(lambda: len(admin.list_topics(timeout=PATIENCE_S).brokers) == 3)
         made = admin.create_topics([confluent_kafka.admin.NewTopic(name, 1, factor) for name, factor in [("orders", 3), ("more", 4)]])
         made["orders"].result()
         self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_REPLICATION_FACTOR", made["more"].result)
@@ -68,11 +69,13 @@ class Failover(ShardsCase):
             channel.queue_bind(name, "jobs")
         for body in "abc":
             channel.basic_publish("jobs", "", body, PERSISTENT)
-        channel.basic_ack(channel.basic_get("work")[0].delivery_tag)
+        worker = channel.connection.channel()
+        worker.tx_select()  # commit-ok tells that the acknowledgement is kept
+        worker.basic_ack(worker.basic_get("work")[0].delivery_tag)
+        worker.tx_commit()
         channel.queue_delete("gone")
         channel.connection.close()
         self.assertEqual(amqp_channel(*nodes).basic_get("work")[2], b"b")  # and held
-        time.sleep(0.5)  # acknowledgements are gathered for up to 100 ms, and nobody is told when they are stored
         self.killed(nodes)
         channel = amqp_channel(*nodes)
         channel.basic_publish("jobs", "", "d", PERSISTENT)
@@ -111,7 +114,7 @@ class Failover(ShardsCase):
         one.braid("topic", "create", "all", "--config", "min.insync.replicas=3")
         self.fill(one, "all", ["three"])
         shards = lambda node, what: int(re.search(f"^braid_shards_{what} (.*)", node.metrics(), re.M)[1])
-        self.assertEqual([shards(one, "led"), shards(two, "followed"), shards(one, "under_replicated")], [256, 256, 0])
+        eventually(lambda: [shards(one, "led"), shards(two, "followed"), shards(one, "under_replicated")] == [256, 256, 0])
         three.kill()
         eventually(lambda: shards(one, "under_replicated") == 256 and "under-replicated" in two.tries("health").stderr)
         self.assertEqual({each["id"]: each["shards"] for each in two.braid("node", "list")["nodes"]},
@@ -209,7 +212,7 @@ class Copies(ShardsCase):
         self.assertIn("--force", two.tries("node", "remove", 1).stderr)
         two.braid("node", "remove", 1, "--force")
         self.assertEqual([len(each) for each in drained(amqp_channel(self.serving(two)), "work")], [70 << 20])
-        self.assertRegex(two.tries("health").stderr, "lost")
+        eventually(lambda: "lost" in two.tries("health").stderr)
         one.ends_with("was removed from the cluster")
 
     def test_damage_is_repaired_from_another_replica(self):

@@ -51,7 +51,7 @@ class EveryStep(ShardsCase):
         leader = self.serving(*nodes)
         followers = [node for node in nodes if node is not leader]
         for node in followers:
-            node.process.send_signal(signal.SIGSTOP)
+            node.freeze()
         done = self.threads.submit(step)
         time.sleep(0.3)
         self.assertFalse(done.done(), "it was answered without a majority")

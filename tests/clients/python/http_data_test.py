@@ -225,7 +225,7 @@ class Mqtt(HttpCase):
         self.assertEqual(kafka.recv(1), b"")
         with self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "320.*an operator"):
             channel.connection.sleep(PATIENCE_S)
-        self.assertEqual((self.get("/api/v1/clients")["total"], self.metrics()["connections_kicked_total"]), (0, 3))
+        eventually(lambda: (self.get("/api/v1/clients")["total"], self.metrics()["connections_kicked_total"]) == (0, 3))
         eventually(lambda: self.metrics()["amqp_consumers"] == 0)
 
     def test_a_session_that_is_deleted_stays_so(self):
@@ -267,6 +267,14 @@ class Queues(HttpCase):
                 tag = channel.basic_get(queue)[0].delivery_tag
                 channel.basic_reject(tag, False) if queue == queues[i % len(queues)] else channel.basic_ack(tag)
             eventually(lambda: self.depth("dead") == i + 1)
+        # A queue holds a dead letter until the other has stored it, and writes that down later still; at a commit at the latest.
+        worker = channel.connection.channel()
+        worker.tx_select()
+        for queue in queues:
+            eventually(lambda: self.depth(queue) == 0)
+            channel.basic_publish("", queue, "last", pika.BasicProperties(delivery_mode=2))
+            worker.basic_ack(worker.basic_get(queue)[0].delivery_tag)
+            worker.tx_commit()
         return channel
 
     def depth(self, queue):

@@ -44,10 +44,20 @@ class ArgumentTest(AmqpTest):
 
 
 class Expiry(ArgumentTest):
+    def hold(self, queue, body):
+        """By a consumer that waits for it: who asks afterwards may be too late."""
+        consumer = Consumer(self.using, queue)
+        self.publish(queue, body)
+        held, = consumer.wait(1)
+        self.using.basic_cancel(consumer.tag)
+        return held
+
     def test_messages_of_a_queue_with_a_time_to_live_go(self):
         queue = self.own(x_message_ttl=200)
+        started = time.monotonic()
         self.publish(queue, b"1", b"2")
-        self.assertEqual(self.counts(self.using, queue)[0], 2)
+        eventually(lambda: self.counts(self.using, queue)[0] < 2)
+        self.assertGreater(time.monotonic() - started, 0.19)
         self.until_counts(self.using, queue, 0)
         self.assertIsNone(self.get(self.using, queue))
 
@@ -78,19 +88,16 @@ class Expiry(ArgumentTest):
 
     def test_what_a_consumer_holds_does_not_expire(self):
         queue = self.own(x_message_ttl=200)
-        self.publish(queue, b"held")
-        held = self.get(self.using, queue, auto_ack=False)
+        held = self.hold(queue, b"held")
         self.publish(queue, b"left")
         self.until_counts(self.using, queue, 0)
         self.using.basic_ack(held.method.delivery_tag)
-        self.publish(queue, b"end")
-        self.assertEqual(self.drain(self.using, queue), [b"end"])
+        self.assertEqual(self.hold(queue, b"end").body, b"end")
         self.assertIsNone(self.using.ended)
 
     def test_what_comes_back_too_late_expires(self):
         queue = self.own(x_message_ttl=200)
-        self.publish(queue, b"held")
-        held = self.get(self.using, queue, auto_ack=False)
+        held = self.hold(queue, b"held")
         self.publish(queue, b"left")
         self.until_counts(self.using, queue, 0)
         self.using.basic_nack(held.method.delivery_tag, requeue=True)
@@ -126,7 +133,8 @@ class Expiry(ArgumentTest):
         self.using.queue_delete(queue)
 
     def test_a_queue_that_nobody_uses_expires(self):
-        queue = self.queue(self.using, arguments={"x-expires": 300})
+        queue = unique("queue")
+        self.using._impl.queue_declare(queue, arguments={"x-expires": 300})  # goes out with what follows
         consumer = Consumer(self.using, queue)
         started = datetime.datetime.now()
         eventually(lambda: self.connection.process_data_events(0.02) or

@@ -244,11 +244,16 @@ class Delayed(AmqpTest):
         self.publishing.basic_publish(exchange, key, body, BasicProperties(
             delivery_mode=2, headers={"x-delay": delay_ms, "kept": "yes"}, **properties), mandatory=True)
 
+    def send(self, exchange, key, body, delay_ms, **properties):
+        """Goes out with the next request. The wait for a confirm may be longer than a delay."""
+        self.using._impl.basic_publish(exchange, key, body, BasicProperties(
+            delivery_mode=2, headers={"x-delay": delay_ms, "kept": "yes"}, **properties))
+
     def test_messages_come_in_the_order_of_their_delays_and_say_how_long_they_waited(self):
         exchange = self.delaying("direct", "k")
         consumer = Consumer(self.using, self.queue_name, auto_ack=True)
         for body, delay_ms in [(b"slow", 900), (b"quick", 300), (b"now", 0), (b"before", -5)]:
-            self.publish(exchange, "k", body, delay_ms, correlation_id="c")
+            self.send(exchange, "k", body, delay_ms, correlation_id="c")
         messages = consumer.wait(4)
         # pika reads 64 bits as unsigned ones.
         waited = [(message.properties.headers["x-delay"] + 2**63) % 2**64 - 2**63 for message in messages]
@@ -262,8 +267,8 @@ class Delayed(AmqpTest):
     def test_where_a_message_goes_is_asked_when_it_has_waited(self):
         exchange = self.delaying("topic", "a.*")
         late = self.queue(self.using, exclusive=True)
-        self.publish(exchange, "a.b", b"both", 400)
-        self.publish(exchange, "c.d", b"one", 400)
+        self.send(exchange, "a.b", b"both", 1000)
+        self.send(exchange, "c.d", b"one", 1000)
         self.using.queue_bind(late, exchange, "#")
         self.assertEqual(self.wait_get(self.using, self.queue_name).body, b"both")
         self.until_counts(self.using, late, 2)

@@ -43,7 +43,7 @@ class TlsCertificatesTest(TlsCase):
         self.assert_refused(self.authority.issue("stranger"), "UNKNOWN_CA")
         for port in self.ports.values():
             self.assert_refused(None, "CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE", port)
-        self.assertEqual(self.metrics()['tls_handshakes_total{outcome="failed"}'], 12)
+        self.await_metric('tls_handshakes_total{outcome="failed"}', lambda count: count == 12)
         self.assert_admitted(clients.issue("device"))
 
     def test_a_certificate_that_is_only_wanted_may_be_missing_but_not_bad(self):

@@ -6,7 +6,8 @@ import os
 import select
 import ssl
 
-from tls_case import (CONNACK, CONNECT, OPTIMIZED, VERSIONS, TlsCase, content_of, packet, publish, receive, showing)
+from broker import broker_memory
+from tls_case import (CONNACK, CONNECT, OPTIMIZED, VERSIONS, TlsCase, packet, publish, receive, showing)
 
 
 class ByHand:
@@ -166,7 +167,7 @@ class TlsStreamTest(TlsCase):
         def memory_with_more(count):
             for _ in range(count):
                 self.mqtt(self.tls(context))
-            return int(content_of(f"/proc/{self.broker.process.pid}/statm").split()[1]) * os.sysconf("SC_PAGE_SIZE")
+            return broker_memory(self.broker.process.pid)
 
         before = memory_with_more(100)
         self.assertLess((memory_with_more(400) - before) / 400, 20 << 10)

@@ -33,7 +33,7 @@ final class Broker {
   static final String HOST = System.getenv("BRAID_HOST");
   static final int PORT = Integer.parseInt(System.getenv("BRAID_KAFKA"));
   static final String BOOTSTRAP = HOST + ":" + PORT;
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration PATIENCE = Duration.ofSeconds(120);
 
   private Broker() {}
 

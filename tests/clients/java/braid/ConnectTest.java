@@ -79,7 +79,8 @@ class ConnectTest {
         .header("Content-Type", "application/json").PUT(HttpRequest.BodyPublishers.ofString(body)).build();
     Broker.await("the worker takes the connector " + name, () -> {
       try {
-        return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).statusCode() == 201;
+        // 200 when an attempt before has taken effect without saying so.
+        return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).statusCode() / 100 == 2;
       } catch (java.io.IOException notYet) {
         return false;
       }

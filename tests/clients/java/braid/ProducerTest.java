@@ -120,9 +120,11 @@ class ProducerTest {
 
   @Test
   void topicsThatCannotBeAreRefused() throws Exception {
-    try (KafkaProducer<byte[], byte[]> producer = producer("max.block.ms", 1500)) {
+    try (KafkaProducer<byte[], byte[]> producer = producer()) {
       assertEquals(Optional.of(InvalidTopicException.class),
           Broker.failure(producer.send(new ProducerRecord<>("no good name", bytes("x")))));
+    }
+    try (KafkaProducer<byte[], byte[]> producer = producer("max.block.ms", 1500)) {
       assertEquals(Optional.of(TimeoutException.class),
           Broker.failure(producer.send(new ProducerRecord<>(Broker.unique("nowhere"), bytes("x")))));
     }

@@ -6,7 +6,6 @@ import static braid.Broker.bytes;
 import static braid.Broker.createTopic;
 import static braid.Broker.text;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.HashMap;
@@ -95,6 +94,6 @@ class RegistryTest {
       first.catchUp();
       assertEquals(expected, first.schemas);
     }
-    assertTrue(Broker.readAll(topic).size() < 60);
+    Broker.await("it stays short", () -> Broker.readAll(topic).size() < 60);
   }
 }

@@ -104,8 +104,8 @@ class StreamsProtocolTest {
         countTo(1);
         try (KafkaStreams second = start("streams", 2, settings)) {
           await("each has half, and stands by for the other's state", () -> tasks(first, true).size() == 4
-              && tasks(second, true).size() == 4 && tasks(first, false).size() + tasks(second, false).size() == 4);
-          assertTrue(tasks(first, true).containsAll(tasks(second, false)) && tasks(second, true).containsAll(tasks(first, false)));
+              && tasks(second, true).size() == 4 && tasks(first, false).size() + tasks(second, false).size() == 4
+              && tasks(first, true).containsAll(tasks(second, false)) && tasks(second, true).containsAll(tasks(first, false)));
           await("both know where each key is", () -> IntStream.range(0, 10).mapToObj(i -> "v" + i).allMatch(key -> {
             KeyQueryMetadata at = first.queryMetadataForKey("counts", key, new StringSerializer());
             return at != null && at.standbyHosts().size() == 1 && at.equals(second.queryMetadataForKey("counts", key, new StringSerializer()))
@@ -115,8 +115,10 @@ class StreamsProtocolTest {
           countTo(2);
           Broker.order("crash");
           countTo(3);
-          StreamsGroupDescription is = described(admin);
-          assertEquals(List.of(GroupState.STABLE, 4, 2), List.of(is.groupState(), is.members().size(), is.subtopologies().size()));
+          await("a stable group", () -> {
+            StreamsGroupDescription is = described(admin);
+            return List.of(GroupState.STABLE, 4, 2).equals(List.of(is.groupState(), is.members().size(), is.subtopologies().size()));
+          });
           leave(second);
         }
         countTo(4);

@@ -244,21 +244,31 @@ class ToolsTest {
       int[] count = {0};
       Broker.await("ten records", () -> (count[0] += consumer.poll(java.time.Duration.ofMillis(50)).count()) >= 10);
       consumer.commitSync();
-      offsetsTopic("OffsetsMessageFormatter").says("\"group\":\"" + group + "\",\"topic\":\"" + topic + "\",\"partition\":0")
+      offsetsTopic("OffsetsMessageFormatter", "\"group\":\"" + group + "\",\"topic\":\"" + topic + "\",\"partition\":0")
           .says("\"offset\":10,").says("\"topicId\":\"" + topicId(topic) + "\"").silentAbout("\"protocolType\"");
-      offsetsTopic("GroupMetadataMessageFormatter").says("\"group\":\"" + group + "\"")
+      offsetsTopic("GroupMetadataMessageFormatter", "\"group\":\"" + group + "\"")
           .says("\"protocolType\":\"consumer\",\"generation\":1,\"protocol\":\"range\"")
           .says("\"clientId\":\"somebody\"").silentAbout("\"commitTimestamp\"");
     }
     // A tombstone has a key only.
     groups("--delete", "--group", group).ok();
-    offsetsTopic("OffsetsMessageFormatter").says("\"topic\":\"" + topic + "\",\"partition\":0}},\"value\":null");
-    offsetsTopic("GroupMetadataMessageFormatter").says("\"group\":\"" + group + "\"}},\"value\":null");
+    offsetsTopic("OffsetsMessageFormatter", "\"topic\":\"" + topic + "\",\"partition\":0}},\"value\":null");
+    offsetsTopic("GroupMetadataMessageFormatter", "\"group\":\"" + group + "\"}},\"value\":null");
   }
 
-  private static Result offsetsTopic(String formatter) throws Exception {
-    return run("org.apache.kafka.tools.consumer.ConsoleConsumer", "--topic", "__consumer_offsets", "--from-beginning",
-        "--formatter", "org.apache.kafka.tools.consumer." + formatter, "--timeout-ms", "1500");
+  private static Result offsetsTopic(String formatter, String expected) {
+    return consumed("__consumer_offsets", formatter, expected);
+  }
+
+  /** The console consumer ends after a silence, and on a busy machine there may be one before it has joined. */
+  private static Result consumed(String topic, String formatter, String expected) {
+    Result[] last = {null};
+    Broker.await(expected + " in " + topic, () -> {
+      last[0] = run("org.apache.kafka.tools.consumer.ConsoleConsumer", "--topic", topic, "--from-beginning",
+          "--formatter", "org.apache.kafka.tools.consumer." + formatter, "--timeout-ms", "1500");
+      return last[0].output().contains(expected);
+    });
+    return last[0];
   }
 
   private static String topicId(String topic) throws Exception {
@@ -340,8 +350,7 @@ class ToolsTest {
       run(tool, "list").ok().says(id).says("Ongoing");
       run(tool, "describe", "--transactional-id", id).ok().says(topic + "-0");
       run(tool, "find-hanging", "--topic", topic, "--max-transaction-timeout", "0").ok().silentAbout(topic);
-      run("org.apache.kafka.tools.consumer.ConsoleConsumer", "--topic", "__transaction_state", "--from-beginning", "--timeout-ms",
-          "2000", "--formatter", "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter").says(id).says(topic);
+      consumed("__transaction_state", "TransactionLogMessageFormatter", topic).says(id);
       assertEquals(List.of(), TransactionTest.committed(topic));
       run(tool, "abort", "--topic", topic, "--partition", "0", "--start-offset", "0").ok();
       assertEquals(List.of("0"), TransactionTest.committed(topic));

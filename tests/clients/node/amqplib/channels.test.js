@@ -25,8 +25,9 @@ test('a secret can be replaced while the connection lives', async () => {
 });
 
 test('heartbeats keep an idle connection', async () => {
-  const connection = await connect({ heartbeat: 1 });
-  await new Promise((resolve) => setTimeout(resolve, 3500));
+  const connection = await connect({ heartbeat: 2 });
+  assert.equal(connection.connection.heartbeat, 2);
+  await new Promise((resolve) => setTimeout(resolve, 6500));
   assert.equal(connection.closed, undefined);
   await channel(connection);
 });

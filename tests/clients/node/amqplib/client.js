@@ -7,8 +7,8 @@ const { opened, host, port, eventually } = require('support');
 
 const url = `amqp://guest:guest@${host}:${port('AMQP')}/`;
 
-async function connect(options = {}) {
-  const connection = await amqp.connect(url, options);
+async function connect({ heartbeat, ...options } = {}) {
+  const connection = await amqp.connect(heartbeat ? `${url}?heartbeat=${heartbeat}` : url, options);
   connection.on('error', (error) => (connection.failure = error));
   connection.on('close', (reason) => (connection.closed = reason ?? true));
   opened(() => connection.close().catch(() => {}));

@@ -150,9 +150,9 @@ test('an exclusive consumer is the only one', async () => {
 test('dead letters tell their history', async () => {
   const on = await confirming();
   const dead = await own(on);
-  const queue = await own(on, { deadLetterExchange: '', deadLetterRoutingKey: dead, messageTtl: 100, maxLength: 1 });
+  const queue = await own(on, { deadLetterExchange: '', deadLetterRoutingKey: dead, messageTtl: 60000, maxLength: 1 });
   await publish(on, '', queue, 'first');
-  await publish(on, '', queue, 'second');
+  await publish(on, '', queue, 'second', { expiration: '100' });
   const messages = [];
   await on.consume(dead, (message) => messages.push(message), { noAck: true });
   await eventually(() => messages.length === 2, 'both have died');

@@ -8,7 +8,7 @@ const { bootstrap, eventually, opened } = require('support');
 
 CompressionCodecs[CompressionTypes.Snappy] = snappy;
 
-const kafka = new Kafka({ clientId: 'kafkajs', brokers: [bootstrap], logLevel: logLevel.NOTHING });
+const kafka = new Kafka({ clientId: 'kafkajs', brokers: [bootstrap], connectionTimeout: 30000, logLevel: logLevel.NOTHING });
 
 /** Runs `body` with a connected producer, and disconnects it. */
 async function withProducer(options, body) {

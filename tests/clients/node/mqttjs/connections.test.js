@@ -39,14 +39,14 @@ test('a client without an identifier is given one', async () => {
 });
 
 test('a silent client is dropped after one and a half keep alive times; one that pings is not', async () => {
+  const started = Date.now();
   const silent = await connect({ keepalive: 1, reschedulePings: false });
   silent.keepaliveManager?.destroy();
   const pinging = await connect({ keepalive: 1 });
   const topic = unique('ping');
   await pinging.subscribeAsync(topic);
-  const started = Date.now();
   await eventually(() => !silent.connected, 'the silent one is dropped');
-  assert.ok(Date.now() - started >= 1000);
+  assert.ok(Date.now() - started >= 1490);
   assert.ok(pinging.connected);
 });
 
