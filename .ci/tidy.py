@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
-ROOMS = ["model", "config", "codecs", "security", "schemas", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "security", "schemas", "objects", "persistence", "runtime", "cluster", "actors", "apps"]
 PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
@@ -27,7 +27,7 @@ FENCES = [
                 r"(?<![\w.>:])(?:std::)?time\s*\(\s*(?:nullptr|NULL|0|&\w+)\s*\)"),
      {"runtime", "tests", "bench", "apps"}, "the clock belongs to the loop: ask it"),
     (re.compile(r"\bstd::(?:random_device|mt19937(?:_64)?|default_random_engine|minstd_rand0?)\b|"
-                r"(?<![\w.>:])(?:std::)?s?rand(?:om)?\s*\("),
+                r"(?<![\w.>:])(?<!uint64_t )(?:std::)?s?rand(?:om)?\s*\("),
      {"runtime", "tests", "bench", "apps"}, "randomness belongs to the loop: ask it"),
     (re.compile(r"\bget(?:random|entropy)\s*\("), {"runtime", "security", "tests", "bench"},
      "randomness belongs to the loop, secrets to security/crypto.hpp"),

@@ -123,6 +123,39 @@ void check_more_listeners(const Settings& settings, std::vector<SettingsConflict
     if (!is_address_range(range)) conflicts.push_back({"listeners.proxies", "'" + range + "' is no address or range"});
 }
 
+void check_stores(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
+  std::set<std::string> names, places;
+  for (const StoreSetting& it : settings.tier.stores) {
+    const auto refuse = [&](bool is_wrong, const std::string& text) {
+      if (is_wrong) conflicts.push_back({"tier.stores", "'" + it.name + "' " + text});
+    };
+    refuse(!is_plain_name(it.name), "is no name of 1 to 64 letters, digits, '.', '-' and '_'");
+    refuse(!names.insert(it.name).second, "is the name of another store");
+    refuse(!places.insert(it.url.substr(0, it.url.find_last_not_of('/') + 1) + "/" + it.prefix).second,
+           "has the url and the prefix of another store");
+    bool is_plain = true;
+    for (std::size_t at = 0; !it.prefix.empty() && at <= it.prefix.size();) {
+      const std::string part = it.prefix.substr(at, it.prefix.find('/', at) - at);
+      is_plain = is_plain && is_plain_name(part) && !part.starts_with('.');
+      at += part.size() + 1;
+    }
+    refuse(!is_plain, "has a prefix that is not names with '/' between them");
+    if (it.kind == StoreKind::directory) {
+      refuse(!it.url.starts_with('/'), "needs a whole path for its url");
+      refuse(!it.user.empty() || !it.secret.empty() || !it.ca.empty(), "is a directory, and has no user, secret or ca");
+    } else {
+      refuse((!it.url.starts_with("http://") && !it.url.starts_with("https://")) ||
+                 it.url.find_first_of("?#@ ") != std::string::npos,
+             "needs a url with http:// or https://, and without a query or a user");
+    }
+    refuse(it.kind == StoreKind::s3 && (it.user.empty() || it.secret.empty()), "needs a user and a secret");
+    refuse(it.kind == StoreKind::s3 ? !is_plain_name(it.region) : it.region != StoreSetting().region,
+           "has a region that is no name, or is not S3");
+    refuse(it.kind == StoreKind::azure && (!it.user.empty() || it.secret.empty()),
+           "needs a shared access signature for its secret, and no user");
+  }
+}
+
 /// Half of TLS must not look like all of it to whoever has set it.
 void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
   const TlsSettings& tls = settings.tls;
@@ -264,6 +297,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   check_tls(settings, conflicts);
   check_cluster(settings, conflicts);
   check_sizes(settings, conflicts);
+  check_stores(settings, conflicts);
   check_mqtt(settings.mqtt_protocol, conflicts);
   check_routes(settings, conflicts);
   check_log_and_traces(settings, conflicts);

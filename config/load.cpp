@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "config/check.hpp"
 #include "config/known_names.hpp"
@@ -98,7 +99,9 @@ class Loader {
         mistake(in_file(key), "duplicate key '" + name + "', first given in line " + std::to_string(first->second));
         continue;
       }
-      if (const auto* setting = find_setting(name)) {
+      if (is_of_extensions(name)) {
+        read_extensions(name, value);
+      } else if (const auto* setting = find_setting(name)) {
         read_value(*setting, value);
       } else if (!is_setting_group(name)) {
         mistake(in_file(key), unknown_setting(name));
@@ -198,7 +201,9 @@ class Loader {
       if (!variable.starts_with(variable_prefix)) continue;
       const SettingOrigin origin{SettingOrigin::Kind::environment, variable, 0, 0, {}, {}};
       const auto name = setting_of_variable(variable);
-      if (const auto* setting = find_setting(name)) {
+      if (is_of_extensions(name)) {
+        store_for_extensions(name, value, origin);
+      } else if (const auto* setting = find_setting(name)) {
         store_text(*setting, value, origin);
       } else if (variable.find("__") != std::string::npos) {
         mistake(origin, unknown_setting(name));
@@ -251,6 +256,7 @@ class Loader {
     const auto equals = flag.find('=');
     if (equals == std::string::npos) return mistake(origin, "expected NAME=VALUE, such as listeners.mqtt.port=1883");
     const auto name = flag.substr(0, equals);
+    if (is_of_extensions(name)) return store_for_extensions(name, flag.substr(equals + 1), origin);
     const auto* setting = find_setting(name);
     if (!setting && is_setting_group(name))
       return mistake(origin, "'" + name + "' is a group of settings; name one of them, such as '" + name + "." +
@@ -265,6 +271,44 @@ class Loader {
     auto list = parse_yaml(text);
     if (!list) return mistake(origin, std::string(setting.name) + ": " + list.error().text);
     read_list(setting, *list, origin, false);
+  }
+
+  // --- extensions, which check their settings themselves ---
+
+  static bool is_of_extensions(std::string_view name) { return name.substr(0, name.find('.')) == "extensions"; }
+
+  void read_extensions(const std::string& name, const YamlNode& value) {
+    const auto depth = std::ranges::count(name, '.');
+    if (depth == 1 && (value.kind == YamlNode::Kind::mapping || value.kind == YamlNode::Kind::null))
+      loaded_.settings.extensions.values.push_back({name.substr(name.find('.') + 1), {}, {}, in_file(value)});
+    if (value.kind == YamlNode::Kind::mapping) return read_mapping(value, name);
+    if (depth < 2 && value.kind == YamlNode::Kind::null) return;
+    if (depth == 0) return read_extension_list(value, in_file(value));
+    if (value.kind == YamlNode::Kind::scalar) return store_for_extensions(name, value.text, in_file(value));
+    mistake(in_file(value),
+            name + ": expected " + (depth == 1 ? "its settings" : "a value") + ", not " + describe(value));
+  }
+
+  void read_extension_list(const YamlNode& list, const SettingOrigin& origin) {
+    std::vector<std::string>& load = loaded_.settings.extensions.load = {};
+    for (const YamlNode& item : list.items)
+      if (item.kind == YamlNode::Kind::scalar) load.push_back(item.text);
+    if (list.kind != YamlNode::Kind::sequence || load.size() != list.items.size())
+      mistake(origin, "extensions: expected a list of files and names, or for each name its settings");
+  }
+
+  void store_for_extensions(const std::string& name, std::string text, SettingOrigin origin) {
+    const std::size_t first = name.find('.'), second = name.find('.', first + 1);
+    if (first == std::string::npos) return read_extension_list(parse_yaml(text).value_or({}), origin);
+    if (second == std::string::npos)
+      return mistake(origin, "'" + name + "' is a group of settings; name one of them, such as '" + name + ".file'");
+    if (text.starts_with("${")) {
+      auto resolved = resolve(text);
+      if (!resolved) return mistake(origin, name + ": " + resolved.error());
+      origin.reference = std::exchange(text, std::move(*resolved));
+    }
+    loaded_.settings.extensions.values.push_back(
+        {name.substr(first + 1, second - first - 1), name.substr(second + 1), std::move(text), std::move(origin)});
   }
 
   // --- one value ---

@@ -13,7 +13,8 @@
 namespace braid {
 
 /// In the order of ListenerProtocol.
-inline constexpr std::array<std::string_view, 5> kListenerProtocols{"mqtt", "mqtt_websocket", "kafka", "amqp", "http"};
+inline constexpr std::array<std::string_view, 6> kListenerProtocols{"mqtt", "mqtt_websocket", "kafka",
+                                                                    "amqp", "http",           "extension"};
 
 constexpr std::string_view to_string(ListenerProtocol protocol) {
   return kListenerProtocols[static_cast<std::size_t>(protocol)];
@@ -42,7 +43,7 @@ inline std::vector<NamedListener> all_listeners(const Settings& settings) {
   const ListenerSettings* const own[] = {&settings.mqtt, &settings.mqtt_websocket, &settings.kafka, &settings.amqp,
                                          &settings.http};
   std::vector<NamedListener> all;
-  for (std::size_t i = 0; i < kListenerProtocols.size(); ++i)
+  for (std::size_t i = 0; i < std::size(own); ++i)
     for (const ListenerPort port : ports_of(*own[i], settings.tls))
       all.push_back({.name = std::string(kListenerProtocols[i]) + (port.encrypted ? "_tls" : ""),
                      .protocol = static_cast<ListenerProtocol>(i),

@@ -82,6 +82,8 @@ std::string settings_reference() {
     for (const Setting& field : setting.fields) page += row_of_field(field);
   }
   page +=
+      "\n## extensions\n\nWhat is loaded, and under `extensions.NAME` the settings of each: "
+      "[extending.md](extending.md#settings).\n"
       "\n## Settings of a topic\n\nGiven when a topic is created (`braid topic create NAME --config "
       "retention.ms=3600000`, "
       "or by a Kafka client).\nThey have Kafka's names and forms; a name that is not here is refused.\n\n"
@@ -102,6 +104,10 @@ std::vector<ShownSetting> show_settings(const LoadedSettings& loaded) {
                      by_reference ? origin->second.reference : format_setting(setting, setting.get(loaded.settings)),
                      is_default ? "default" : format_origin(origin->second)});
   }
+  for (const ExtensionValue& each : loaded.settings.extensions.values)
+    if (!each.key.empty())
+      shown.push_back({"extensions." + each.extension + '.' + each.key,
+                       each.origin.reference.empty() ? each.text : each.origin.reference, format_origin(each.origin)});
   return shown;
 }
 

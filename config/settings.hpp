@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "config/mistake.hpp"
 #include "model/types.hpp"
 
 namespace braid {
@@ -22,7 +23,7 @@ struct ListenerSettings {
   bool proxy_protocol = false;
 };
 
-enum class ListenerProtocol : std::uint8_t { mqtt, mqtt_websocket, kafka, amqp, http };
+enum class ListenerProtocol : std::uint8_t { mqtt, mqtt_websocket, kafka, amqp, http, extension };
 /// Who may open a Unix socket.
 enum class SocketUsers : std::uint8_t { owner, group, all };
 
@@ -329,6 +330,31 @@ struct StorageSettings {
   std::int64_t idle_partition_timeout_ms = 60000;        ///< a partition actor without work is put to rest
 };
 
+enum class StoreKind : std::uint8_t { s3, azure, webhdfs, directory };
+
+/// An object store, for old records.
+struct StoreSetting {
+  std::string name;
+  StoreKind kind = StoreKind::s3;
+  std::string url;  ///< of the bucket or container, or a path
+  std::string prefix;
+  std::string region = "us-east-1";
+  std::string user;    ///< S3's access key, or WebHDFS's user
+  std::string secret;  ///< S3's secret key, Azure's shared access signature, or a delegation token
+  std::string ca;
+};
+
+struct TierSettings {
+  std::vector<StoreSetting> stores;
+  std::uint64_t object_bytes = 32ull << 20;
+  std::int64_t upload_interval_ms = 3600000;  ///< the longest that records wait for an object to fill
+  std::int64_t gather_interval_ms = 200;      ///< of topics with storage=object
+  std::int64_t describe_interval_ms = 60000;  ///< between the copies of topics' settings and groups' offsets
+  std::int64_t timeout_ms = 30000;            ///< of a request that makes no progress
+  std::uint64_t cache_bytes = 512ull << 20;   ///< on the disk
+  std::uint64_t read_ahead_bytes = 16ull << 20;
+};
+
 /// Defaults for topics; a topic may set its own (see topic_settings.hpp).
 struct TopicDefaults {
   Durability durability = Durability::sync;
@@ -353,6 +379,17 @@ struct TraceSettings {
   std::string service_name = "braid";
 };
 
+/// What is set below `extensions`, as it was written: only an extension knows what its settings take.
+struct ExtensionValue {
+  std::string extension, key, text;
+  SettingOrigin origin = {};
+};
+
+struct ExtensionSettings {
+  std::vector<std::string> load;  ///< files, and names of those that are compiled in
+  std::vector<ExtensionValue> values;
+};
+
 struct Settings {
   std::string cluster_id;  ///< empty: made at the first start and kept
   std::int32_t node_id = 1;
@@ -374,12 +411,14 @@ struct Settings {
   SecuritySettings security;
   TlsSettings tls;
   StorageSettings storage;
+  TierSettings tier;
   TopicDefaults topic_defaults;
   std::vector<RouteSetting> routes;
   std::string log_level = "info";
   std::string log_components;       ///< "kafka=debug,mqtt=warn"
   std::string log_format = "text";  ///< text or json
   TraceSettings traces;
+  ExtensionSettings extensions;
 };
 
 }  // namespace braid

@@ -250,6 +250,25 @@ void add_storage(std::vector<Setting>& t) {
                        "A partition without work for so long gives its memory back until it is used again."));
 }
 
+void add_tier(std::vector<Setting>& t) {
+  t.push_back(stores_row());
+  t.push_back(size("tier.object_bytes", BRAID_FIELD(tier.object_bytes), 64 * kib, 128 * mib,
+                   "A partition's records are uploaded when so many wait. Each event loop holds two objects in memory, "
+                   "so they are smaller where that would be more than an eighth of limits.memory_budget_bytes."));
+  t.push_back(duration("tier.upload_interval", BRAID_FIELD(tier.upload_interval_ms), 100, 30 * day,
+                       "Or when they have waited so long: the most that is lost with all disks."));
+  t.push_back(duration("tier.gather_interval", BRAID_FIELD(tier.gather_interval_ms), 1, 10 * second,
+                       "How long writes to topics with `storage=object` wait for others, to share a request."));
+  t.push_back(duration("tier.describe_interval", BRAID_FIELD(tier.describe_interval_ms), 100, day,
+                       "How often groups' offsets go to the store, if they have changed, for `braid restore`."));
+  t.push_back(duration("tier.timeout", BRAID_FIELD(tier.timeout_ms), second, hour,
+                       "A request to a store that makes no progress for so long has failed."));
+  t.push_back(size("tier.cache_bytes", BRAID_FIELD(tier.cache_bytes), 0, 64 * tib,
+                   "What is kept on the disk of the objects that were read."));
+  t.push_back(size("tier.read_ahead_bytes", BRAID_FIELD(tier.read_ahead_bytes), 0, 256 * mib,
+                   "How much is fetched ahead of a reader of old records."));
+}
+
 void add_topic_defaults(std::vector<Setting>& t) {
   t.push_back(enumeration("topic_defaults.durability", BRAID_FIELD(topic_defaults.durability), {"memory", "os", "sync"},
                           "When a write is acknowledged: `memory` never touches the disk, `os` once it is written, "
@@ -491,8 +510,8 @@ bool must_not_differ_since_4(std::string_view name) {
 
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
-  for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_topic_defaults,
-                   add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_limits, add_rest})
+  for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier,
+                   add_topic_defaults, add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_limits, add_rest})
     add(table);
   for (Setting& setting : table) {
     if (must_not_differ_since_4(setting.name)) setting.since_version = 4;

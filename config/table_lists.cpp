@@ -250,7 +250,8 @@ Setting more_listeners_row() {
   return ListOf<It>("a listener", 100)
       .text("name", &It::name, "Letters, digits, `.`, `-` and `_`: for the log and for `mqtt.rates`.")
       .needed()
-      .choice("protocol", &It::protocol, {kListenerProtocols.begin(), kListenerProtocols.end()}, "What it serves.")
+      .choice("protocol", &It::protocol, {kListenerProtocols.begin(), kListenerProtocols.end()},
+              "What it serves; `extension`: the protocol of the one that has its name.")
       .text("bind", &It::bind, "As for the others.")
       .of_kind(SettingKind::ip_address)
       .usually("127.0.0.1")
@@ -265,6 +266,29 @@ Setting more_listeners_row() {
       .flag("retain_available", &It::retain_available, "Within `mqtt.retain_available`.")
       .text("redirect", &It::redirect, "As `mqtt.redirect`, and before it.")
       .row("listeners.more", BRAID_FIELD(more_listeners), "Further listeners, each with settings of its own.");
+}
+
+Setting stores_row() {
+  using It = StoreSetting;
+  return ListOf<It>("a store", 16)
+      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`. It stays as long as the store has objects.")
+      .needed()
+      .choice("kind", &It::kind, {"s3", "azure", "webhdfs", "directory"}, "What it speaks.")
+      .text("url", &It::url,
+            "Of the bucket or the container; of the name node; or the path of a directory that all nodes have.")
+      .needed()
+      .text("prefix", &It::prefix, "The folder in there that is Braid's: names as above, with `/` between them.")
+      .text("region", &It::region, "That requests to S3 are signed for.")
+      .usually("us-east-1")
+      .text("user", &It::user, "S3's access key, or WebHDFS's user.")
+      .text("secret", &It::secret,
+            "S3's secret key, Azure's shared access signature, or Hadoop's delegation token. Best given as "
+            "`${file:PATH}`.")
+      .secret()
+      .text("ca", &It::ca, "A PEM file with who signed the store's certificate, in place of the system's.")
+      .row("tier.stores", BRAID_FIELD(tier.stores),
+           "Object stores for old records ([storage.md](storage.md)), the same on all nodes. A topic that names none "
+           "has the first.");
 }
 
 std::vector<Setting> mqtt_list_rows() {

@@ -77,16 +77,19 @@ class Build:
     def libraries(self):
         """All that it loads, the loader too, by name."""
         folders = [self.root / prefix / self.triplet for prefix in ("lib", "usr/lib")]
-        found, open_files = {}, [self.binary]
+        find = lambda name: next(folder / name for folder in folders if (folder / name).exists())
+        found = {"libcurl.so.4": find("libcurl.so.4")}  # for object stores, when there are any
+        open_files = [self.binary, *found.values()]
         while open_files:
             for name in re.findall(r"NEEDED\s+(\S+)", output(f"{self.triplet}-objdump", "-p", open_files.pop())):
                 if name not in found:
-                    found[name] = next(folder / name for folder in folders if (folder / name).exists())
+                    found[name] = find(name)
                     open_files.append(found[name])
         return found
 
     def put_documents(self, share):
         put(share / "doc/braid/copyright", HERE.parent / "LICENSE")
+        put(share.parent / "include/braid/extension.hpp", HERE.parent / "include/braid/extension.hpp")
         for shell, path in COMPLETIONS.items():
             put(share / path, output(self.native, "completion", shell))
         (share / "man/man1").mkdir(parents=True)
@@ -162,6 +165,7 @@ def image_layer(build, tree):
     # Mozilla's, and none that somebody has added to this machine.
     authorities = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").iterdir())
     put(tree / "usr/lib/ssl/cert.pem", b"".join(path.read_bytes() for path in authorities))
+    put(tree / "etc/ssl/certs/ca-certificates.crt", tree / "usr/lib/ssl/cert.pem")  # where libcurl looks
     put(tree / "etc/passwd", f"braid:x:{IMAGE_USER}:{IMAGE_USER}::/var/lib/braid:/nonexistent\n")
     put(tree / "etc/group", f"braid:x:{IMAGE_USER}:\n")
     for folder, mode in (("var/lib/braid", 0o700), ("tmp", 0o1777)):

@@ -21,13 +21,16 @@ inline constexpr std::string_view kRetainedTopic = "__retained";
 inline constexpr std::string_view kSpillTopic = "__spill";  ///< lent to queues, see actors/log/spill/partition_pool.hpp
 inline constexpr std::string_view kQueuesTopic = "__queues";      ///< one partition per shard
 inline constexpr std::string_view kSessionsTopic = "__sessions";  ///< likewise, see actors/sessions/session_log.hpp
+inline constexpr std::string_view kTierTopic = "__tier";          ///< likewise, from the first tiered topic on
+/// Before the name of an extension: its state (actors/extensions/shard.hpp).
+inline constexpr std::string_view kExtensionTopics = "__extension.";
 
-inline constexpr std::array kHiddenTopics{kRetainedTopic, kSpillTopic, kQueuesTopic, kSessionsTopic};
+inline constexpr std::array kHiddenTopics{kRetainedTopic, kSpillTopic, kQueuesTopic, kSessionsTopic, kTierTopic};
 
 /// The names that nobody but the broker uses, whether or not it has made the topic yet.
 constexpr bool is_hidden_topic_name(std::string_view name) {
   return std::find(kHiddenTopics.begin(), kHiddenTopics.end(), name) != kHiddenTopics.end() ||
-         (name.starts_with(kSpillTopic) && name[kSpillTopic.size()] == '-');
+         (name.starts_with(kSpillTopic) && name[kSpillTopic.size()] == '-') || name.starts_with(kExtensionTopics);
 }
 
 }  // namespace braid

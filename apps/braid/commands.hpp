@@ -14,6 +14,8 @@ using Run = void(Call& call);
 Run acl_change, acl_list, acl_test, mosquitto_import, acl_export;
 // backup.cpp
 Run backup, restore;
+// storage.cpp
+Run storage_status, storage_check, restore_from_store;
 // ban.cpp
 Run ban_change, ban_list;
 // bench.cpp
@@ -43,8 +45,11 @@ Run queue_list, queue_create, queue_describe, queue_purge, queue_redrive, queue_
 Run quota_list, quota_change;
 // settings.cpp
 Run serve, dev, settings_list, settings_set, settings_show, settings_explain, settings_page, log_levels;
+Run extension_list;
 // shell.cpp
 Run completion, complete, man, commands_page, metrics_page, print_version, context_add, context_choose, context_list;
+// simulate.cpp
+Run simulate;
 // topic.cpp
 Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, topic_trim, topic_delete, group_list,
     group_describe, group_seek, group_delete;

@@ -44,7 +44,7 @@ std::vector<Command> make_commands() {
   const Option role("--role NAME...", "Once for each; administrator and monitoring need no rules");
   const Option tenant("--tenant NAME", "It sees this virtual host and its names only");
 
-  const Options of_node{config, set};
+  const Options of_node{config, set, {"--extension FILE...", "Load it, beside those that the settings name"}};
   const Options asking{output,
                        {"--broker [https://]HOST:PORT", "The broker's admin port"},
                        {"--context CONTEXT", "Instead of the one in use"},
@@ -147,6 +147,20 @@ std::vector<Command> make_commands() {
                      {"-n, --count N", "Messages (default 100000)"},
                      {"--size BYTES", "Of each (default 100)"},
                      {"--in-flight N", "Sent before their acknowledgement is waited for (default 1000)"}})},
+      {"simulate",
+       "SCENARIO",
+       simulate,
+       "Run a whole cluster in virtual time, with the load and the faults of a file\n"
+       "It prints what each client sent and saw, one JSON object a line, and last a verdict on that.\n"
+       "The same seed gives the same bytes. Exit code 1 if a promise was broken. docs/simulation.md has the file's "
+       "form.",
+       "braid simulate --nodes 3 --seed 7 scenario.yaml\n"
+       "braid simulate --seeds 1..3 --set node.loops=1 scenario.yaml",
+       {{"--nodes N", "Instead of as many as the file says"},
+        {"--seed N", "What decides every chance (default 1)"},
+        {"--seeds FIRST..LAST", "Each of these, and only their verdicts"},
+        {"--extension FILE...", "All nodes load it"},
+        {"--set NAME=VALUE...", "One setting of all nodes; over the file's"}}},
       {"topic list", "", topic_list, "List the topics",
        "braid topic list\n"
        "braid topic list --figures --search sens -o yaml",
@@ -327,12 +341,8 @@ std::vector<Command> make_commands() {
        "braid settings show --config braid.yaml", with(of_node, {output, no_headers})},
       {"settings diff", "", settings_show, "The same without those that nobody has set",
        "braid settings diff --config braid.yaml", with(of_node, {output, no_headers})},
-      {"settings explain",
-       "SETTING",
-       settings_explain,
-       "Say what a setting is for, and what it takes",
-       "braid settings explain mqtt.max_queued_bytes",
-       {output}},
+      {"settings explain", "SETTING", settings_explain, "Say what a setting is for, and what it takes",
+       "braid settings explain mqtt.max_queued_bytes", with(of_node, {output})},
       {"settings list", "", settings_list, "List the shared settings of a running broker", "braid settings list",
        listing},
       {"settings set", "SETTING [VALUE...]", settings_set,
@@ -383,6 +393,8 @@ std::vector<Command> make_commands() {
        "braid trace start 'sensors/#'\n"
        "braid trace start --client-id pump-8 --count 1",
        with(asking, {{"--client-id ID", "Only the steps of this client"}, {"-n, --count N", "End after so many"}})},
+      {"extension list", "", extension_list, "List the extensions of a node, and say why one was stopped",
+       "braid extension list", listing},
       {"log show", "", log_levels, "Show the levels", "braid log show", listing},
       {"log set", "LEVEL...", log_levels,
        "Change levels, until the node's next start\n"
@@ -402,10 +414,23 @@ std::vector<Command> make_commands() {
        "Copy all that a running broker keeps, as it is at one moment\n"
        "The next time only what is new is fetched, and DIR has the newer moment.",
        "braid backup backups/braid", asking},
-      {"restore", "DIR", restore,
-       "Make a data directory of a backup\n"
-       "storage.path has to be empty. A cluster's backup becomes a node alone, which others can join.",
-       "braid restore backups/braid --set storage.path=restored", with(of_node, {output})},
+      {"restore", "[DIR]", restore,
+       "Make a data directory of a backup, or fill a new cluster from an object store\n"
+       "For a backup storage.path has to be empty; a cluster's becomes a node alone, which others can join. With "
+       "--store the broker runs, and takes the objects over: the cluster that wrote them must be gone.",
+       "braid restore backups/braid --set storage.path=restored",
+       with(destroying, {config,
+                         set,
+                         {"--store NAME", "In place of DIR: one of tier.stores"},
+                         {"--folder ID", "Where several clusters have written to it: the beginning of its name"},
+                         dry_run})},
+      {"storage status", "", storage_status,
+       "Show what object stores hold of each topic, and the requests of a month at the rate so far",
+       "braid storage status", asking},
+      {"storage check", "", storage_check,
+       "Compare manifests and object stores\n"
+       "It says what --mend would do, and ends with 3 if there is anything.",
+       "braid storage check", with(destroying, {{"--mend", "Do it"}})},
       {"cluster status", "", cluster_status, "Show leader, nodes and problems, as the node that is asked sees them",
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,
@@ -486,9 +511,11 @@ constexpr Noun kNouns[] = {
     {"quota", "Limit how much users and clients may send and take"},
     {"ban", "Keep MQTT clients out"},
     {"migrate", "Take over what another broker was set to"},
+    {"storage", "Object stores: what they hold and cost"},
     {"settings", "Show what can be set and what is; change what all nodes share"},
     {"check", "Hold a broker to limits, for scripts and monitors"},
     {"trace", "Say where a message would go, and show where messages do"},
+    {"extension", "See what extends a running node"},
     {"log", "Show and change how much a running node logs"},
     {"metrics", "Say what a broker tells of itself at /metrics"},
     {"debug", "Gather what is needed to help"},

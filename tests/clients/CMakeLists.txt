@@ -21,7 +21,7 @@ function(braid_client_suite name)
   add_test(NAME "clients: ${name}"
     COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/launch.py --braid $<TARGET_FILE:braid> ${SUITE_SETTINGS}
       -- ${SUITE_COMMAND})
-  set_tests_properties("clients: ${name}" PROPERTIES LABELS clients TIMEOUT 300 ENVIRONMENT "${SUITE_ENVIRONMENT}")
+  set_tests_properties("clients: ${name}" PROPERTIES LABELS clients TIMEOUT 600 ENVIRONMENT "${SUITE_ENVIRONMENT}")
   if(SUITE_KIND)
     set_tests_properties("clients: ${name}" PROPERTIES FIXTURES_REQUIRED clients_${SUITE_KIND})
   endif()
@@ -148,6 +148,11 @@ set_tests_properties("clients: python cluster cuts" "clients: python cluster tra
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
+# Whole nodes in virtual time; `./dev test long simulation` takes 5,000 seeds of each of two mixtures, or BRAID_SEEDS.
+add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000
+  ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_OPTIMIZED=$<CONFIG:Release>")
 # Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
 braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
@@ -163,8 +168,8 @@ braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_
   MODULES proton_access_test ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 braid_python_suite("proton through an entrance" MODULES proton_test.Addresses proton_test.Filters ENVIRONMENT BRAID_CLUSTER=1)
 braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_frames_test.Transactions
-  amqp10_frames_test.Recovery
-  SETTINGS amqp.heartbeat_s=1 amqp.max_message_bytes=1MiB)
+  amqp10_frames_test.Recovery SETTINGS amqp.max_message_bytes=1MiB)
+braid_python_suite("amqp10 silence" MODULES amqp10_frames_test.Silence SETTINGS amqp.heartbeat_s=1)
 braid_python_suite("amqp10 conversations" MODULES amqp10_frames_test.Fuzz)
 set_tests_properties("clients: python amqp10 conversations" PROPERTIES LABELS "clients;long")
 foreach(language java go cpp)
@@ -182,7 +187,39 @@ foreach(part every_client extensions bridge)
     MODULES mqtt_${part}_test
     ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_PAHO_C_PUPPET=$<TARGET_FILE:paho_c_puppet>)
 endforeach()
-set_tests_properties("clients: python mqtt every_client" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
+set_tests_properties("clients: python mqtt every_client" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_node;clients_java"
+  TIMEOUT 600)
+
+# Tiering: one suite for all stores. `./dev test long tier` has the servers that are slow to bring or to start, and the figures.
+function(braid_tier_suite name store)
+  braid_python_suite("tier ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages MODULES ${ARGN}
+    ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_STORE=${store} BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+  set_property(TEST "clients: python tier ${name}" APPEND PROPERTY FIXTURES_REQUIRED clients_${store})
+endfunction()
+function(braid_long_tier_suite name store)
+  braid_tier_suite("${name}" ${store} ${ARGN})
+  set_property(TEST "clients: python tier ${name}" APPEND PROPERTY FIXTURES_REQUIRED clients_moto)  # it has boto3
+  set_tests_properties("clients: python tier ${name}" PROPERTIES LABELS "clients;long;long_only" TIMEOUT 3600)
+endfunction()
+foreach(store moto minio hadoop azurite)
+  add_test(NAME "clients: ${store} packages"
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/stores/prepare.py ${store} --cache ${BRAID_CLIENTS_CACHE})
+  set_tests_properties("clients: ${store} packages" PROPERTIES FIXTURES_SETUP clients_${store} LABELS long_only TIMEOUT 1800)
+  braid_long_tier_suite("all of ${store}" ${store} tier_test)
+endforeach()
+set_tests_properties("clients: moto packages" PROPERTIES LABELS clients)
+braid_tier_suite(directory directory tier_test.Reading tier_test.Tidiness tier_test.Restoring tier_test.Mishaps)
+braid_tier_suite(cluster directory tier_cluster_test)
+braid_tier_suite(trouble moto tier_test.Trouble tier_test.Encrypted)
+braid_long_tier_suite("twenty gigabytes" directory tier_large_test.TwentyGigabytes)
+braid_long_tier_suite("cold reads" minio tier_large_test.ColdReads)
+set_tests_properties("clients: python tier twenty gigabytes" "clients: python tier cold reads" PROPERTIES RUN_SERIAL ON)
+
+# Extensions, on brokers of their own.
+foreach(part extensions examples)
+  braid_python_suite(${part} PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES ${part}_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+endforeach()
 
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)

@@ -8,6 +8,7 @@ import re
 import shutil
 import socket
 import subprocess
+import time
 import unittest
 import urllib.parse
 import urllib.request
@@ -26,6 +27,7 @@ HOURS = {
     "BraidDown": {'up{job="braid"}': ("1x60", "0x60")},
     "BraidDiskFails": {"braid_journal_failures_total": ("3x60", "0+1x60")},
     "BraidDiskNearlyFull": {"braid_disk_free_bytes": ("20x60", "5x60"), "braid_journal_bytes": ("80x60", "95x60")},
+    "BraidObjectStoreFails": {"braid_tier_failing_seconds": ("0x60", "0+60x60")},
     "BraidDiskFillsUp": {"braid_disk_free_bytes": ("1000-1x60", "1000-10x60")},
     "BraidDiskSlow": {'braid_disk_operation_seconds_bucket{operation="sync",le="0.1"}': ("0+9x60", "0x60"),
                       'braid_disk_operation_seconds_bucket{operation="sync",le="1"}': ("0+9x60", "0+9x60"),
@@ -61,8 +63,10 @@ class Monitoring(unittest.TestCase):
         cls.addClassCleanup(lambda: (prometheus.kill(), prometheus.wait()))
 
         def has_scraped_twice():
+            # All is asked as of one moment that is over: a later scrape may take too long, and then no series has a value.
+            cls.moment = time.time() - 1
             try:
-                return len(cls.query("sum_over_time(up[1m]) >= 2")) == 2
+                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 2
             except OSError:
                 return False
 
@@ -70,7 +74,7 @@ class Monitoring(unittest.TestCase):
 
     @classmethod
     def query(cls, text):
-        with urllib.request.urlopen(f"http://{cls.address}/api/v1/query?query={urllib.parse.quote(text)}") as answer:
+        with urllib.request.urlopen(f"http://{cls.address}/api/v1/query?time={cls.moment:.3f}&query={urllib.parse.quote(text)}") as answer:
             return json.load(answer)["data"]["result"]
 
     def test_each_query_of_each_dashboard_has_an_answer_with_the_labels_of_its_legend(self):

@@ -17,17 +17,8 @@ foreach(source ${targets})
   endif()
 endforeach()
 target_link_libraries(schemas_fuzz PRIVATE braid_schemas)
+target_link_libraries(objects_fuzz PRIVATE braid_objects)
 find_package(OpenSSL REQUIRED)
 target_link_libraries(tls_fuzz PRIVATE OpenSSL::SSL)  # it has a client
-
-# cluster/wire/ is pure, but its room is not, and is not built under the preset "fuzz".
-if(BRAID_FUZZ)
-  set(room ${CMAKE_SOURCE_DIR}/cluster)
-  target_sources(cluster_wire_fuzz PRIVATE ${room}/wire/decoder.cpp ${room}/wire/encoder.cpp ${room}/raft/membership.cpp
-    ${room}/shards/records.cpp)
-  target_include_directories(cluster_wire_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
-  include(${room}/wire/schema.cmake)
-  braid_use_cluster_schema(cluster_wire_fuzz)
-else()
-  target_link_libraries(cluster_wire_fuzz PRIVATE braid_cluster)
-endif()
+target_link_libraries(cluster_wire_fuzz PRIVATE braid_cluster)
+target_link_libraries(amqp10_session_fuzz PRIVATE braid_actors)  # a whole node, simulated

@@ -10,7 +10,7 @@ const { after, afterEach, before, describe, test } = require('node:test');
 const { eventually, order } = require('support');
 const { api, launch, Tab, ORIGIN } = require('./browser');
 const { threeNodes } = require('./nodes');
-const { device, plant } = require('./plant');
+const { device, plant, sender } = require('./plant');
 
 const SECTIONS = [
   'overview',
@@ -308,6 +308,15 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.page.locator('.rows button').first().focus();
     await keyboard.press('ArrowDown');
     await tab.sees('order-118', '.message');
+  });
+
+  test('a client of AMQP 1.0 is shown with the links that it sends on', async (t) => {
+    const socket = sender('scanner', 'pictures', '/queues/resize');
+    t.after(() => socket.destroy());
+    const listed = async () => (await api('GET', '/api/v1/clients?search=scanner')).clients[0];
+    await tab.visit(`clients?id=${(await eventually(listed, 'the client')).id}`);
+    await tab.sees('/queues/resize', 'main table');
+    await tab.isSound('sender');
   });
 
   test('what clients name and publish is text, and the policy would stop it if it were not', async () => {

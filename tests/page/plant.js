@@ -2,6 +2,7 @@
 //
 // A broker with something in it: real clients of all three protocols, at work in a small plant.
 'use strict';
+const net = require('node:net');
 const amqplib = require('amqplib');
 const { Kafka, Partitioners, logLevel } = require('kafkajs');
 const mqtt = require('mqtt');
@@ -12,10 +13,31 @@ const login = { username: 'admin', password: PASSWORD };
 const device = (clientId, more) =>
   mqtt.connectAsync({ host, port: port('MQTT'), ...login, clientId, protocolVersion: 5, reconnectPeriod: 0, ...more });
 
+/** A connection of AMQP 1.0 with one link to `address`, in the few frames that this takes. */
+function sender(container, link, address) {
+  const text = (code, value) => [code, value.length, ...Buffer.from(value)];
+  const list = (code, ...fields) => [0, 0x53, code, 0xc0, fields.flat().length + 1, fields.length, ...fields.flat()];
+  const frame = (type, body) => [0, 0, 0, body.length + 8, 2, type, 0, 0, ...body];
+  const [NULL, FALSE, ZERO] = [0x40, 0x42, 0x43];
+  const target = list(0x29, text(0xa1, address));
+  const socket = net.connect(port('AMQP'), host).resume();
+  const frames = [
+    [...Buffer.from('AMQP'), 3, 1, 0, 0],
+    frame(1, list(0x41, text(0xa3, 'PLAIN'), text(0xa0, `\0admin\0${PASSWORD}`))),
+    [...Buffer.from('AMQP'), 0, 1, 0, 0],
+    frame(0, list(0x10, text(0xa1, container))),
+    frame(0, list(0x11, NULL, ZERO, ZERO, ZERO)),
+    frame(0, list(0x12, text(0xa1, link), ZERO, FALSE, NULL, NULL, NULL, target, NULL, NULL, ZERO)),
+  ];
+  socket.write(Buffer.from(frames.flat()));
+  return socket;
+}
+
 async function plant() {
   const kafka = new Kafka({
     brokers: [bootstrap],
     clientId: 'shop',
+    connectionTimeout: 30000,
     sasl: { mechanism: 'plain', ...login },
     logLevel: logLevel.NOTHING,
   });
@@ -85,4 +107,4 @@ async function plant() {
   return { producer, admin, channel, sensor, end };
 }
 
-module.exports = { plant, device };
+module.exports = { plant, device, sender };

@@ -153,6 +153,9 @@ void backup(Call& call) {
 }
 
 void restore(Call& call) {
+  if (call.has("store") != call.operands.empty()) fail("either DIR or --store is needed", exit_code::usage);
+  if (call.has("store")) return restore_from_store(call);
+  if (call.has("folder") || call.has("dry-run")) fail("--folder and --dry-run go with --store", exit_code::usage);
   const Settings settings = load_named_settings(call).settings;
   const std::string &data = settings.storage.path, mark = data + "/" + std::string(kUnfinishedRestore);
   const BackupDirectory directory(call.operands[0]);

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "actors/extensions/loader.hpp"
 #include "actors/node/broker.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/files.hpp"
@@ -41,6 +42,28 @@ std::map<std::string, std::string> read_environment() {
   return environment;
 }
 
+/// Those that extensions ask for, under their whole names.
+std::vector<Extension::Setting> settings_of_extensions(const Settings& settings) {
+  std::vector<Extension::Setting> all;
+  for (const auto& extension : load_extensions(settings).value_or(ExtensionList()))
+    for (const auto& [key, value, about] : extension->settings)
+      all.push_back({"extensions." + extension->name + '.' + key, value, about});
+  return all;
+}
+
+void explain_of_extension(Call& call) {
+  const auto all = settings_of_extensions(load_named_settings(call).settings);
+  const auto found = std::ranges::find(all, call.operands[0], &Extension::Setting::key);
+  if (found == all.end())
+    fail("no extension that --extension or the settings name asks for '" + call.operands[0] + "'",
+         exit_code::not_found);
+  const Json explained = Json::Object{{"setting", found->key},
+                                      {"says", found->about},
+                                      {"value", found->value},
+                                      {"changes", "with the node's next start"}};
+  call.show(explained, [&] { print_members(call.out, explained, {"setting", "says", "value", "changes"}); });
+}
+
 }  // namespace
 
 LoadedSettings load_named_settings(Call& call) {
@@ -54,9 +77,12 @@ LoadedSettings load_named_settings(Call& call) {
     sources.file = SettingsFile{file, std::move(*text)};
   }
   auto loaded = load_settings(sources);
-  if (loaded) return std::move(*loaded);
-  for (const auto& mistake : loaded.error()) call.err << format_mistake(mistake) << '\n';
-  fail(counted(std::ssize(loaded.error()), "mistake") +
+  if (loaded)
+    for (const std::string& file : call.all("extension")) loaded->settings.extensions.load.push_back(file);
+  const auto extensions = loaded ? load_extensions(loaded->settings) : Unexpected{loaded.error()};
+  if (extensions) return std::move(*loaded);
+  for (const auto& mistake : extensions.error()) call.err << format_mistake(mistake) << '\n';
+  fail(counted(std::ssize(extensions.error()), "mistake") +
        " in the settings; docs/settings.md or `braid settings reference` has them all");
 }
 
@@ -114,7 +140,12 @@ void settings_set(Call& call) {
 
 void settings_show(Call& call) {
   Json::Array list;
-  for (const auto& setting : show_settings(load_named_settings(call)))
+  const LoadedSettings loaded = load_named_settings(call);
+  std::vector<ShownSetting> shown = show_settings(loaded);
+  for (const Extension::Setting& each : settings_of_extensions(loaded.settings))
+    if (std::ranges::count(shown, each.key, &ShownSetting::name) == 0)
+      shown.push_back({each.key, each.value, "default"});
+  for (const auto& setting : shown)
     if (call.command.verb() == "show" || setting.origin != "default")
       list.push_back(Json::Object{{"setting", setting.name}, {"value", setting.value}, {"from", setting.origin}});
   call.show_list(list, {"setting", "value", "from"});
@@ -122,6 +153,7 @@ void settings_show(Call& call) {
 
 void settings_explain(Call& call) {
   const Setting* setting = find_setting(call.operands[0]);
+  if (!setting && call.operands[0].starts_with("extensions.")) return explain_of_extension(call);
   if (!setting) fail(unknown_setting(call.operands[0]), exit_code::not_found);
   const Json explained = Json::Object{
       {"setting", setting->name},
@@ -135,6 +167,11 @@ void settings_explain(Call& call) {
 
 void settings_page(Call& call) {
   call.out << settings_reference();
+}
+
+void extension_list(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/extensions");
+  call.show_list(answer, answer.items("extensions"), {"name", "state", "runs", "from", "about", "why"});
 }
 
 void log_levels(Call& call) {

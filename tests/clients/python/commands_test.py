@@ -32,6 +32,7 @@ PRINTS = {
     "mqtt pub": "sent 1", "mqtt sub": "^sensors/room1/temp 21.5\n$", "mqtt retained": "sensors/room1/temp  21.5",
     "amqp publish": "sent 1", "amqp peek": "resize 7.*\n.*resize 8.*user=ada", "amqp get": "^jobs first\n$",
     "bench": "2000 messages", ("bench", 1): "2000 messages", ("bench", 2): "20 messages",
+    "simulate": '"event":"acknowledged"', ("simulate", 1): r'"seeds":3,.*"failed":\[\]',
     "topic list": "^TOPIC.*\n(__.*\n)*sensors +1\n$", "topic create": "with 6 partitions", "topic describe": "LOG START",
     "topic partitions": r"\n0 +0 +\d", "topic alter": "changed", "topic trim": "nothing was changed", "topic delete": "deleted",
     "group list": "billing", "group describe": "\nsensors +0 +1 ", "group seek": "sensors +0 +1 +0 ", "group delete": "deleted",
@@ -52,6 +53,7 @@ PRINTS = {
     "health accept": "accepted 0", "doctor": "advertised address +ok", ("doctor", 1): "disk space",
     "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "clients' addresses\n$", "backup": "backed up", "restore": "restored",
+    "storage status": "names no object store", "storage check": "^0 objects",
     "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
     "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
     "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
@@ -74,6 +76,7 @@ class Table(CommandCase):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "ada.txt").write_text("a long password\n")
+        (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
         (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
         (self.here / "mosquitto.conf").write_text("listener 1883\npassword_file mosquitto.passwd\nacl_file mosquitto.acl\n")
         self.sh("touch mosquitto.passwd; mosquitto_passwd -b mosquitto.passwd bob secret; braid topic create sensors")
@@ -158,8 +161,8 @@ class Table(CommandCase):
                                "braid group seek g --topic o": ["orders"], "braid settings explain log.f": ["log.format"]}.items():
             for shell in (in_bash, in_fish, in_zsh):
                 with self.subTest(typed, shell=shell):
-                    eventually(lambda: self.sh(shell.format(typed)).split() == offered, lambda: self.sh(shell.format(typed)), 5)
-        self.broker.process.send_signal(signal.SIGSTOP)
+                    eventually(lambda: self.sh(shell.format(typed)).split() == offered, lambda: self.sh(shell.format(typed)))
+        self.broker.freeze()
         self.addCleanup(self.broker.process.send_signal, signal.SIGCONT)
         self.assertEqual(self.sh("timeout 4 braid complete -- consume se"), "")
 
@@ -249,6 +252,7 @@ class Messages(CommandCase):
             self.assertEqual((got.decode(), properties.headers, properties.delivery_mode), (body, {"a": "b"}, 2))
             channel.basic_publish("", "q", body, pika.BasicProperties(headers={"n": 7}))
         self.sh("braid amqp get q > /dev/full", 1)  # and so it stays
+        eventually(lambda: channel.queue_declare("q", passive=True).method.message_count == 2)
         self.assertEqual(self.sh(r"braid amqp get q -n 5 -f '%V %h\n'"), "5 n=7\n300000 n=7\n")
         self.sh("braid amqp get q", 4)
         self.assertIn("no queue gets", self.sh("braid amqp publish nowhere x", 4))

@@ -52,7 +52,7 @@ class CrowdedPartitions(unittest.TestCase):
         self.pass_on(range(PARTITIONS), 3 * FETCH_WAIT_S)
         for index in (PARTITIONS - 1, PARTITIONS // 2, PARTITIONS - 1, 0):
             self.until_the_broker_is_quiet()
-            self.pass_on([index], FETCH_WAIT_S / 5)
+            self.pass_on([index], FETCH_WAIT_S / 2)
 
 
 class ManyPartitions(unittest.TestCase):

@@ -18,7 +18,7 @@ ROOT = pathlib.Path(__file__).parents[3]
 # A node that is alone has nothing to give up, and is to stay alone; the tests of clusters make these calls.
 REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 400, "PUT /api/v1/nodes/*/drain": 400,
            "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
-           "PUT /api/v1/cluster/leader": 400}
+           "PUT /api/v1/cluster/leader": 400, "POST /api/v1/storage/restore": 404}
 # Not a GET, and no change of anything.
 HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/rules/test", "POST /subjects/*",
             "POST /compatibility/subjects/*/versions", "POST /compatibility/subjects/*/versions/*"}
@@ -128,7 +128,8 @@ class HttpTableTest(HttpCase):
     def test_the_document_is_whole(self):
         self.assertEqual(self.document["openapi"], "3.1.0")
         in_tables = {" ".join(each) for path in ROOT.glob("actors/admin/**/*_routes.cpp")
-                     for each in re.findall(r'\{"([A-Z]+)",\s+"(/[^"]*)"', path.read_text())}
+                     for each in re.findall(r'\{"([A-Z]+)",\s+"(/[^"]*)"', path.read_text())
+                     if not each[1].startswith("/ext/")}  # extensions answer there
         self.assertEqual({call[0] for call in self.calls}, in_tables - {"GET /", "GET /page/*", "GET /page/*/*"})  # files
         self.assertEqual([call[0] for call in self.calls if "summary" not in call[3]], [], "each has a line in openapi/calls.cpp")
         self.assertEqual(len({call[3]["operationId"] for call in self.calls}), len(self.calls))

@@ -120,7 +120,7 @@ class Traces(CommandCase):
         deliveries = channel.consume("q", inactivity_timeout=PATIENCE_S)
         tags = [next(deliveries)[0].delivery_tag for _ in range(3)]
         channel.basic_ack(tags[0])
-        time.sleep(0.2)
+        time.sleep(0.21)
         channel.basic_nack(tags[2], multiple=True, requeue=False)
         spans = self.await_spans("mqtt receive", "append", "amqp deliver", "amqp acknowledge", *["mqtt deliver", "mqtt acknowledge"] * 2)
         held = spans["amqp acknowledge"]

@@ -148,6 +148,8 @@ class Transactions(unittest.TestCase):
         eventually(shared)
         order("crash")
         described = AdminClient({"bootstrap.servers": BOOTSTRAP, "log_level": 0})
-        found = described.describe_consumer_groups([group])[group].result(30)
+        describe = lambda: described.describe_consumer_groups([group])[group]
+        eventually(lambda: not describe().exception(30), "the coordinator has read its log")
+        found = describe().result(30)
         self.assertEqual((found.type, found.partition_assignor), (ConsumerGroupType.CONSUMER, "uniform"))
         self.assertEqual([len(member.assignment.topic_partitions) for member in found.members], [2, 2])

@@ -43,10 +43,11 @@ TEST_CASE("every field of the settings has a row in the table") {
         field_count<SecuritySettings>() - 2 + field_count<JwtSettings>() + field_count<SourceSettings>());
   CHECK(rows_of("tls") == field_count<TlsSettings>() - 1);  // one says which section the others are of
   CHECK(rows_of("storage") == field_count<StorageSettings>());
+  CHECK(rows_of("tier") == field_count<TierSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
   CHECK(rows_of("traces") == field_count<TraceSettings>());
-  // Five listeners and ten sections of their own, then node, routes, more listeners, proxies, log.
-  CHECK(field_count<Settings>() == 5 + 10 + rows_of("node") + 3 + rows_of("log"));
+  // Five listeners and twelve sections of their own, then node, routes, more listeners, proxies, log.
+  CHECK(field_count<Settings>() == 5 + 12 + rows_of("node") + 3 + rows_of("log"));
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {

@@ -100,8 +100,8 @@ TEST_CASE("settings that change nothing here take what Kafka takes, and no more"
   CHECK(error_of({{"min.insync.replicas", "2"}, {"unclean.leader.election.enable", "true"}}) == "none");
   CHECK(error_of({{"leader.replication.throttled.replicas", "0"}}).starts_with("leader.replication"));
   CHECK(error_of({{"min.cleanable.dirty.ratio", "1.1"}}) == "min.cleanable.dirty.ratio: expected 0 to 1, not '1.1'");
-  // A store for old records would be another thing to rely on.
-  CHECK(error_of({{"remote.storage.enable", "true"}}) == "remote.storage.enable: expected false, not 'true'");
+  CHECK(error_of({{"remote.storage.enable", "TRUE"}}) == "none");
+  CHECK(error_of({{"remote.storage.enable", "yes"}}) == "remote.storage.enable: expected true, false, not 'yes'");
 }
 
 TEST_CASE("a value is kept as Kafka writes it, without the blanks around it") {
