@@ -56,7 +56,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   // Ahead of what is published from now on (persistence/queue/position.hpp); a queue that never had a message too.
   if (active.queue.consumers() == 1 && row->is_stored() && !is_session_queue(row->id)) {
     if (!active.queue.first(0)) active.queue.restore(0, {});
-    active.rewrite = true;
+    active.queue.touch_positions();
     mark_dirty(*row);
     flush();
   }
@@ -121,7 +121,8 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
     return erase(row, [](Errc) {});
   used(row);
   if (row.active->consumers.empty()) watch_expiry(row);
-  if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->rewrite = true;  // how far it has got
+  // Without a consumer the position says again how far it has got.
+  if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->queue.touch_positions();
   mark_dirty(row);
   schedule_pump(row);
 }

@@ -548,6 +548,11 @@ void Queue::try_dead_again(std::uint64_t messages) {
 
 // -- the durable form -------------------------------------------------------------------------------------------------
 
+void Queue::touch_positions() {
+  for (auto& level : levels_)
+    if (level) level->kept_next = Offset(-1);
+}
+
 std::vector<Queue::Change> Queue::changes(bool everything) {
   std::vector<Change> changes;
   for (auto& each : levels_) {

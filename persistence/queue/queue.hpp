@@ -181,6 +181,8 @@ class Queue {
   };
   /// What changed since the last call; `everything`: all there is.
   std::vector<Change> changes(bool everything = false);
+  /// The next changes have the positions, whether or not they have moved.
+  void touch_positions();
   /// Priorities that have or had messages, and behind the last message of one.
   std::size_t priorities() const { return levels_.size(); }
   Offset end(std::uint8_t priority) const;
