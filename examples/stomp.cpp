@@ -130,8 +130,9 @@ BRAID_EXTENSION(stomp, Definition& it) {
   it.describe("The core frames of STOMP 1.2");
   it.on_each_loop([](Host& host) {
     host.on_connection([](Connection& connection) {
-      connection.on_data(
-          [&session = connection.keep<Session>(connection)](std::string_view bytes) { return session.take(bytes); });
+      connection.on_data([&session = connection.keep<Session>(Session{connection})](std::string_view bytes) {
+        return session.take(bytes);
+      });
     });
   });
 }
