@@ -11,7 +11,6 @@
 // before PUBCOMP goes out (actors/log/publish_names.hpp).
 #include <algorithm>
 
-#include "actors/hooks/hooks.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "persistence/queue/message_run.hpp"
@@ -101,15 +100,16 @@ void Session::deliver(const DeliverMessages& message) {
 
 void Session::send_stored() {
   auto& waiting = lasting_->waiting;
-  while (!waiting.empty() && (waiting.front().delivery.qos == 0 || lasting_->window.is_free(waiting.front().offset)))
+  while (!waiting.empty() && !delivery_waits_ &&
+         (waiting.front().delivery.qos == 0 || lasting_->window.is_free(waiting.front().offset)))
     send_stored(waiting.pop_front());
   if (lasting_->retained_waiting == 0) advance_retained();
 }
 
-void Session::send_stored(const Lasting::Message& message) {
+void Session::send_stored(const Lasting::Message& message, const Publication* judged) {
   const Delivery& delivery = message.delivery;
   const Publication* shown = delivery.publication.get();
-  if (delivery.retain && lasting_->retained_waiting != 0) --lasting_->retained_waiting;
+  if (delivery.retain && !judged && lasting_->retained_waiting != 0) --lasting_->retained_waiting;
   OutboundPublish publish;
   publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) {
@@ -117,9 +117,8 @@ void Session::send_stored(const Lasting::Message& message) {
     if (!access_.rights().is_revoked()) settle(message.offset, Settlement::acknowledge);
     return;
   }
-  if (services_.delivery_hooks) [[unlikely]]
-    if (!(shown = hook_delivery(*shown, publish.topic)))
-      return services_.delivery_hooks->withholds_all() ? void() : settle(message.offset, Settlement::acknowledge);
+  if (services_.delivery_hooks || judged) [[unlikely]]
+    if (!(shown = judged)) return hook_delivery(delivery, publish.topic, std::pair(message.offset, message.again));
   const Publication& publication = *shown;
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
@@ -179,7 +178,7 @@ void Session::tell_queue() {
   const SessionQueue host = access_.host_of(lasting_->queue);
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   // What the socket does not take yet holds up what comes next.
-  const std::uint64_t bytes = may_send() ? std::exchange(lasting_->written_bytes, 0) : 0;
+  const std::uint64_t bytes = may_send() && !delivery_waits_ ? std::exchange(lasting_->written_bytes, 0) : 0;
   const std::uint32_t grant = std::min(lasting_->credit, kDeliveredAtOnce - lasting_->granted);
   lasting_->credit -= grant;
   lasting_->granted += grant;
@@ -308,7 +307,8 @@ void Session::note_begun() {
     lasting_->noting = false;
     if (!stored) {
       // They were not published: the client sends them again, as if for the first time.
-      for (const auto& [id, name] : begun) state_.unreleased.erase(id);
+      for (const auto& ids : {begun, std::exchange(lasting_->begun, {})})
+        for (const auto& [id, name] : ids) state_.unreleased.erase(id);
       if (access_.publisher()) access_.publisher()->discard();
       if (access_.delays()) access_.delays()->discard();
       end(ReasonCode::unspecified_error, "a publish could not be stored");

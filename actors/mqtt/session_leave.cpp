@@ -137,6 +137,7 @@ void Session::leave(std::string_view why) {
     tell_event("client/disconnected", {{"reason", why}, {"connected_at", accepted_at_.value}});
   phase_ = Phase::leaving;
   timer_.cancel();
+  if (delivery_waits_) give_up_deliveries();
   held_.reset();  // never acknowledged: the client sends it again
   stream().close();
   if (state_.dropped != 0)
@@ -152,12 +153,15 @@ void Session::go_on_leaving() {
     case Leaving::publishing:
       if (is_publishing()) return;
       acknowledger_.drain([this](const Acknowledger::Ready& ready) {
-        if (ready.qos != QoS::exactly_once || !is_failure(ready.reason)) return;
-        // No PUBREC has gone out, so it comes again; its name says then how far it came.
-        if (UnreleasedIds::Publish* publish = lasting_ ? state_.unreleased.find(ready.packet_id) : nullptr)
-          publish->uncertain = true;
-        else
+        if (ready.qos != QoS::exactly_once || ready.repeated || (gates_ && note_failed_hold(ready))) return;
+        if (!is_failure(ready.reason))
+          state_.unreleased.acknowledge(ready.packet_id);
+        else if (!lasting_)
           state_.unreleased.erase(ready.packet_id);
+      });
+      // What has failed, or was never handed on, comes again; its name says then how far it came.
+      state_.unreleased.each([this](PacketId id, const UnreleasedIds::Publish& publish) {
+        if (lasting_ && !publish.acknowledged) state_.unreleased.find(id)->uncertain = true;
       });
       settle_will();
       if (lasting_) {

@@ -219,7 +219,8 @@ void QueueHostActor::restore(Row& row, Queue& queue, bool& sound) const {
     if (!known && stored.position.empty() && stored.pages.empty()) continue;
     const LogState log = row.shard->logs->state(partition);
     stored.log_start = log.log_start;
-    stored.end = is_session_queue(row.id) ? arrived_end(row.id, log.end) : log.end;
+    // An append whose outcome is not known stays in the log, and the next leader may give its offsets out again.
+    stored.end = is_session_queue(row.id) ? arrived_end(row.id, row.shard->logs->committed_end(partition)) : log.end;
     stored.bytes = log.bytes;
     stored.is_current = !is_session_queue(row.id);  // these are appended to while they rest
     sound = queue.restore(level, stored) && sound;

@@ -11,6 +11,8 @@ namespace {
 constexpr std::int64_t kMostJumpMs = 600'000;
 /// So many nodes may join beyond those of the scenario.
 constexpr std::int32_t kMostJoining = 2;
+/// Within this a node that has asked to join is listed, or never.
+constexpr std::int64_t kJoiningMs = 5000;
 }  // namespace
 
 const Faults::Kind Faults::kinds[] = {
@@ -234,7 +236,10 @@ Faults::Undo Faults::wipe(Machine& machine) {
 Faults::Undo Faults::replace(Machine& machine) {
   if (all_but(machine).empty()) return nullptr;
   cluster_.retire(machine);
-  operator_.insist(fmt::format("DELETE /api/v1/nodes/{}", machine.id), "", 404, [this, &machine] {
+  const std::string removal = fmt::format("DELETE /api/v1/nodes/{}", machine.id);
+  // One that was just joining may be listed only after it has gone.
+  stage_.after(kJoiningMs, [this, removal] { operator_.insist(removal, "", 404); });
+  operator_.insist(removal, "", 404, [this, &machine] {
     Machine& successor = cluster_.add_machine();
     if (unlucky_ == &machine) unlucky_ = &successor;
     successor.start();
