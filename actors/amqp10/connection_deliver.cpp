@@ -8,7 +8,6 @@
 // claims what matches. So what one selector passes over is still there for everybody else.
 #include "actors/amqp10/connection.hpp"
 #include "actors/core/spans.hpp"
-#include "actors/hooks/hooks.hpp"
 
 namespace braid::amqp10 {
 
@@ -26,6 +25,8 @@ constexpr std::uint32_t kQueueCredit = 8192, kStreamCredit = 256, kScanCredit = 
 constexpr std::uint64_t kStepsOfMessage = 400, kStepsOfHeadByte = 4, kStepsOfTurn = 2'500'000;
 /// A browser is no consumer and is told of nothing: it looks again when it gets credit, and this often.
 constexpr std::int64_t kBrowseMs = 1000;
+
+const Error kShut{condition::not_allowed, "an extension that has to see each message is stopped"};
 
 amqp::Held held_of(const Link& link, const MessageRun& run, Offset first, std::uint32_t count) {
   const Outbound& out = link.out;
@@ -85,7 +86,7 @@ void Connection::serve(Link& link) {
   Outbound& out = link.out;
   Session& session = link.session;
   const auto can_send = [&] { return link.credit > 0 && session.can_send() && steps_ < kStepsOfTurn; };
-  while (!out.parked.empty() && can_send()) write_run(link);
+  while (!out.parked.empty() && can_send() && !out.waits_at_gate) write_run(link);
   for (; !out.replies.empty() && can_send(); out.replies.pop_front())
     write_message(link, next_tag(link), {}, out.replies.front(), {});
   if (link.kind == Link::Kind::nothing) return;
@@ -131,9 +132,15 @@ void Connection::write_run(Link& link) {
   bool is_too_large = false, has_ended = false, is_shut = false;
   for (; walked < run.count && link.credit > 0 && session.can_send() && steps_ < kStepsOfTurn; ++walked) {
     if ((has_ended = !walker.next(record))) break;
-    const Written composed = compose(link, run, record, stored);
-    if ((is_shut = is_withheld_ && services_.delivery_hooks->withholds_all())) break;
-    if (is_withheld_ || (!out.filter.empty() && !out.scans() && !matches(link, record, composed))) {
+    const Written composed = compose(link, run, record, stored, services_.delivery_hooks);
+    if (fate_ > Fate::dropped) [[unlikely]] {
+      is_shut = std::exchange(fate_, Fate::passed) == Fate::kept;
+      walker.rewind(walked);
+      break;
+    }
+    if (fate_ == Fate::dropped ||
+        (!out.filter.empty() && !out.scans() && !matches(link, record, composed, stored.body))) {
+      fate_ = Fate::passed;
       note_sent();
       settle(held_of(link, run, sent.first, 1), Settlement::acknowledge);
       ++sent.first.value;
@@ -167,7 +174,7 @@ void Connection::write_run(Link& link) {
   if (rest.count == 0) out.parked_bytes -= run.records.pinned() + run.amendment.size();
   rest.count == 0 ? out.parked.pop_front() : void(run = std::move(rest));
   if (is_too_large) fail(link, {condition::message_size_exceeded, "a message is larger than this link takes"});
-  if (is_shut) fail(link, {condition::not_allowed, "an extension that has to see each message is stopped"});
+  if (is_shut) fail(link, kShut);
 }
 
 /// What is sent settled is accepted: at once, or with the transaction that acquires it.
@@ -193,11 +200,11 @@ DeliveryTag Connection::next_tag(const Link& link) const {
 }
 
 /// Into `scratch_`: all that stands before the payload.
-Written Connection::compose(const Link& link, const MessageRun& run, const RecordView& record,
-                            amqp::MessageRecord& stored) {
+Written Connection::compose(Link& link, const MessageRun& run, const RecordView& record, amqp::MessageRecord& stored,
+                            bool is_hooked) {
   record_reader_.read(record, run.amendment, stored);
-  if (services_.delivery_hooks) [[unlikely]]
-    is_withheld_ = !hook_delivery(link, stored);
+  if (is_hooked) [[unlikely]]
+    fate_ = hook_delivery(link, run, record, stored);
   Outgoing message{stored.exchange,    stored.routing_key,   stored.properties, stored.envelope,
                    stored.body.size(), stored.dead_lettered, !run.redelivered,  run.deliveries};
   if (link.out.reads == Reads::stream) message.stream_offset = record.offset.value;
@@ -207,13 +214,14 @@ Written Connection::compose(const Link& link, const MessageRun& run, const Recor
   return written;
 }
 
-bool Connection::matches(const Link& link, const RecordView& record, const Written& composed) {
+bool Connection::matches(const Link& link, const RecordView& record, const Written& composed,
+                         std::string_view payload) {
   Message head;
   if (decode_own_head(scratch_.view().substr(0, composed.head_bytes), head)) return false;
   const std::int64_t now_ms = loop().wall_clock().value;
   // A queue sees to that for its head only.
   if (link.out.scans() && head.header.ttl_ms && record.timestamp.value + *head.header.ttl_ms < now_ms) return false;
-  return link.out.filter.matches(head, now_ms, steps_);
+  return link.out.filter.matches(SelectedMessage(head, payload), now_ms, steps_);
 }
 
 void Connection::write_message(Link& link, const DeliveryTag& tag, std::string_view head, const Bytes& payload,
@@ -327,7 +335,7 @@ void Connection::ask_for_more(Link& link) {
 void Connection::scan(Link& link) {
   Outbound& out = link.out;
   Scan& scan = out.scan;
-  if (scan.is_asking) return;
+  if (scan.is_asking || out.waits_at_gate) return;
   if (std::exchange(scan.has_returns, false)) std::fill(scan.next.begin(), scan.next.end(), Offset(0));
   if (std::exchange(scan.has_news, false)) scan.priority = static_cast<int>(scan.next.size()) - 1;
   if (scan.priority < 0) {
@@ -376,7 +384,16 @@ void Connection::scanned(Link& link, const QueuePeeked& peeked) {
     }
     RecordView record;
     amqp::MessageRecord stored;
-    if (!RunWalker(one).next(record) || !matches(link, record, compose(link, one, record, stored))) continue;
+    if (!RunWalker(one).next(record)) continue;
+    // A selector may not find out what a hook hides.
+    const Written composed = compose(link, one, record, stored, services_.delivery_hooks && !out.filter.empty());
+    const Fate fate = std::exchange(fate_, Fate::passed);
+    if (fate == Fate::kept) return fail(link, kShut);
+    if (fate == Fate::open) {
+      next = one.first;
+      break;
+    }
+    if (fate == Fate::dropped || !matches(link, record, composed, stored.body)) continue;
     out.reads == Reads::copies ? park(link, one) : claim.runs.push_back(one);
   }
   if (next >= peeked.end) --out.scan.priority;

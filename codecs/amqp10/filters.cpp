@@ -1,9 +1,8 @@
 // Braid, Apache-2.0.
 #include "codecs/amqp10/filters.hpp"
 
-#include <algorithm>
+#include <vector>
 
-#include "codecs/amqp10/sql.hpp"
 #include "codecs/amqp10/writer.hpp"
 
 namespace braid::amqp10 {
@@ -14,42 +13,47 @@ namespace {
 constexpr std::size_t kMostFilters = 16, kMostFilterValues = 64;
 
 /// A text that begins with "&p:" is a prefix, with "&s:" a suffix; "&&" stands for "&". Null matches all.
-void require_match(Expression& to, Expression::Ref field, const Value& reference) {
+void require_match(rules::Selector& to, const rules::Property& field, const Value& reference) {
+  using Match = rules::Selector::Match;
   if (reference.is_null()) return;
-  Operand wanted = Operand::of(reference);
   const std::string_view text = reference.text();
-  const Op op = text.starts_with("&p:") ? Op::starts_with : text.starts_with("&s:") ? Op::ends_with : Op::equal;
-  wanted.text.remove_prefix(op != Op::equal ? 3 : text.starts_with("&&") ? 1 : 0);
-  to.require(to.add(op, field, to.add_literal(wanted)));
+  const Match match = text.starts_with("&p:")   ? Match::starts_with
+                      : text.starts_with("&s:") ? Match::ends_with
+                                                : Match::equal;
+  const std::size_t sign = match != Match::equal ? 3 : text.starts_with("&&") ? 1 : 0;
+  to.require(field, match, sign == 0 ? selected_value(reference) : rules::Value::of_text(text.substr(sign)));
 }
 
-std::string add_property_filter(Expression& to, const Value& map, bool of_application) {
+std::string add_property_filter(rules::Selector& to, const Value& map, bool of_application) {
   if (map.type() != Type::map) return "it is no map";
   std::size_t count = 0;
   for (Items items(map); !items.empty();) {
     const Value key = items.next(), reference = items.next();
-    const auto known = std::find(property_names.begin(), property_names.end(), key.text());
-    if (!key.is_text() || (!of_application && known == property_names.end())) return "a key names no property";
+    const auto field =
+        selected_by(rules::Dialect::amqp, of_application ? "application_properties" : "properties", key.text());
+    if (!key.is_text() || !field) return "a key names no property";
     if (++count > kMostFilterValues) return "it has more than 64 properties";
-    require_match(to,
-                  of_application ? to.add_field(Op::application_property, 0, key.text())
-                                 : to.add_field(Op::property, known - property_names.begin()),
-                  reference);
+    require_match(to, *field, reference);
   }
   return {};
 }
 
-std::string add_stream_filter(Expression& to, const Value& values, bool with_unfiltered) {
-  const auto field = to.add_field(Op::annotation, 0, "x-stream-filter-value");
-  auto any = with_unfiltered ? to.add(Op::is_null, field) : to.add_literal({});
-  Items items(values);
-  for (std::size_t count = 0; count == 0 || !items.empty(); ++count) {
+std::string add_stream_filter(rules::Selector& to, const Value& values, bool with_unfiltered) {
+  std::vector<rules::Value> wanted;
+  for (Items items(values); wanted.empty() || !items.empty();) {
     const Value value = values.is_text() ? values : items.next();
-    if (!value.is_text() || count == kMostFilterValues) return "it is a text, or a list of up to 64";
-    any = to.add(Op::disjunction, any, to.add(Op::equal, field, to.add_literal(Operand::of(value))));
+    if (!value.is_text() || wanted.size() == kMostFilterValues) return "it is a text, or a list of up to 64";
+    wanted.push_back(selected_value(value));
   }
-  to.require(any);
+  to.require_one_of(*selected_by(rules::Dialect::amqp, "message_annotations", "x-stream-filter-value"), wanted,
+                    with_unfiltered);
   return {};
+}
+
+std::string add_sql_filter(rules::Selector& to, const Value& sql, rules::Dialect dialect) {
+  if (!sql.is_text()) return "it is no text";
+  const auto problem = to.require_sql(sql.text(), dialect, selected_by);
+  return problem ? rules::describe(*problem, sql.text()) : "";
 }
 
 bool wants_unfiltered(const Value& set) {
@@ -65,8 +69,8 @@ std::optional<std::string> add_filter(Filters& to, const Value& filter, const Va
   switch (const Descriptor kind = filter.descriptor()) {
     case Descriptor::selector_filter:
     case Descriptor::sql_filter:
-      if (!value.is_text()) return "it is no text";
-      return parse_sql(value.text(), kind == Descriptor::sql_filter ? Dialect::amqp : Dialect::jms, to.condition);
+      return add_sql_filter(to.condition, value,
+                            kind == Descriptor::sql_filter ? rules::Dialect::amqp : rules::Dialect::jms);
     case Descriptor::properties_filter:
     case Descriptor::application_properties_filter:
       return add_property_filter(to.condition, value, kind == Descriptor::application_properties_filter);

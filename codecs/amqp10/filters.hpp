@@ -4,13 +4,13 @@
 // the filters that are in force; one that is not known here is left out of it, which is how a peer learns that.
 #pragma once
 
-#include "codecs/amqp10/expression.hpp"
+#include "codecs/amqp10/selection.hpp"
 #include "model/result.hpp"
 
 namespace braid::amqp10 {
 
 struct Filters {
-  Expression condition;
+  rules::Selector condition;
   Value stream_offset;   ///< shows the filter set; null: none
   std::string in_force;  ///< a map, encoded; empty: none
 };

@@ -203,7 +203,9 @@ bool decode(const Value& from, Detach& into) {
 
 void encode(Writer& to, const Open& open) {
   const auto list = to.open_list(Descriptor::open);
-  to.string(open.container_id).null().uint(open.max_frame_bytes).ushort(open.channel_max);
+  to.string(open.container_id);
+  open.hostname.empty() ? to.null() : to.string(open.hostname);
+  to.uint(open.max_frame_bytes).ushort(open.channel_max);
   open.idle_timeout_ms == 0 ? to.null() : to.uint(open.idle_timeout_ms);
   to.null(2).encoded(open.offered_capabilities.encoded()).null().encoded(open.properties.encoded()).close(list);
 }

@@ -8,12 +8,13 @@ import { POSITIONS } from '../lib/position.js';
 import { feed } from './feed.js';
 import { describeMessage } from './message.js';
 import { redrive } from './redrive.js';
-import { filterOf } from './sources.js';
 
 export function browser(source) {
   const rows = h('div.fed');
   const chosen = h('aside.message', { 'aria-label': 'The chosen message', tabindex: 0 });
-  const filter = searchField('Filter', settled(read), 'Filter: text, key:a/+/c, header:unit=C');
+  const contains = searchField('Containing', settled(read), 'Containing');
+  const where = searchField('Filter', settled(read), "Filter: payload.t > 30 AND topic =~ 'a/+/c'");
+  where.classList.add('where');
   const ways = select(
     'Which messages',
     Object.fromEntries(Object.entries(source.ways).map(([name, { title }]) => [name, title])),
@@ -42,7 +43,11 @@ export function browser(source) {
   function read() {
     const way = source.ways[ways.value];
     position.hidden = !way.needsPosition;
-    fill(rows, feed(way, filterOf(filter.value), position.value, choose));
+    const filter = {
+      ...(contains.value.trim() && { contains: contains.value.trim() }),
+      ...(where.value.trim() && { where: where.value }),
+    };
+    fill(rows, feed(way, filter, position.value, choose));
     fill(chosen, note('Choose a message to see all of it.'));
   }
 
@@ -59,7 +64,7 @@ export function browser(source) {
           action('Publish', () => publish(), 'primary'),
         ),
       ),
-      h('div.tools', filter, ways, position),
+      h('div.tools', contains, where, ways, position),
       rows,
     ),
     chosen,

@@ -13,7 +13,8 @@ const KEPT = 200;
 const DRAW_MS = 200;
 
 const keyOf = (message) => message.key ?? message.name ?? message.routing_key ?? UNKNOWN;
-function glimpseOf({ value, value_encoding, value_bytes }) {
+function glimpseOf({ value, value_encoding, value_bytes, decoded }) {
+  if (decoded?.json) return decoded.json.slice(0, 200);
   if (value == null) return h('small', 'no value');
   return value_encoding === 'base64' ? h('small', `${bytes(value_bytes)}, binary`) : value.slice(0, 200);
 }

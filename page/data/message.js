@@ -43,13 +43,17 @@ function hexDump(octets) {
   return lines.join('\n');
 }
 
-function decodedValue({ value, value_encoding, value_bytes, truncated }) {
+const LANGUAGES = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' };
+const schemaOf = ({ schema_type, schema_id }) => `${LANGUAGES[schema_type]}, schema ${schema_id} of the registry.`;
+
+function decodedValue({ value, value_encoding, value_bytes, truncated, decoded }) {
   if (value == null) return [h('h2', 'Value'), note('None: in a compacted topic it deletes its key.')];
   const isBinary = value_encoding === 'base64';
   const octets = isBinary
     ? Uint8Array.from(atob(value), (letter) => letter.charCodeAt(0))
     : new TextEncoder().encode(value);
   const decoders = {
+    ...(decoded?.json && { Decoded: () => indented(decoded.json) }),
     ...(!isBinary && isJson(value) && { JSON: () => indented(value) }),
     ...(!isBinary && { Text: () => value }),
     Hex: () => hexDump(octets),
@@ -65,6 +69,7 @@ function decodedValue({ value, value_encoding, value_bytes, truncated }) {
       choice,
     ),
     shown,
+    decoded && note(decoded.error ? `Not decoded: ${decoded.error}.` : schemaOf(decoded)),
   ];
 }
 

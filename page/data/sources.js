@@ -77,15 +77,3 @@ export function sourceAt({ topic, queue, vhost = '/', mqtt = '#' }) {
   if (topic) return topicSource(topic);
   return queue ? queueSource(queue, vhost) : mqttSource(mqtt);
 }
-
-/** The broker's filter for "key:sensors/+/heat header:unit=C any text". */
-export function filterOf(said) {
-  const filter = {};
-  const text = said
-    .replace(/(?:^|\s)(key|header):(\S+)/g, (_, kind, value) => {
-      filter[kind === 'key' ? 'name' : kind] = value;
-      return '';
-    })
-    .trim();
-  return text ? { ...filter, contains: text } : filter;
-}

@@ -38,20 +38,57 @@ Json record_object(const Record& record) {
   return object;
 }
 
-std::optional<std::string> field_of(const Record& record, const std::string& field) {
-  if (field == "key") return record.key;
-  if (field == "value") return record.value;
-  if (field == "topic") return record.topic;
-  if (field.starts_with("header.")) {
-    for (const auto& [name, value] : record.headers)
-      if (name == field.substr(7)) return value;
-    return std::nullopt;
+class FilteredRecord final : public rules::Message, public rules::Surroundings {
+ public:
+  explicit FilteredRecord(const Record& record) : record_(record) {}
+
+  rules::Value field(rules::Field field, rules::Evaluation& evaluation) const override {
+    using rules::Value;
+    const auto text = [](const std::optional<std::string>& bytes) { return bytes ? Value::of_text(*bytes) : Value(); };
+    const auto number = [](std::int64_t it) { return it < 0 ? Value() : Value::of_integer(it); };
+    const auto more = [&](std::string_view name, std::string_view or_name = {}) {
+      for (const auto& [its, value] : record_.more)
+        if (its == name || its == or_name) return evaluation.from_json(value);
+      return Value();
+    };
+    switch (field) {
+      case rules::Field::payload:
+        return text(record_.value);
+      case rules::Field::topic:
+        return Value::of_text(record_.topic);
+      case rules::Field::key:
+        return text(record_.key);
+      case rules::Field::headers:
+        return headers(evaluation);
+      case rules::Field::timestamp:
+        return number(record_.timestamp_ms);
+      case rules::Field::partition:
+        return number(record_.partition);
+      case rules::Field::offset:
+        return number(record_.offset);
+      case rules::Field::protocol:
+        return more("protocol");
+      case rules::Field::qos:
+        return more("qos");
+      case rules::Field::retain:
+        return Value::of_boolean(more("retain", "retained").is_true());
+      default:
+        return {};
+    }
   }
-  const Json whole = parse_json(record.value.value_or("")).value_or({});
-  const Json* part = &whole;
-  for (const std::string_view name : split(field, '.')) part = part ? part->find(name) : nullptr;
-  return part ? std::optional(text_of(*part)) : std::nullopt;
-}
+  std::optional<std::int64_t> time_ms() const override { return wall_clock_ms(); }
+
+ private:
+  rules::Value headers(rules::Evaluation& evaluation) const {
+    const std::span<rules::Member> members = evaluation.new_map(record_.headers.size());
+    rules::Member* next = members.data();
+    for (const auto& [name, value] : record_.headers)
+      *next++ = {name, value ? rules::Value::of_text(*value) : rules::Value::null()};
+    return rules::Value::of_map(members);
+  }
+
+  const Record& record_;
+};
 
 std::string letter_of(char letter, const Record& record) {
   const auto length = [](const auto& bytes) { return bytes ? std::to_string(bytes->size()) : "-1"; };
@@ -102,6 +139,13 @@ void print_with_origin(std::ostream& out, const Record& record) {
 
 }  // namespace
 
+void check_sent(const clients::Refusals& refusals) {
+  if (refusals.empty()) return;
+  const clients::Refusal& first = refusals.begin()->second;
+  if (first.is_unroutable) fail(first.reason + "; `braid trace message` says why", exit_code::not_found);
+  fail(first.reason);
+}
+
 std::int64_t read_records(Call& call, Record model, const std::function<void(Records&)>& send) {
   for (auto& [name, value] : call.pairs("header")) model.headers.emplace_back(name, value);
   Records records;
@@ -138,20 +182,13 @@ RecordPrinter::RecordPrinter(Call& call, std::string_view usual_format)
   if (form_ == OutputForm::name) format_ = "%t\n";
   formatted({});  // a mistake in it is said before the first message comes
   for (const std::string& filter : call.all("filter")) {
-    const std::size_t at = filter.find_first_of("=!~");
-    const std::string field = filter.substr(0, at);
-    const bool is_known = field == "key" || field == "value" || field == "topic" || field.starts_with("header.") ||
-                          field.starts_with('.');
-    if (at == std::string::npos || !is_known || (filter[at] == '!' && filter[at + 1] != '='))
-      fail_usage("--filter: expected key, value, topic, header.NAME or .JSON.PATH, then =, != or ~ and a text");
-    conditions_.push_back({field, filter.substr(at + (filter[at] == '!' ? 2 : 1)), filter[at]});
+    const auto condition = rules::Expression::compile(filter);
+    if (!condition) {
+      call.err << rules::point_at(condition.error().place, filter) << '\n';
+      fail_usage("--filter: " + rules::describe(condition.error(), filter));
+    }
+    conditions_.push_back(*condition);
   }
-}
-
-bool RecordPrinter::Condition::holds(const Record& record) const {
-  const auto found = field_of(record, field);
-  if (comparison == '~') return found && found->find(text) != std::string::npos;
-  return (found == text) == (comparison == '=');
 }
 
 std::string RecordPrinter::formatted(const Record& record) const {
@@ -169,8 +206,10 @@ std::string RecordPrinter::formatted(const Record& record) const {
 }
 
 bool RecordPrinter::print(const Record& record) {
-  for (const Condition& condition : conditions_)
-    if (!condition.holds(record)) return true;
+  const FilteredRecord filtered(record);
+  rules::Evaluation evaluation(filtered, rules::budget_off_loop, &filtered);
+  for (const rules::Expression& condition : conditions_)
+    if (!condition.is_true(evaluation).value_or(false)) return true;
   if (form_ == OutputForm::json)
     call_.out << to_json(record_object(record)) << '\n';
   else if (form_ == OutputForm::yaml)

@@ -4,20 +4,17 @@
 #pragma once
 
 #include "apps/braid/call.hpp"
+#include "clients/record.hpp"
+#include "rules/expression.hpp"
 
 namespace braid::cli {
 
-struct Record {
-  std::string topic;  ///< or MQTT's name, or AMQP's exchange
-  std::optional<std::string> key = {}, value = {};
-  std::vector<std::pair<std::string, std::optional<std::string>>> headers = {};
-  std::int32_t partition = -1;  ///< these three: -1 where there is none
-  std::int64_t offset = -1, timestamp_ms = -1;
-  Json::Object more = {};  ///< what only one protocol has
-};
-using Records = std::vector<Record>;
-/// False: no more is wanted.
-using TakeRecord = std::function<bool(const Record&)>;
+using clients::Record;
+using clients::Records;
+using clients::TakeRecord;
+
+/// Fails with the first of them.
+void check_sent(const clients::Refusals& refusals);
 
 /// Copies of `model` with `--header` and the values: the operands behind the first, else `--file`, else the lines of
 /// the standard input, as they come. Returns how many.
@@ -36,17 +33,12 @@ class RecordPrinter {
   std::int64_t wait_ms() const;
 
  private:
-  struct Condition {
-    std::string field, text;
-    char comparison;  ///< '=', '!' or '~'
-    bool holds(const Record& record) const;
-  };
   std::string formatted(const Record& record) const;
 
   Call& call_;
   OutputForm form_;
   std::string format_;
-  std::vector<Condition> conditions_;
+  std::vector<rules::Expression> conditions_;
   std::int64_t left_, until_us_;
 };
 

@@ -1,0 +1,6 @@
+find_package(ZLIB REQUIRED)
+find_library(NETTLE nettle REQUIRED)
+find_library(RE2 re2 REQUIRED)
+braid_room(rules DEPENDS model config)
+target_link_libraries(braid_rules PRIVATE ${NETTLE} ZLIB::ZLIB ${RE2})
+target_compile_options(braid_rules PRIVATE $<$<CONFIG:Release>:-O2>)
