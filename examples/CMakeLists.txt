@@ -1,9 +1,6 @@
 # Each example is compiled once: for a file to load, and for a broker that has them all compiled in.
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 
-get_target_property(libraries braid LINK_LIBRARIES)
-add_executable(braid_with_examples ${CMAKE_SOURCE_DIR}/apps/braid/main.cpp)
-target_link_libraries(braid_with_examples PRIVATE ${libraries})
 add_custom_target(examples)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
@@ -15,15 +12,21 @@ foreach(source ${sources})
   add_library(example_${name} MODULE)
   set_target_properties(example_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   target_link_libraries(example_${name} PRIVATE example_${name}_code)
-  target_link_libraries(braid_with_examples PRIVATE example_${name}_code)
+  list(APPEND compiled_in $<TARGET_OBJECTS:example_${name}_code>)
   add_dependencies(examples example_${name})
 endforeach()
 target_link_libraries(example_redact_code PUBLIC PkgConfig::JANSSON)
 
-# For the tests: all that no example uses, and one of a version to come.
-foreach(name probe future)
+# As -DBRAID_EXTENSIONS makes the broker; the shortest is given as that gives them, as a source.
+list(REMOVE_ITEM compiled_in $<TARGET_OBJECTS:example_rack_code>)
+braid_program(braid_with_examples ${compiled_in} ${CMAKE_CURRENT_SOURCE_DIR}/rack.cpp)
+target_link_libraries(braid_with_examples PRIVATE PkgConfig::JANSSON)
+
+# For the tests: all that no example uses, one of the first version, and one of a version to come.
+foreach(name probe past future)
   add_library(extension_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/${name}.cpp)
   set_target_properties(extension_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   target_link_libraries(extension_${name} PRIVATE braid_interface)
   target_compile_options(extension_${name} PRIVATE $<$<CONFIG:Release>:-O0>)
+  add_dependencies(examples extension_${name})
 endforeach()

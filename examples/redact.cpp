@@ -14,6 +14,8 @@ using namespace braid::ext;
 
 namespace {
 
+constexpr std::size_t kQuickBytes = 16 << 10;
+
 bool remove_everywhere(json_t* json, const std::string& field) {
   bool has_removed = json_is_object(json) && json_object_del(json, field.c_str()) == 0;
   for (void* at = json_object_iter(json); at; at = json_object_iter_next(json, at))
@@ -51,19 +53,29 @@ BRAID_EXTENSION(redact, Definition& it) {
   const std::string field = it.text("field", "secret", "Its name.");
   const std::string role = it.text("role_to_see", "trusted", "Who has it gets the field.");
   const auto most_bytes = static_cast<std::size_t>(
-      it.size_bytes("max_bytes", 32 << 10, 1, 256 << 20, "Larger payloads that may have the field become null."));
+      it.size_bytes("max_bytes", 1 << 20, 1, 256 << 20, "Larger payloads that may have the field become null."));
   Metric& hidden = it.counter("hidden", "Deliveries that were changed.");
   if (field.empty()) it.mistake("field", "expected a name");
   it.fail_closed();
 
   it.on_each_loop([=, &hidden](Host& host) {
-    host.before_delivery([=, &hidden](Message& message) {
-      if (!may_have(message.value(), field) || message.client().has_role(role)) return Verdict::pass;
-      if (auto shown = redacted(message.value(), field, most_bytes)) {
-        message.set_value(std::move(*shown));
-        ++hidden;
-      }
+    const auto show = [&hidden](Message& message, std::optional<std::string> instead) {
+      if (instead) message.set_value(std::move(*instead)), ++hidden;
       return Verdict::pass;
+    };
+    host.before_delivery([=, &host](Message& message) {
+      const bool is_small = message.value().size() <= kQuickBytes;
+      if ((is_small && !may_have(message.value(), field)) || message.client().has_role(role)) return Verdict::pass;
+      if (is_small) return show(message, redacted(message.value(), field, most_bytes));
+      // Publishers choose the size, and a hook that is slow again and again is stopped.
+      const auto later = message.postpone();
+      const auto instead = std::make_shared<std::optional<std::string>>();
+      host.offload(
+          [=, payload = later->message().value(), keeps_it = later] {
+            if (may_have(payload, field)) *instead = redacted(payload, field, most_bytes);
+          },
+          [=] { later->answer(show(later->message(), std::move(*instead))); });
+      return Verdict::later;
     });
   });
 }

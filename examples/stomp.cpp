@@ -128,6 +128,7 @@ struct Session {
 
 BRAID_EXTENSION(stomp, Definition& it) {
   it.describe("The core frames of STOMP 1.2");
+  it.go_on_when_slow();  // it only copies, and clients choose how much
   it.on_each_loop([](Host& host) {
     host.on_connection([](Connection& connection) {
       connection.on_data([&session = connection.keep<Session>(Session{connection})](std::string_view bytes) {

@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
 #include "actors/access/kafka_access.hpp"
 
+#include "actors/door/caller_view.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "cluster/shards/lane.hpp"
+#include "model/internal_topics.hpp"
 #include "model/names.hpp"
 
 namespace braid::kafka {
@@ -72,6 +74,10 @@ OpenTransaction Access::open_transaction(Verb verb, std::string_view id) {
   if (!allow(verb, {Kind::transactional_id, id})) return {{}, {}, ErrorCode::transactional_id_authorization_failed};
   std::string whole = whole_name(tenant(), id);
   if (id.empty() || whole.size() > INT16_MAX) return {{}, {}, ErrorCode::invalid_request};
+  // Those of an extension's shards are its own: a client could fence it, or commit half of its transaction.
+  if (verb != Verb::describe && whole.starts_with(kExtensionTopics) &&
+      !whole.starts_with(fmt::format("{}{}.", kExtensionTopics, CallerView(*this).protocol())))
+    return {{}, {}, ErrorCode::transactional_id_authorization_failed};
   return find_transaction(std::move(whole), ErrorCode::invalid_producer_id_mapping);
 }
 

@@ -4,6 +4,7 @@
 #include "actors/admin/routes.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/metrics/prometheus_text.hpp"
+#include "codecs/http/request_parser.hpp"
 #include "config/units.hpp"
 
 namespace braid {
@@ -47,6 +48,20 @@ AdminResponse response_of(ext::Response given) {
           given.is_json ? "application/json" : "text/plain; charset=utf-8"};
 }
 
+void add_rights(ext::Request& asked, const security::Rights& given) {
+  const auto rights = std::make_shared<const security::Rights>(given);
+  // An extension's names are whole ones, and a tenant's rules are about its own.
+  const bool is_of_tenant = !given.principal().tenant.empty();
+  asked.may_append = [=](std::string_view topic) {
+    return !is_of_tenant && rights->decide(Verb::write, {Kind::topic, topic}).allowed;
+  };
+  asked.may_publish = [=](std::string_view name, std::string_view topic) {
+    return !is_of_tenant && (topic.empty() ? rights->decide(Verb::write, {Kind::mqtt, name})
+                                           : rights->decide_kept(Verb::write, name, topic))
+                                .allowed;
+  };
+}
+
 void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   LoopServices& services = request.caller->loop_services();
   const std::string& path = request.names.front();
@@ -54,19 +69,44 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::optional<std::size_t> shard;
   if (const auto said = request.query.find("shard"); said != request.query.end())
     shard = static_cast<std::size_t>(parse_integer(said->second).value_or(-1));
+  const bool is_of_anybody = request.route->need.of == Need::Of::login;
+  if (is_of_anybody) shard.reset();
   std::optional<Extension::Responder> responder;
   for (const auto& each : extensions_of(services.hooks))
-    if (each->name == name) responder = each->find_responder(services.loop.index().value, shard);
+    if (each->name == name && (!is_of_anybody || each->takes_requests_of_all))
+      responder = each->find_responder(services.loop.index().value, shard);
   if (!responder)
     return reply(error_response(404, "not_found", "no extension of that name answers here now",
                                 "GET /api/v1/extensions lists them"));
   const std::string* body = request.body->get<std::string>();
-  const ext::Request asked{std::string(request.route->method), path.substr(name.size()), request.query,
-                           body ? *body : std::string(), request.rights.principal().name};
+  ext::Request asked{std::string(request.route->method), path.substr(name.size()), request.query,
+                     body ? *body : std::string(), request.rights.principal().name};
+  for (const auto& [field, value] : request.head->fields)
+    if (field != "authorization" && field != "cookie") asked.headers.emplace(field, value);
+  asked.is_of_anybody = is_of_anybody;
+  add_rights(asked, request.rights);
   const auto respond = [&home = services.loop, reply](ext::Response response) {
     home.post([reply, response = std::move(response)] { reply(response_of(response)); });
   };
-  responder->loop->post([answer = responder->answer, asked, respond] { answer(asked, respond); });
+  responder->loop->post([answer = responder->answer, asked = std::move(asked), respond] { answer(asked, respond); });
+}
+
+template <class Figure>
+void begin_family(PrometheusText& text, const Extension& owner, const Figure& figure) {
+  text.family(fmt::format("braid_extension_{}_{}{}", owner.name, figure.what, figure.is_counter ? "_total" : ""),
+              figure.is_counter ? "counter" : "gauge", figure.about.substr(0, figure.about.find_first_of("\\\n")));
+}
+
+void add_labelled_figures(PrometheusText& text, const Extension& owner) {
+  std::string family;
+  for (const Extension::LabelledFigure& figure : owner.labelled_figures()) {
+    const auto value = figure.value.lock();
+    if (!value) continue;
+    if (std::exchange(family, figure.what) != figure.what) begin_family(text, owner, figure);
+    std::string labels;
+    for (const auto& [name, said] : figure.labels) labels += (labels.empty() ? "" : ",") + metric_label(name, said);
+    text.written_sample(fmt::format("{{{}}} {}", labels, value->load()));
+  }
 }
 
 constexpr AdminRoute kExtensionRoutes[] = {
@@ -77,7 +117,10 @@ constexpr AdminRoute kRoutesToExtensions[] = {
     {"GET", "/ext/*", kLookAtCluster, ask_extension},
     {"POST", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
     {"PUT", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
+    {"PATCH", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
     {"DELETE", "/ext/*", kAdminister, ask_extension},
+    {"POST", "/in/*", kLogIn, ask_extension, AdminRoute::Body::optional, AdminRoute::kMessageBodyBytes},
+    {"PUT", "/in/*", kLogIn, ask_extension, AdminRoute::Body::optional, AdminRoute::kMessageBodyBytes},
 };
 
 }  // namespace
@@ -86,9 +129,10 @@ std::span<const AdminRoute> extension_routes() {
   return kExtensionRoutes;
 }
 
-const AdminRoute* route_to_extension(std::string_view method) {
-  const auto found = std::ranges::find(kRoutesToExtensions, method, &AdminRoute::method);
-  return found == std::end(kRoutesToExtensions) ? nullptr : found;
+const AdminRoute* route_to_extension(std::string_view method, std::string_view path) {
+  for (const AdminRoute& route : kRoutesToExtensions)
+    if (route.method == method && path.starts_with(route.path.substr(0, route.path.size() - 1))) return &route;
+  return nullptr;
 }
 
 std::string extension_figures(const Hooks* hooks) {
@@ -109,10 +153,10 @@ std::string extension_figures(const Hooks* hooks) {
          [](const Extension& it) { return it.slow_calls.load(); });
   for (const auto& each : hooks->extensions())
     for (const Extension::Figure& figure : each->figures) {
-      text.family(fmt::format("braid_extension_{}_{}{}", each->name, figure.what, figure.is_counter ? "_total" : ""),
-                  figure.is_counter ? "counter" : "gauge", figure.about.substr(0, figure.about.find_first_of("\\\n")));
+      begin_family(text, *each, figure);
       text.written_sample(fmt::format(" {}", figure.value.load()));
     }
+  for (const auto& each : hooks->extensions()) add_labelled_figures(text, *each);
   return text.take();
 }
 

@@ -16,11 +16,13 @@
 #include <vector>
 
 #include "actors/amqp/completion_window.hpp"
+#include "actors/hooks/fate.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"
 #include "actors/vhosts/traffic/unacknowledged.hpp"
 #include "codecs/amqp/content.hpp"
 #include "codecs/amqp/methods/basic.hpp"
+#include "model/fifo.hpp"
 #include "persistence/queue/message_run.hpp"
 
 namespace braid::amqp {
@@ -59,6 +61,7 @@ struct Transaction {
   std::uint64_t settled = 0;   ///< of these, deliveries to consumers: until the commit they take up the prefetch
   std::vector<Bytes> returns;  ///< encoded, for the commit
   std::uint64_t returned_bytes = 0;
+  bool is_doomed = false;  ///< a hook has failed with one of its messages
 
   std::uint64_t memory_bytes() const {
     return batches.bytes() + returned_bytes + settlements.capacity() * sizeof settlements.front();
@@ -69,6 +72,16 @@ struct Transaction {
 struct InParts {
   std::size_t left = 0;
   bool good = true;
+};
+
+/// Of a channel that has met hooks.
+struct Gates {
+  std::shared_ptr<Gate> in, out;
+  struct HeldConfirm {
+    std::uint64_t number = 0;
+    std::shared_ptr<std::optional<bool>> is_good;  ///< when it is released
+  };
+  Fifo<HeldConfirm> held;
 };
 
 struct Channel {
@@ -112,6 +125,8 @@ struct Channel {
   std::map<std::uint64_t, InParts> in_parts;  ///< by number: messages that several batches bear
   std::unique_ptr<Transaction> transaction;
   bool commit_failed = false;  ///< a queue did not take all messages of the commit that is under way
+
+  std::unique_ptr<Gates> gates;
 
   std::string reply_tag;  ///< of the consumer of direct replies
   bool takes_replies = false;

@@ -31,13 +31,17 @@ class CompletionWindow {
     if (state == State::open) state = good ? State::good : State::bad;
   }
 
-  /// Calls `each(last, count, good)` for each run of numbers at the front that are finished alike.
+  /// Whatever else is said of it, before or later. It was given out, and not taken.
+  void spoil(std::uint64_t number) { states_[head_ + static_cast<std::size_t>(number - first_)] = State::bad; }
+
+  /// Calls `each(last, count, good)` for each run of numbers at the front that are finished alike, up to `before`.
   template <class Each>
-  void take_finished(Each&& each) {
-    while (head_ < states_.size() && states_[head_] != State::open) {
+  void take_finished(Each&& each, std::uint64_t before = UINT64_MAX) {
+    const std::size_t end = before < next() ? head_ + static_cast<std::size_t>(before - first_) : states_.size();
+    while (head_ < end && states_[head_] != State::open) {
       const State state = states_[head_];
       std::uint32_t count = 0;
-      while (head_ < states_.size() && states_[head_] == state) ++head_, ++count;
+      while (head_ < end && states_[head_] == state) ++head_, ++count;
       first_ += count;
       each(first_ - 1, count, state == State::good);
     }

@@ -47,13 +47,6 @@
 #include "runtime/connection_actor.hpp"
 #include "runtime/turn_time.hpp"
 
-namespace braid {
-class HookedMessage;
-namespace ext {
-enum class Verdict : std::uint8_t;
-}
-}  // namespace braid
-
 namespace braid::amqp {
 
 using SessionActor =
@@ -237,14 +230,21 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_hooks.cpp
   void publish_hooked(Channel& channel, const Bytes& read);
-  void publish_judged(Channel& channel, const Bytes& read, ext::Verdict verdict, const HookedMessage& message);
-  /// False: the client does not get it. Else `message` is what it gets, until the next call.
-  bool hook_delivery(std::string_view queue, MessageRecord& message);
+  void publish_judged(Channel& channel, const Bytes& read, const HookedMessage& message);
+  void hold_answer(Channel& channel, HeldAnswer& held);
+  /// The first number that may not be confirmed yet.
+  std::uint64_t first_held(Channel& channel);
+  /// When it has passed, `message` is what the client gets, until the next call.
+  Fate hook_delivery(Channel& channel, const Consumer& consumer, const MessageRun& run, const RecordView& record,
+                     MessageRecord& message);
+  void hook_got(Channel& channel, const std::string& name, const QueuePlace& place, bool no_ack, bool is_held,
+                const MessageGot& reply);
+  void hook_reply(Channel& channel, const DirectReply& reply);
+  Gate& gate(Channel& channel, bool is_inbound);
+  static std::size_t gated_bytes(const Channel& channel);
   Bytes share_body(const RunWalker& walker, std::string_view body) const {
     return body.data() == revised_body_.view().data() ? revised_body_ : walker.share(body);
   }
-  /// As if the client had acknowledged it.
-  void settle_withheld(Channel& channel, std::uint64_t tag);
 
   // session_publish.cpp
   void handle(Channel& channel, const BasicPublish& method);
@@ -275,7 +275,12 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(Channel& channel, const BasicCancelOk&) { (void)channel; }
   void handle(Channel& channel, const BasicGet& method);
   void started(Channel& channel, std::uint64_t number, const ConsumeStarted& reply, bool nowait);
-  void got(Channel& channel, const std::string& name, const QueuePlace& place, bool no_ack, const MessageGot& reply);
+  /// `is_held`: its queue waits to hear what became of it, even with `no_ack`.
+  void got(Channel& channel, const std::string& name, const QueuePlace& place, bool no_ack, bool is_held,
+           const MessageGot& reply);
+  /// `judged`: null without hooks.
+  void write_got(Channel& channel, const QueuePlace& place, bool no_ack, const MessageGot& reply,
+                 const HookedMessage* judged);
   void cancelled(const ConsumerCancelled& message);
   void stop_consuming(const Consumer& consumer, bool requeue);
   void erase_consumer(Channel& channel, std::uint64_t number);
@@ -290,9 +295,12 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void deliver(const DeliverMessages& message);
   /// How many of a run the channel may have now.
   std::uint32_t allowance(const Channel& channel, const Consumer& consumer, const MessageRun& run) const;
+  /// Shows the delivery with the last tag to hooks and spans.
+  Fate watch_delivery(Channel& channel, const Consumer& consumer, const MessageRun& run, const RecordView& record,
+                      MessageRecord& message);
+  /// As if the client had acknowledged those that hooks have dropped.
+  void settle_withheld(Channel& channel);
   /// That many of a run; what is left over comes back.
-  /// Shows the delivery with the last tag to hooks and spans. False: it is withheld.
-  bool watch_delivery(const Channel& channel, const Consumer& consumer, MessageRecord& message);
   std::optional<MessageRun> write_run(Channel& channel, Consumer& consumer, const MessageRun& run, std::uint32_t most);
   std::uint64_t room(const Channel& channel) const;
   void deliver_parked(Channel& channel);
@@ -343,6 +351,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool publish_reply(Channel& channel, const ContentHeader& header);
   void send_replies();
   void take_replies(const DirectReplies& message);
+  void write_reply(Channel& channel, const DirectReply& reply);
   bool declare_reply_queue(Channel& channel, const QueueDeclare& method);
 
   LoopServices& services_;

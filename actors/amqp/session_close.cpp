@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
+#include "actors/hooks/gate.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -78,6 +79,7 @@ void Session::release(Channel& channel) {
     for (const Bytes& frame : *channel.backlog) backlog_bytes_ -= memory_of(frame);
   channel.backlog.reset();
   channel.busy = channel.stalled = false;
+  if (channel.gates && channel.gates->out) channel.gates->out->give_up();  // nobody would count it any more
   // A transaction that was not committed never was.
   if (channel.transaction)
     for (const auto& [held, settlement] : channel.transaction->settlements) channel.unacknowledged.put_back(held);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "actors/access/hooked_forms.hpp"
 #include "actors/amqp/session.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/vhosts/traffic/settle_timeout.hpp"
@@ -89,14 +90,15 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   request.queue = place->queue;
   request.session = QueueConsumer(SessionActor(this));
   request.consumer = consumer.number;
-  request.no_ack = method.no_ack && channel.prefetch_all == 0;
+  request.no_ack = method.no_ack && channel.prefetch_all == 0 && !services_.delivery_hooks;
   request.exclusive = method.exclusive;
   std::uint32_t prefetch = settings().max_unacknowledged;
-  if (channel.prefetch != 0) prefetch = std::min<std::uint32_t>(prefetch, channel.prefetch);
+  if (channel.prefetch != 0 && (!method.no_ack || channel.prefetch_all != 0))
+    prefetch = std::min<std::uint32_t>(prefetch, channel.prefetch);
   consumer.on_demand = request.on_demand = channel.prefetch_all != 0;
-  // What others of the channel hold keeps messages from a consumer without acknowledgements too. So that they are still
-  // there if it goes meanwhile, the queue gets an acknowledgement when they are written.
-  consumer.settled_here = method.no_ack && consumer.on_demand;
+  // What others of the channel hold keeps messages from a consumer without acknowledgements too, and so does a gate. So
+  // that they are still there if it goes meanwhile, the queue gets an acknowledgement when they are written.
+  consumer.settled_here = method.no_ack && !request.no_ack;
   request.prefetch = prefetch;
   request.window_bytes = settings().delivery_window_bytes;
   access_.announce_subscription(consumer.queue_name);
@@ -143,6 +145,7 @@ void Session::handle(Channel& channel, const BasicCancel& method) {
   }
   const std::uint64_t number = known->second;
   const Consumer& consumer = *consumers_.at(number);
+  access_.announce_unsubscription(consumer.queue_name);
   give_back_parked(channel, number);
   if (consumer.stream) {
     stop_consuming(consumer, false);
@@ -213,15 +216,16 @@ void Session::handle(Channel& channel, const BasicGet& method) {
     if (!place) return fail(there, vhost_->no_queue(name), BasicGet::info.id);
     if (const auto refused = vhost_->check_access(name, *place, connection_number(id())))
       return fail(there, *refused, BasicGet::info.id);
+    const bool is_held = !no_ack || services_.delivery_hooks;
     await<MessageGot>(there, (**hosts)[place->loop],
-                      GetMessage{place->queue, QueueConsumer(SessionActor(this)), there.getter, no_ack},
-                      [this, name, where = *place, no_ack](Channel& still, const MessageGot& reply) {
-                        got(still, name, where, no_ack, reply);
+                      GetMessage{place->queue, QueueConsumer(SessionActor(this)), there.getter, !is_held},
+                      [this, name, where = *place, no_ack, is_held](Channel& still, const MessageGot& reply) {
+                        got(still, name, where, no_ack, is_held, reply);
                       });
   });
 }
 
-void Session::got(Channel& channel, const std::string& name, const QueuePlace& place, bool no_ack,
+void Session::got(Channel& channel, const std::string& name, const QueuePlace& place, bool no_ack, bool is_held,
                   const MessageGot& reply) {
   switch (reply.error) {
     case QueueErrc::none:
@@ -240,6 +244,12 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
                   BasicGet::info.id);
   }
   if (reply.runs.empty()) return write(channel.number, BasicGetEmpty{});
+  if (services_.delivery_hooks || (no_ack && is_held)) return hook_got(channel, name, place, no_ack, is_held, reply);
+  write_got(channel, place, no_ack, reply, nullptr);
+}
+
+void Session::write_got(Channel& channel, const QueuePlace& place, bool no_ack, const MessageGot& reply,
+                        const HookedMessage* judged) {
   const MessageRun& run = reply.runs.front();
   RunWalker walker(run);
   RecordView record;
@@ -253,10 +263,7 @@ void Session::got(Channel& channel, const std::string& name, const QueuePlace& p
         {tag, 1, run.priority, place.loop, false, run.first, place.queue, channel.getter, loop().now_ms(), timeout_ms});
     note_timeout(timeout_ms);
   }
-  if (services_.delivery_hooks && !hook_delivery(name, message)) {
-    settle_withheld(channel, tag);
-    return write(channel.number, BasicGetEmpty{});
-  }
+  if (judged) revise(message, *judged, revised_properties_, revised_body_);
   BasicGetOk answer;
   answer.delivery_tag = {tag};
   answer.redelivered = run.redelivered;

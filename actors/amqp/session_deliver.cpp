@@ -38,7 +38,7 @@ void Session::deliver(const DeliverMessages& message) {
   out(message.messages * kFrameBytes + (shares_bodies ? 0 : message.bytes));
   for (const MessageRun& run : message.runs) {
     std::optional<MessageRun> rest;
-    if (consumer.parked == 0)
+    if (consumer.parked == 0 && !services_.delivery_hooks)
       rest = write_run(*channel, consumer, run, allowance(*channel, consumer, run));
     else
       rest = run;
@@ -48,7 +48,7 @@ void Session::deliver(const DeliverMessages& message) {
     channel->parked->push_back({consumer.number, *std::move(rest)});
     ++consumer.parked;
   }
-  if (services_.delivery_hooks) deliver_parked(*channel);  // what they withhold leaves room
+  if (services_.delivery_hooks) deliver_parked(*channel);  // one line for the channel's gate
 }
 
 std::uint64_t Session::room(const Channel& channel) const {
@@ -80,8 +80,16 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
       services_.metrics.amqp_delivery.add_us((loop().wall_clock().value - record.timestamp.value) * 1000);
     record_reader_.read(record, run.amendment, message);
     method.delivery_tag = {channel.next_tag++};
-    if (is_watched) [[unlikely]]
-      if (!watch_delivery(channel, consumer, message)) continue;
+    if (is_watched) [[unlikely]] {
+      const Fate fate = watch_delivery(channel, consumer, run, record, message);
+      if (fate == Fate::dropped) continue;
+      if (fate != Fate::passed) {
+        --channel.next_tag;
+        if (--walked == 0) return run;
+        walker.rewind(walked);
+        break;
+      }
+    }
     method.exchange = message.exchange;
     method.routing_key = message.routing_key;
     const auto properties = consumer.stream ? with_header(message.properties, "x-stream-offset",
@@ -101,7 +109,7 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
     settlements_.add(held, Settlement::acknowledge);
   services_.metrics.amqp_delivered += walked;
   if (is_watched) [[unlikely]]
-    for (const std::uint64_t tag : std::exchange(withheld_, {})) settle_withheld(channel, tag);
+    settle_withheld(channel);
   if (run.redelivered) services_.metrics.amqp_redelivered += walked;
   std::optional<MessageRun> rest;
   if (walked < run.count) rest = walker.rest(walked);
@@ -113,18 +121,22 @@ std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consume
   return rest;
 }
 
-[[gnu::noinline]] bool Session::watch_delivery(const Channel& channel, const Consumer& consumer,
-                                               MessageRecord& message) {
+[[gnu::noinline]] Fate Session::watch_delivery(Channel& channel, const Consumer& consumer, const MessageRun& run,
+                                               const RecordView& record, MessageRecord& message) {
   const std::uint64_t tag = channel.next_tag - 1;
-  if (services_.delivery_hooks && !hook_delivery(consumer.queue_name, message)) {
-    --services_.metrics.amqp_delivered;  // its run is counted whole
-    withheld_.push_back(tag);
-    return false;
-  }
-  if (services_.spans)
+  const Fate fate = services_.delivery_hooks ? hook_delivery(channel, consumer, run, record, message) : Fate::passed;
+  if (fate == Fate::dropped) withheld_.push_back(tag);
+  if (fate == Fate::passed && services_.spans)
     services_.spans->note_amqp(SpanRecorder::Step::deliver, message.exchange, message.routing_key, message.properties,
                                {id(), channel.number, consumer.no_ack ? 0 : tag});
-  return true;
+  return fate;
+}
+
+[[gnu::noinline]] void Session::settle_withheld(Channel& channel) {
+  services_.metrics.amqp_delivered -= withheld_.size();  // their run is counted whole
+  for (const std::uint64_t tag : std::exchange(withheld_, {}))
+    channel.unacknowledged.take(tag, false,
+                                [this](const Held& held) { settlements_.add(held, Settlement::acknowledge); });
 }
 
 std::string_view Session::told_of_returns(std::string_view properties, const MessageRun& run, bool counts_returns) {
@@ -177,9 +189,11 @@ void Session::deliver_parked(Channel& channel) {
     Consumer& consumer = *found->second;
     --consumer.parked;
     if (auto rest = write_run(channel, consumer, next.run, allowance(channel, consumer, next.run))) {
+      const bool is_stuck = rest->count == next.run.count;  // at the gate
       channel.parked_bytes += rest->records.pinned();
       parked.push_front({next.consumer, *std::move(rest)});
       ++consumer.parked;
+      if (is_stuck) return;
     }
   }
   if (parked.empty()) channel.parked.reset();

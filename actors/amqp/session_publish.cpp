@@ -306,12 +306,13 @@ void Session::write_confirms() {
   for (const ChannelNumber number : confirms_due_) {
     Channel* channel = find(number);
     if (!channel || !std::exchange(channel->confirms_due, false) || channel->closing || !is_open()) continue;
-    channel->confirms.take_finished([&](std::uint64_t last, std::uint32_t count, bool good) {
+    const auto say = [&](std::uint64_t last, std::uint32_t count, bool good) {
       if (good)
         write(number, BasicAck{{last}, count > 1});
       else
         write(number, BasicNack{{last}, count > 1, false});
-    });
+    };
+    channel->confirms.take_finished(say, channel->gates ? first_held(*channel) : UINT64_MAX);
   }
   confirms_due_.clear();
 }

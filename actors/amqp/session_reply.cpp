@@ -87,13 +87,17 @@ void Session::take_replies(const DirectReplies& message) {
     if (found == channels_.end()) continue;
     Channel& channel = *found->second;
     if (channel.closing || !channel.takes_replies || channel.reply_secret != reply.to.secret) continue;
-    BasicDeliver method;
-    method.consumer_tag = channel.reply_tag;
-    method.delivery_tag = {channel.next_tag++};
-    method.routing_key = reply.routing_key.view();
-    encode_content(out(reply.body.size()), channel.number, frame_max_, method, reply.properties.view(), reply.body);
-    ++services_.metrics.amqp_delivered;
+    services_.delivery_hooks ? hook_reply(channel, reply) : write_reply(channel, reply);
   }
+}
+
+void Session::write_reply(Channel& channel, const DirectReply& reply) {
+  BasicDeliver method;
+  method.consumer_tag = channel.reply_tag;
+  method.delivery_tag = {channel.next_tag++};
+  method.routing_key = reply.routing_key.view();
+  encode_content(out(reply.body.size()), channel.number, frame_max_, method, reply.properties.view(), reply.body);
+  ++services_.metrics.amqp_delivered;
 }
 
 /// The name of the queue that is none exists for everybody; an address exists as long as its asker.

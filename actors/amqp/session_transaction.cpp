@@ -26,7 +26,7 @@ void Session::handle(Channel& channel, const TxCommit&) {
   transaction.returns.clear();
   transaction.returned_bytes = 0;
   send_publishes();  // what others of the connection have published goes first
-  channel.commit_failed = false;
+  channel.commit_failed = transaction.is_doomed;
   // Times to live and delays begin now.
   const Timestamp now = loop().wall_clock();
   for (SealedBatch& sealed : transaction.batches.take()) {
@@ -66,6 +66,7 @@ void Session::handle(Channel& channel, const TxRollback&) {
     return fail(channel, ReplyCode::precondition_failed, "channel is not transactional", TxRollback::info.id);
   Transaction& transaction = *channel.transaction;
   transaction.batches.clear();
+  transaction.is_doomed = false;
   transaction.returns.clear();
   transaction.returned_bytes = 0;
   // What was settled is the client's again.

@@ -17,13 +17,6 @@
 #include "codecs/frame_writer.hpp"
 #include "runtime/connection_actor.hpp"
 
-namespace braid {
-class HookedMessage;
-namespace ext {
-enum class Verdict : std::uint8_t;
-}
-}  // namespace braid
-
 namespace braid::amqp10 {
 
 using ConnectionHandle = Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>, Takes<DrainSession>>;
@@ -212,8 +205,9 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void publish_hooked(Link& link, const Arrival& arrival, const Node& node, std::string_view encoded, bool is_batch);
   void judge_on(Link& link, const std::shared_ptr<Judging>& judging);
   void store_judged(Link& link, const Judging& judging);
-  /// False: the client does not get it. Else `stored` is what it gets, until the next call.
-  bool hook_delivery(const Link& link, amqp::MessageRecord& stored);
+  /// When it has passed, `stored` is what the client gets, until the next call.
+  Fate hook_delivery(Link& link, const MessageRun& run, const RecordView& record, amqp::MessageRecord& stored);
+  std::shared_ptr<Gate> open_gate(bool is_inbound);
 
   // connection_publish.cpp: messages in
   void take_transfer(Link& link, const Transfer& transfer, std::string_view payload);
@@ -225,6 +219,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::optional<Error> store(Link& link, const Arrival& arrival, const Node& node, const Message& message,
                              std::size_t& parts);
   void conclude(Link& link, const Arrival& arrival, const Node& node, std::size_t parts, std::optional<Error> error);
+  /// One more part of a delivery, which is no batch. The result is told whether that went well.
+  std::function<void(bool)> expect_part(const Link& link, const Arrival& arrival);
   void answer(Link& link, const Arrival& arrival, State state);
   void reject(Link& link, const Arrival& arrival, const Error& error);
   void send_batch(amqp::SealedBatch sealed);
@@ -244,8 +240,10 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void write_run(Link& link);
   void note_unsettled(Link& link, const amqp::Held& sent);
   DeliveryTag next_tag(const Link& link) const;
-  Written compose(const Link& link, const MessageRun& run, const RecordView& record, amqp::MessageRecord& stored);
-  bool matches(const Link& link, const RecordView& record, const Written& composed);
+  /// Sets `fate_` if `is_hooked`.
+  Written compose(Link& link, const MessageRun& run, const RecordView& record, amqp::MessageRecord& stored,
+                  bool is_hooked);
+  bool matches(const Link& link, const RecordView& record, const Written& composed, std::string_view payload);
   void write_message(Link& link, const DeliveryTag& tag, std::string_view head, const Bytes& payload,
                      std::string_view footer);
   void write_transfer(Session& session, const Transfer& transfer, std::size_t payload_bytes);
@@ -329,12 +327,13 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::uint64_t overdrawn_bytes_ = 0;  ///< have come on links that were told that they have no credit
   std::function<void()> after_publishes_;
   Bytes revised_properties_, revised_body_, revised_envelope_;  ///< by hooks, of the message that was composed last
-  bool is_withheld_ = false;                                    ///< likewise
+  Fate fate_ = Fate::passed;                                    ///< likewise, until it is acted on
+  std::shared_ptr<Gate> in_gate_;
 
   const std::vector<QueueHost>* hosts_ = nullptr;  ///< since the first consumer that was allowed
   amqp::MessageRecordReader record_reader_;
   ByteWriter scratch_;
-  std::uint64_t steps_ = 0;  ///< of this turn's deliveries, as Expression counts them
+  std::uint64_t steps_ = 0;  ///< of this turn's deliveries, as a selector counts them
   std::uint64_t consumers_ = 0;
   std::map<LinkNumber, std::uint32_t> stopping_;  ///< consumers whose host, on that loop, may still send
 

@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// Transfers in both directions on their way through the hooks of extensions (actors/hooks/), which see the headers that
-// AMQP 0-9-1 would.
+// Transfers in both directions as the gates (actors/hooks/gate.hpp) are shown them, with the headers that AMQP 0-9-1
+// would have, and their fates.
+#include "actors/access/hooked_forms.hpp"
 #include "actors/amqp10/connection.hpp"
 #include "actors/door/caller_view.hpp"
-#include "actors/hooks/hooks.hpp"
+#include "actors/hooks/gate.hpp"
 #include "codecs/amqp10/revision.hpp"
 
 namespace braid::amqp10 {
@@ -17,66 +18,76 @@ Revision revision_of(const HookedMessage& message) {
 
 }  // namespace
 
+std::shared_ptr<Gate> Connection::open_gate(bool is_inbound) {
+  return std::make_shared<Gate>(services_, is_inbound ? Gate::Way::in : Gate::Way::out,
+                                guard([this](const Gate::Work& work) { go_on(work); }));
+}
+
+// -- in ---------------------------------------------------------------------------------------------------------------
+
 /// A delivery has one outcome, so none of its messages is stored before all are judged.
 struct Connection::Judging {
   Arrival arrival;
   Node node;
   Bytes encoded;
   bool is_batch;
-  std::string_view left = encoded.view(), current = {};
+  std::string_view left = encoded.view();
   std::vector<std::pair<std::optional<std::string>, Bytes>> passed = {};  ///< with another key, perhaps
   std::optional<Error> error = {};
 
-  void note(ext::Verdict verdict, const HookedMessage& hooked) {
-    if (verdict == ext::Verdict::drop) return;
-    if (verdict != ext::Verdict::pass || hooked.topic().size() > amqp::max_short_string_bytes)
-      return void(error = Error{condition::not_allowed, "an extension refuses the message"});
-    Message message;
-    const bool is_revised = hooked.is_changed() && !decode_message(current, message);
-    passed.emplace_back(hooked.is_routed() ? std::optional<std::string>(hooked.topic()) : std::nullopt,
-                        is_revised ? revise_message(message, revision_of(hooked)) : Bytes::literal(current));
+  void note(const HookedMessage& hooked, const Message& message, std::string_view as_it_came) {
+    if (hooked.fate() == Fate::dropped) return;
+    if (hooked.fate() != Fate::passed || hooked.topic().size() > amqp::max_short_string_bytes)
+      return void(error = Error{condition::not_allowed, std::string(hooked.reason())});
+    // Its annotation would take it to the other keys all the same.
+    if (hooked.parts().has_more_keys && hooked.has_other_headers() && hooked.header_changes().contains("CC"))
+      return void(error = Error{condition::not_allowed, "a hook routes a message with x-cc elsewhere"});
+    passed.emplace_back(
+        hooked.is_routed() ? std::optional<std::string>(hooked.topic()) : std::nullopt,
+        hooked.is_changed() ? revise_message(message, revision_of(hooked)) : Bytes::literal(as_it_came));
   }
 };
 
 void Connection::publish_hooked(Link& link, const Arrival& arrival, const Node& node, std::string_view encoded,
                                 bool is_batch) {
+  if (!in_gate_) in_gate_ = open_gate(true);
   judge_on(link, std::make_shared<Judging>(Judging{arrival, node, Bytes::copy(encoded), is_batch}));
 }
 
 void Connection::judge_on(Link& link, const std::shared_ptr<Judging>& judging) {
   const Node& node = judging->node;
   while (!judging->left.empty() && !judging->error) {
-    judging->current =
-        judging->is_batch ? Value::take(judging->left).described().bytes() : std::exchange(judging->left, {});
+    std::string_view behind = judging->left;
+    const std::string_view current =
+        judging->is_batch ? Value::take(behind).described().bytes() : std::exchange(behind, {});
     Message decoded;
-    if ((judging->error = decode_message(judging->current, decoded))) break;
+    if ((judging->error = decode_message(current, decoded))) break;
     converter_.convert(decoded);
-    if (!access_.allow_exchange(node.exchange, node.key, converter_.properties()))
-      return reject(link, judging->arrival, error_of(access_.refusal()));
-    const CallerView client(access_);
-    HookedMessage message(
-        client,
-        {node.key, node.key, decoded.payload, {HookedHeaders::Form::amqp, converter_.encoded()}, node.exchange});
-    if (const ext::Verdict verdict = services_.store_hooks->before_store(message); verdict != ext::Verdict::later) {
-      judging->note(verdict, message);
-      continue;
+    if (!access_.allow_exchange(node.exchange, node.key, converter_.properties())) {
+      judging->error = error_of(access_.refusal());
+      break;
     }
-    ++waits_;
-    return message.when_judged(
-        guard([this, number = link.number, judging](ext::Verdict verdict, const HookedMessage& judged) {
-          go_on([&] {
-            --waits_;
-            judging->note(verdict, judged);
-            if (Link* still = find(number)) judge_on(*still, judging);
-          });
-        }));
+    const CallerView client(access_);
+    HookedMessage message(client, hooked_amqp(vhost_->name(), node.exchange, node.key, converter_.properties(),
+                                              converter_.encoded(), decoded.payload, !judging->arrival.settled));
+    if (in_gate_->ask(message, {link.number, link.delivery_count}) == Fate::open) {
+      ++waits_;
+      return in_gate_->when_free([this, number = link.number, judging] {
+        --waits_;
+        Link* still = find(number);
+        still ? judge_on(*still, judging) : void(in_gate_->take_holds());
+      });
+    }
+    judging->note(message, decoded, current);
+    judging->left = behind;
   }
   store_judged(link, *judging);
 }
 
 void Connection::store_judged(Link& link, const Judging& judging) {
+  const auto held = in_gate_->take_holds();
   if (judging.error) return reject(link, judging.arrival, *judging.error);
-  if (judging.passed.empty()) return answer(link, judging.arrival, {Descriptor::accepted});
+  if (judging.passed.empty() && !held) return answer(link, judging.arrival, {Descriptor::accepted});
   std::size_t parts = 0;
   std::optional<Error> error;
   bool is_routed = false;
@@ -87,26 +98,33 @@ void Connection::store_judged(Link& link, const Judging& judging) {
     if ((error = store(link, judging.arrival, key ? Node{judging.node.exchange, *key} : judging.node, message, parts)))
       break;
   }
+  const auto released = held && !error ? expect_part(link, judging.arrival) : nullptr;
+  if (released) ++parts;
   // That nothing is there says nothing of the link's own queue.
   if (is_routed && parts == 0 && !error) return answer(link, judging.arrival, {Descriptor::released});
   conclude(link, judging.arrival, judging.node, parts, std::move(error));
+  if (released) held->then([released](const ext::Status& status) { released(static_cast<bool>(status)); });
 }
 
-bool Connection::hook_delivery(const Link& link, amqp::MessageRecord& stored) {
+// -- out --------------------------------------------------------------------------------------------------------------
+
+Fate Connection::hook_delivery(Link& link, const MessageRun& run, const RecordView& record,
+                               amqp::MessageRecord& stored) {
+  Outbound& outbound = link.out;
+  if (!outbound.gate) outbound.gate = open_gate(false);
   const CallerView client(access_);
-  HookedMessage message(client, {stored.routing_key,
-                                 stored.routing_key,
-                                 stored.body,
-                                 {HookedHeaders::Form::amqp, stored.properties},
-                                 stored.exchange,
-                                 link.out.queue_name});
-  if (!services_.delivery_hooks->before_delivery(message)) return false;
-  if (!message.is_changed()) return true;
+  HookedMessage message(client, hooked_amqp(stored, outbound.queue_name, record.timestamp, !outbound.sends_settled));
+  const Fate fate = outbound.gate->ask(message, {run.priority, record.offset.value});
+  if ((outbound.waits_at_gate = fate == Fate::open))
+    outbound.gate->when_free([this, number = link.number] {
+      if (Link* still = find(number)) still->out.waits_at_gate = false;
+      touch(number);
+    });
+  if (fate != Fate::passed || !message.is_changed()) return fate;
   revised_envelope_ = revise_envelope(stored.envelope, stored.body.size(), revision_of(message));
   stored.envelope = revised_envelope_.view();
-  if (message.has_other_headers()) stored.properties = (revised_properties_ = message.amqp_properties()).view();
-  if (message.has_other_value()) stored.body = (revised_body_ = Bytes::copy(message.value())).view();
-  return true;
+  revise(stored, message, revised_properties_, revised_body_);
+  return fate;
 }
 
 }  // namespace braid::amqp10

@@ -114,6 +114,7 @@ void Connection::take_attach(Session& session, const Value& performative) {
 
 /// Answered when what it published has arrived, and a subscription that it has closed is gone.
 void Connection::take_detach(Link& link, bool closed) {
+  if (link.kind == Link::Kind::messages && link.is_outbound) access_.announce_unsubscription(link.out.queue_name);
   const auto answer_detach = [this, &link, closed](const amqp::QueueDropped& dropped) {
     const Error error{condition::resource_locked, dropped.refusal ? dropped.refusal->text : ""};
     if (!link.is_detached) write(link.session.channel, Detach{link.handle, closed, dropped.refusal ? &error : nullptr});

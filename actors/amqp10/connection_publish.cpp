@@ -231,6 +231,18 @@ void Connection::send_batch(amqp::SealedBatch sealed) {
                        published);
 }
 
+std::function<void(bool)> Connection::expect_part(const Link& link, const Arrival& arrival) {
+  const auto flight = std::make_shared<Flight>(Flight{0, 1, {}});
+  if (arrival.transaction || !arrival.settled)
+    flight->receipts.push_back(
+        {link.session.channel, link.number, arrival.transaction ? 0 : arrival.id + std::uint64_t{1}, 1, 0});
+  ++flights_;
+  return [this, flight, name = arrival.transaction](bool is_good) {
+    if (Transaction* transaction = name && !is_good ? find_transaction(*name) : nullptr) transaction->is_doomed = true;
+    landed(*flight, is_good ? UINT32_MAX : 0);
+  };
+}
+
 void Connection::landed(Flight& flight, std::uint32_t refused_from) {
   flight.refused_from = std::min(flight.refused_from, refused_from);
   if (--flight.left > 0) return;

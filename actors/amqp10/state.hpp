@@ -11,12 +11,13 @@
 
 #include "actors/amqp10/delivery_tag.hpp"
 #include "actors/amqp10/ledger.hpp"
+#include "actors/hooks/fate.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"
 #include "actors/vhosts/traffic/unacknowledged.hpp"
 #include "codecs/amqp10/address.hpp"
-#include "codecs/amqp10/expression.hpp"
 #include "codecs/amqp10/frames.hpp"
+#include "codecs/amqp10/selection.hpp"
 
 namespace braid::amqp10 {
 
@@ -71,8 +72,11 @@ struct Outbound {
   QueueId queue;
   std::uint32_t loop = 0;
   amqp::StreamReader stream;
-  Expression filter;
+  rules::Selector filter;
   Scan scan;
+
+  std::shared_ptr<Gate> gate;
+  bool waits_at_gate = false;
 
   bool sends_settled = false;
   bool is_resuming = false;  ///< what its host sends was claimed only to be settled

@@ -150,6 +150,12 @@ void Caller::announce_subscription(std::string_view name) const {
   loop_services().hooks->tell({ext::Event::Kind::subscribed, &client, name});
 }
 
+void Caller::announce_unsubscription(std::string_view name) const {
+  if (!announced_id_) return;
+  const CallerView client(*this);
+  loop_services().hooks->tell({ext::Event::Kind::unsubscribed, &client, name});
+}
+
 void Caller::leave() {
   if (announced_id_) {
     const CallerView client(*this);

@@ -69,9 +69,11 @@ class Caller {
   security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;
   /// Its place among the connections, for the session of another protocol that it turns out to speak.
   Admission give_up_admission() { return std::move(admission_); }
-  /// For the hooks of extensions: it is connected, until `leave`; it has subscribed to a filter or a queue.
+  /// For the hooks of extensions: it is connected, until `leave`; it has subscribed to a filter or a queue, or
+  /// has said that it wants no more of one.
   void announce(std::string_view client_id);
   void announce_subscription(std::string_view name) const;
+  void announce_unsubscription(std::string_view name) const;
   /// It is outside again. In the session's `on_exit` at the latest.
   void leave();
 

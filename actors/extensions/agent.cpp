@@ -16,6 +16,8 @@ ext::Status status_from(Errc error) {
       return {Code::not_found, std::string(to_string(error))};
     case Errc::storage_failed:
     case Errc::not_leader:
+    case Errc::fenced_leader_epoch:
+    case Errc::unknown_leader_epoch:
     case Errc::overloaded:
     case Errc::shutting_down:
       return {Code::unavailable, std::string(to_string(error))};
@@ -67,6 +69,7 @@ void ExtensionAgent::on_exit() {
   filters_.clear();
   subscriptions_.clear();
   parked_.clear();
+  fetches_.clear();
   timers_.clear();
   outbox_.clear();
   unacknowledged_.clear();
@@ -76,8 +79,8 @@ void ExtensionAgent::on_exit() {
   ConnectionActor::on_exit();
 }
 
-bool ExtensionAgent::run(const std::function<void()>& work, std::size_t given_bytes) {
-  if (extension.call(loop(), work, given_bytes)) return true;
+bool ExtensionAgent::run(const std::function<void()>& work) {
+  if (extension.call(loop(), work)) return true;
   soon([this] { reconsider_flow(); });
   return false;
 }
@@ -119,6 +122,7 @@ std::uint64_t ExtensionAgent::start_timer(std::int64_t delay_ms, std::function<v
 void ExtensionAgent::cancel(std::uint64_t number) {
   timers_.erase(number);
   unsubscribe(number);
+  cancel_fetch(number);
 }
 
 // -- topics and queues ------------------------------------------------------------------------------------------------

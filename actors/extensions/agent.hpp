@@ -36,9 +36,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
 
   Services& services;
   Extension& extension;
+  const Caller& caller() const { return caller_; }
 
   /// Runs code of the extension.
-  bool run(const std::function<void()>& work, std::size_t given_bytes = 0);
+  bool run(const std::function<void()>& work);
   void finish(const ext::Done& then, const ext::Status& status);
   void soon(std::function<void()> work) { loop().post(guard(std::move(work))); }
 
@@ -62,6 +63,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
     Offset next{0};
     std::vector<Bytes> memory = {};  ///< that they show
     std::size_t bytes = 0;           ///< of that
+    Offset first{0}, end{0};         ///< of the partition
   };
   using ReadDone = std::function<void(const std::shared_ptr<const RecordsRead>&)>;
   void read_topic(std::string topic, std::int32_t partition, Offset from, ReadDone then);
@@ -88,8 +90,12 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
     Offset from;
     bool waits;  ///< else it ends without records when it has read all
     ReadDone then;
+    std::uint64_t fetch = 0;       ///< its number in `fetches_`. Such a one also ends when it has only passed markers
+    std::uint32_t most_bytes = 0;  ///< of that
   };
   void read_on(const Reading& reading);
+  std::uint64_t start_fetch(std::string topic, std::int32_t partition, Offset from, std::size_t most_bytes,
+                            ReadDone then);
 
   Caller caller_;
   std::optional<mqtt::Access> mqtt_;
@@ -97,6 +103,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::size_t sending_ = 0, sending_bytes_ = 0;  ///< messages that are not answered
   std::size_t routing_delayed_ = 0, filter_bytes_ = 0;
   bool awaits_hook_ = false;
+  /// Of a connection: in its stream, and at its gate.
+  std::size_t unsent_bytes();
 
  private:
   struct Sending {
@@ -105,10 +113,17 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
     ext::Done then;
   };
   void send_waiting();
-  void pass_hooks(Sending sending);
+  /// False: it waits at the gate, and is to be shown again.
+  bool pass_hooks(Sending& sending);
   void send_now(const Sending& sending);
   ext::Status publish_now(const Sending& sending);
   ext::Status append_now(const Sending& sending);
+  struct Gathered {
+    kafka::OpenPartition partition;
+    BatchBuilder batch;
+    std::vector<ext::Done> waiting = {};
+  };
+  void send_gathered(Gathered& gathered);
   void published(const std::vector<mqtt::Acknowledger::Receipt>& receipts, mqtt::ReasonCode reason);
   void bind_queue(const std::shared_ptr<amqp::Access>& access, amqp::DefineBinding binding,
                   std::vector<std::string> keys, const ext::Done& then);
@@ -117,8 +132,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void unsubscribe(std::uint64_t number);
   RouterActor router_of(std::string_view whole_filter) const;
   void deliver(const Delivery& delivery);
+  void hand_out(const Delivery& delivery, const HookedMessage& message);
   void have_read(Reading reading, const BatchesRead& read);
   void wake(PartitionId partition);
+  void cancel_fetch(std::uint64_t number);
 
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, Timer> timers_;
@@ -126,6 +143,9 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
 
   std::deque<Sending> outbox_;
   bool is_sending_due_ = false;
+  std::shared_ptr<Gate> in_gate_, out_gate_;
+  std::uint64_t last_sent_ = 0;               ///< tells messages apart there
+  std::map<PartitionId, Gathered> gathered_;  ///< what this turn appends
   mqtt::Acknowledger acknowledger_;
   std::deque<ext::Done> unacknowledged_;  ///< in its order
   BudgetShare memory_;
@@ -144,6 +164,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::map<std::string, Filter, std::less<>> filters_;
   std::map<std::uint32_t, const Filter*> by_identifier_;
   std::map<PartitionId, std::vector<Reading>> parked_;
+  std::map<std::uint64_t, PartitionId> fetches_;  ///< that are neither answered nor cancelled
 };
 
 /// The verbs of ext::Access, for the interfaces that have them.
@@ -164,7 +185,7 @@ class AgentFace : public Interface {
   }
   void read(std::string topic, std::int32_t partition, std::int64_t from, ext::Access::Read then) final {
     agent_.read_topic(std::move(topic), partition, Offset(from), [this, then](const auto& got) {
-      agent_.run([&] { then(got->status, got->records, got->next.value); }, got->bytes);
+      agent_.run([&] { then(got->status, got->records, got->next.value); });
     });
   }
   std::int32_t partitions(std::string_view topic) final { return agent_.count_partitions(topic); }

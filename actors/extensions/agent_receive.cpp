@@ -1,17 +1,19 @@
 // Braid, Apache-2.0.
 //
 // What an extension, or a client of its protocol, gets: by subscriptions, and from logs.
+#include "actors/access/hooked_forms.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
+#include "actors/hooks/gate.hpp"
 #include "actors/routing/shared_groups.hpp"
 
 namespace braid {
 namespace {
 
-constexpr std::uint32_t kReadBytes = 128u << 10;
+constexpr std::uint32_t kReadBytes = 128u << 10, kMostFetchBytes = 1u << 20;
 /// No further batch of a read is opened behind so many.
-constexpr std::size_t kEnoughRecords = 2000, kEnoughInflatedBytes = 1u << 20;
+constexpr std::size_t kEnoughRecords = 2000, kEnoughFetchedRecords = 10'000, kEnoughInflatedBytes = 1u << 20;
 constexpr std::int64_t kLookAgainMs = 100;
 constexpr std::uint64_t kMostIdentifier = 0x0FFF'FFFF;
 constexpr std::size_t kSubscriptionBytes = 512;
@@ -22,7 +24,7 @@ void add_records(BatchWalker& walker, Offset from, const ext::Record& like, Exte
   for (RecordView record; walker.next(record);) {
     if (record.offset < from) continue;
     ext::Record& seen = into.records.emplace_back(like);
-    seen.key = record.key.value_or("");
+    if (record.key) seen.key = *record.key;
     if (record.value) seen.value = *record.value;
     seen.time_ms = record.timestamp.value;
     seen.offset = record.offset.value;
@@ -32,11 +34,11 @@ void add_records(BatchWalker& walker, Offset from, const ext::Record& like, Exte
 
 /// For another thread.
 void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t partition, std::size_t most_bytes,
-                 ExtensionAgent::RecordsRead& into) {
+                 std::size_t enough_records, ExtensionAgent::RecordsRead& into) {
   const ext::Record like{into.memory.emplace_back(Bytes::copy(topic)).view(), {}, {}, {}, -1, partition};
   for (const Bytes& some : read.batches)
     for (BatchSequence batches(some); batches.next();) {
-      if (into.records.size() >= kEnoughRecords || into.bytes >= kEnoughInflatedBytes) return;
+      if (into.records.size() >= enough_records || into.bytes >= kEnoughInflatedBytes) return;
       const BatchHeader& header = batches.header();
       const Offset from = std::exchange(into.next, std::max(into.next, header.next_offset()));
       if (header.is_control() || is_aborted(read.aborted, header)) continue;
@@ -102,7 +104,8 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
 void ExtensionAgent::unsubscribe(std::uint64_t number) {
   const auto gone = subscriptions_.extract(number);
   if (!gone || gone.mapped()->whole.empty()) return;
-  soon([this, number, whole = gone.mapped()->whole] {
+  soon([this, number, whole = gone.mapped()->whole, said = gone.mapped()->filter] {
+    caller_.announce_unsubscription(said);
     const auto filter = filters_.find(whole.view());
     filter->second.subscriptions.erase(number);
     filter_bytes_ -= kSubscriptionBytes + 3 * whole.size();
@@ -120,13 +123,28 @@ void ExtensionAgent::deliver(const Delivery& delivery) {
   std::string_view said = publication.topic.view();
   if (!mqtt_->receive(said)) return;
   // It is about to be closed for that.
-  if (has_stream() && stream().unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return;
+  if (has_stream() && unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return;
   const CallerView client(caller_);
-  HookedMessage message(
-      client, {said, said, publication.payload.view(), {HookedHeaders::Form::mqtt, publication.properties.view()}});
-  if (has_stream() && services.delivery_hooks && !services.delivery_hooks->before_delivery(message)) return;
+  HookedMessage message(client, hooked_mqtt(delivery, said));
+  if (!has_stream() || !services.delivery_hooks) return hand_out(delivery, message);
+  if (!out_gate_)
+    out_gate_ = std::make_shared<Gate>(services, Gate::Way::out, guard([this](const Gate::Work& work) {
+                                         work();
+                                         reconsider_flow();
+                                       }));
+  out_gate_->pass(message, [this, delivery](const HookedMessage& judged) {
+    if (judged.fate() == Fate::passed) hand_out(delivery, judged);
+  });
+}
+
+std::size_t ExtensionAgent::unsent_bytes() {
+  return stream().unsent_bytes() + (out_gate_ ? out_gate_->bytes() : 0);
+}
+
+void ExtensionAgent::hand_out(const Delivery& delivery, const HookedMessage& message) {
+  const std::string_view said = message.topic();
   const auto headers = message.headers();
-  const ext::Record record{said, said, message.value(), {headers.begin(), headers.end()}, publication.published.value};
+  const ext::Record record{said, said, message.value(), {headers.begin(), headers.end()}, message.time_ms()};
   std::size_t copies = 0;
   for (const std::uint32_t identifier : delivery.subscription_identifiers)
     if (const auto filter = by_identifier_.find(identifier); filter != by_identifier_.end())
@@ -136,7 +154,7 @@ void ExtensionAgent::deliver(const Delivery& delivery) {
             extension.say(log::Level::info, "a client is closed: too many of its subscriptions match one message");
             return soon([this] { drain(); });
           }
-          run([&record, alive = found->second] { alive->each(record); }, message.bytes());
+          run([&record, alive = found->second] { alive->each(record); });
         }
 }
 
@@ -156,10 +174,35 @@ void ExtensionAgent::read_topic(std::string topic, std::int32_t partition, Offse
   });
 }
 
+std::uint64_t ExtensionAgent::start_fetch(std::string topic, std::int32_t partition, Offset from,
+                                          std::size_t most_bytes, ReadDone then) {
+  const std::uint64_t number = ++last_number_;
+  fetches_[number] = {};
+  const auto once = [this, number, then = std::move(then)](const std::shared_ptr<const RecordsRead>& read) {
+    if (fetches_.erase(number) != 0) then(read);
+  };
+  const auto bytes = static_cast<std::uint32_t>(std::clamp<std::size_t>(most_bytes, 1, kMostFetchBytes));
+  when_ready([=, this] {
+    const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
+    const auto found = open.partition(partition);
+    if (!found) return once(std::make_shared<RecordsRead>(RecordsRead{status_from(open, topic), {}, from}));
+    if (fetches_.contains(number)) fetches_[number] = found->id;
+    read_on({open.ref(), topic, partition, from, true, once, number, bytes});
+  });
+  return number;
+}
+
+void ExtensionAgent::cancel_fetch(std::uint64_t number) {
+  const auto gone = fetches_.extract(number);
+  if (const auto parked = gone ? parked_.find(gone.mapped()) : parked_.end(); parked != parked_.end())
+    std::erase_if(parked->second, [number](const Reading& each) { return each.fetch == number; });
+}
+
 void ExtensionAgent::read_on(const Reading& reading) {
+  if (reading.fetch != 0 && !fetches_.contains(reading.fetch)) return;
   const PartitionId partition = reading.topic->partition(PartitionIndex{reading.partition})->id;
   const ReadBatches request{.from = reading.from,
-                            .max_bytes = kReadBytes,
+                            .max_bytes = reading.fetch != 0 ? reading.most_bytes : kReadBytes,
                             .park = reading.waits ? WakeTarget(this) : WakeTarget(),
                             .token = partition.value,
                             .committed_only = true};
@@ -174,6 +217,11 @@ void ExtensionAgent::wake(PartitionId partition) {
 }
 
 void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
+  // Who keeps a position hears at once that the log has it no more, at either end: a record may never follow.
+  if (read.error == Errc::offset_out_of_range && reading.fetch != 0 &&
+      (reading.from < read.log_start || reading.from > read.high_watermark))
+    return reading.then(
+        std::make_shared<RecordsRead>(RecordsRead{{}, {}, read.log_start, {}, 0, read.log_start, read.last_stable}));
   if (read.error == Errc::offset_out_of_range && reading.from < read.log_start) {
     reading.from = read.log_start;
     return read_on(reading);
@@ -184,17 +232,20 @@ void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
   }
   const auto result = std::make_shared<RecordsRead>(RecordsRead{status_from(read.error), {}, reading.from});
   if (read.error != Errc::none) return reading.then(result);
+  result->first = read.log_start;
+  result->end = read.last_stable;
   if (read.batches.empty()) {
     if (!reading.waits && read.last_stable == read.high_watermark) return reading.then(result);
     return void(start_timer(kLookAgainMs, [this, reading] { read_on(reading); }));
   }
   const std::size_t most = max_inflated_bytes(reading.topic->settings, services.budget);
-  loop().offload(
-      [=, said = reading.said, partition = reading.partition] { decode_read(read, said, partition, most, *result); },
-      guard([this, reading, result]() mutable {
-        reading.from = result->next;
-        result->records.empty() ? read_on(reading) : reading.then(result);
-      }));
+  const std::size_t enough = reading.fetch != 0 ? kEnoughFetchedRecords : kEnoughRecords;
+  loop().offload([=, said = reading.said,
+                  partition = reading.partition] { decode_read(read, said, partition, most, enough, *result); },
+                 guard([this, reading, result]() mutable {
+                   reading.from = result->next;
+                   result->records.empty() && reading.fetch == 0 ? read_on(reading) : reading.then(result);
+                 }));
 }
 
 }  // namespace braid

@@ -3,6 +3,7 @@
 // What an extension, or a client of its protocol, publishes: in its order, and all of a turn together.
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
+#include "actors/hooks/gate.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "model/murmur2.hpp"
 
@@ -50,40 +51,59 @@ void ExtensionAgent::send_waiting() {
   for (std::size_t i = 0; i < kSentAtOnce && !outbox_.empty() && !awaits_hook_; ++i) {
     Sending next = std::move(outbox_.front());
     outbox_.pop_front();
-    has_stream() && services.store_hooks ? pass_hooks(std::move(next)) : send_now(next);
+    const bool is_hooked = services.store_hooks && (has_stream() || services.store_hooks->has_own_check());
+    if (!is_hooked) send_now(next);
+    is_hooked && !pass_hooks(next) ? outbox_.push_front(std::move(next)) : void(++last_sent_);
   }
   is_sending_due_ = !outbox_.empty() || awaits_hook_;
   if (is_sending_due_ && !awaits_hook_) soon([this] { send_waiting(); });
+  for (auto& [id, gathered] : std::exchange(gathered_, {})) send_gathered(gathered);
   if (mqtt_->publisher()) mqtt_->publisher()->flush(this, std::bind_front(&ExtensionAgent::published, this));
   published({}, mqtt::ReasonCode::success);
 }
 
-void ExtensionAgent::pass_hooks(Sending sending) {
-  const ext::Outgoing& said = sending.message;
+bool ExtensionAgent::pass_hooks(Sending& sending) {
+  ext::Outgoing& said = sending.message;
+  const bool is_by_name = sending.way == Way::by_name;
   std::string_view whole = said.topic;
-  if (sending.way == Way::by_name ? !mqtt::valid_topic_name(whole) || !mqtt_->allow_publish(whole)
-                                  : !kafka_->open_topic(Verb::write, whole))
-    return send_now(sending);  // which says why not
+  if (is_by_name ? !mqtt::valid_topic_name(whole) || !mqtt_->allow_publish(whole)
+                 : !kafka_->open_topic(Verb::write, whole))
+    return send_now(sending), true;  // which says why not
+  if (!in_gate_) in_gate_ = make_gate(*this, services, has_stream() ? Gate::Way::in : Gate::Way::from_extension);
   const CallerView client(caller_);
-  HookedMessage message(client,
-                        {said.topic, said.key ? *said.key : said.topic, said.value, {HookedHeaders::Form::kafka, {}}});
-  for (const auto& [header, value] : said.headers) message.set_header(header, value);
-  const auto judged = [this, way = sending.way, then = sending.then, key = said.key, retain = said.retain](
-                          ext::Verdict verdict, const HookedMessage& it) {
-    if (verdict == ext::Verdict::refuse) return then({ext::Status::Code::denied, "an extension refuses the message"});
-    if (verdict == ext::Verdict::drop) return then({});
-    Sending revised{way, {std::string(it.topic()), key, std::string(it.value()), {}, retain}, then};
-    for (const ext::Header& each : it.headers()) revised.message.headers.emplace_back(each.name, each.value);
-    send_now(revised);
-  };
-  if (const ext::Verdict verdict = services.store_hooks->before_store(message); verdict != ext::Verdict::later)
-    return judged(verdict, message);
-  awaits_hook_ = true;
-  message.when_judged(guard([this, judged](ext::Verdict verdict, const HookedMessage& it) {
-    awaits_hook_ = false;
-    judged(verdict, it);
-    send_waiting();
-  }));
+  Bytes room;
+  HookedMessage message(client, {.named = is_by_name ? HookedMessage::Named::by_mqtt : HookedMessage::Named::by_topic,
+                                 .topic = said.topic,
+                                 .key = said.key ? *said.key : said.topic,
+                                 .value = said.value,
+                                 .headers = encode_headers(headers_of(said), room),
+                                 .is_retained = said.retain});
+  const Fate fate = in_gate_->ask(message, {last_sent_, 0});
+  if ((awaits_hook_ = fate == Fate::open)) {
+    in_gate_->when_free([this] {
+      awaits_hook_ = false;
+      send_waiting();
+      reconsider_flow();
+    });
+    return false;
+  }
+  if (const auto held = in_gate_->take_holds())
+    sending.then = [held, then = sending.then](const ext::Status& own) {
+      own ? held->then([then](const ext::Status& released) {
+        then(released ? released : ext::Status{ext::Status::Code::unknown, released.text});
+      })
+          : then(own);
+    };
+  // Only a schema refuses what an instance sends.
+  const ext::Status::Code refusal = has_stream() ? ext::Status::Code::denied : ext::Status::Code::invalid;
+  if (fate == Fate::refused) return sending.then({refusal, std::string(message.reason())}), true;
+  if (fate != Fate::passed) return sending.then({}), true;
+  if (message.is_changed()) {
+    ext::Outgoing revised{std::string(message.topic()), said.key, std::string(message.value()), {}, said.retain};
+    for (const ext::Header& each : message.headers()) revised.headers.emplace_back(each.name, each.value);
+    said = std::move(revised);
+  }
+  return send_now(sending), true;
 }
 
 void ExtensionAgent::send_now(const Sending& sending) {
@@ -128,16 +148,30 @@ ext::Status ExtensionAgent::append_now(const Sending& sending) {
   const ext::Outgoing& record = sending.message;
   const kafka::OpenTopic topic = kafka_->open_topic(Verb::write, record.topic);
   if (!topic) return status_from(topic, record.topic);
-  BatchBuilder batch;
-  if (!can_take(*topic, record) || !batch.add(loop().wall_clock(), record.key, record.value, headers_of(record)))
-    return status_from(Errc::invalid_record);
-  AppendBatch request;
-  request.batch = batch.finish();
-  request.source = this;
-  topic.partition(partition_of(*topic, record, loop().index().value))
-      ->request(this, std::move(request),
-                [then = sending.then](const Appended& reply) { then(status_from(reply.error)); });
+  if (!can_take(*topic, record)) return status_from(Errc::invalid_record);
+  const kafka::OpenPartition partition = *topic.partition(partition_of(*topic, record, loop().index().value));
+  BatchBuilder empty(static_cast<std::size_t>(topic->settings.max_message_bytes));
+  Gathered& gathered = gathered_.try_emplace(partition.id, Gathered{partition, std::move(empty)}).first->second;
+  const auto add = [&] {
+    return gathered.batch.add(loop().wall_clock(), record.key, record.value, headers_of(record));
+  };
+  if (!add()) {
+    send_gathered(gathered);
+    if (!add()) return status_from(Errc::batch_too_large);
+  }
+  gathered.waiting.push_back(sending.then);
   return {};
+}
+
+void ExtensionAgent::send_gathered(Gathered& gathered) {
+  if (gathered.batch.empty()) return;
+  AppendBatch request;
+  request.batch = gathered.batch.finish();
+  request.source = this;
+  gathered.partition.request(this, std::move(request),
+                             [waiting = std::exchange(gathered.waiting, {})](const Appended& reply) {
+                               for (const ext::Done& then : waiting) then(status_from(reply.error));
+                             });
 }
 
 bool can_take(const Topic& topic, const ext::Outgoing& record) {

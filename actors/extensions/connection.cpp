@@ -105,8 +105,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     std::size_t taken = 1;
     while (taken != 0 && buffer.size() != 0 && !has_enough()) {
       taken = 0;
-      if (const auto take = take_)
-        run([&] { taken = std::min((*take)(buffer.readable()), buffer.size()); }, buffer.size());
+      if (const auto take = take_) run([&] { taken = std::min((*take)(buffer.readable()), buffer.size()); });
       buffer.skip(taken);
       if (mqtt_) charge(Direction::produce, taken);
     }
@@ -140,8 +139,9 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     if (extension.is_stopped() || (is_ending_ && sending_ == 0)) return quit();
     if (is_closed_) return;
     // Nothing waits anywhere for a subscriber of this kind.
-    if (stream().unsent_bytes() > limits().max_send_buffer_bytes) return cut_off("it does not keep up");
-    kept_.set(this, filter_bytes_, [this] { cut_off("memory is short, and it has many subscriptions"); });
+    if (unsent_bytes() > limits().max_send_buffer_bytes) return cut_off("it does not keep up");
+    kept_.set(this, filter_bytes_ + unsent_bytes() - stream().unsent_bytes(),
+              [this] { cut_off("memory is short, and it makes the broker keep much"); });
     if (const bool pauses = has_enough(); std::exchange(is_paused_, pauses) != pauses)
       pauses ? stream().pause_reading() : stream().resume_reading();
   }

@@ -3,6 +3,7 @@
 
 #include <stdexcept>
 
+#include "actors/extensions/broker_verbs.hpp"
 #include "actors/extensions/shard.hpp"
 #include "model/internal_topics.hpp"
 
@@ -30,20 +31,20 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   }
 
   void before_store(std::function<ext::Verdict(ext::Message&)> hook) override {
-    hooks().add_before_store({owner_, hook});
+    hooks().add_before_store(*owner_, std::move(hook));
   }
   void before_delivery(std::function<ext::Verdict(ext::Message&)> hook) override {
-    hooks().add_before_delivery({owner_, hook});
+    hooks().add_before_delivery(*owner_, std::move(hook));
   }
-  void on_event(std::function<void(const ext::Event&)> hook) override { hooks().listeners.push_back({owner_, hook}); }
+  void on_event(std::function<void(const ext::Event&)> hook) override { hooks().add_listener(*owner_, hook); }
   void authenticate(std::function<void(const ext::Credentials&, Vouch)> source) override {
-    hooks().sources.push_back({owner_, source});
+    parts().sources.push_back({owner_, source});
   }
   void choose_member(std::function<std::optional<std::size_t>(const ext::Choice&)> strategy) override {
-    hooks().strategies.push_back({owner_, strategy});
+    parts().strategies.push_back({owner_, strategy});
   }
   void on_connection(std::function<void(ext::Connection&)> accepted) override {
-    hooks();
+    parts();
     it_.accepted = std::move(accepted);
   }
 
@@ -60,10 +61,14 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   }
 
  private:
+  ext::Broker& further_verbs() override { return *it_.verbs_; }
   Hooks& hooks() const {
-    if (it_.place_.kind != Of::loop || !it_.is_starting_)
-      throw std::logic_error("hooks and parts are added while an instance of on_each_loop starts");
+    if (it_.place_.kind != Of::loop) throw std::logic_error("hooks and parts are for an instance of on_each_loop");
     return *it_.services.hooks;
+  }
+  Hooks& parts() const {
+    if (!it_.is_starting_) throw std::logic_error("parts are added while an instance of on_each_loop starts");
+    return hooks();
   }
 
   ExtensionInstance& it_;
@@ -76,7 +81,8 @@ ExtensionInstance::ExtensionInstance(caf::actor_config& config, Loop& loop, Serv
                      Caller::of_extension(door, its_extension.name.c_str(), its_extension.role)),
       door_(door),
       place_(std::move(place)),
-      face_(std::make_unique<Face>(*this)) {}
+      face_(std::make_unique<Face>(*this)),
+      verbs_(std::make_unique<BrokerVerbs>(*this)) {}
 
 ExtensionInstance::~ExtensionInstance() = default;
 
@@ -89,7 +95,6 @@ void ExtensionInstance::begin() {
     return soon([this] { state_->recover([this] { start([this] { extension.at_each_shard(*face_); }); }); });
   }
   if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
-  place_.started();
   if (!extension.at_each_shard) return;
   when_ready([this] {
     services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }));
@@ -112,12 +117,17 @@ void ExtensionInstance::on_exit() {
   shards_.clear();
   state_.reset();
   ExtensionAgent::on_exit();
+  verbs_->end();
 }
 
 // -- shards -----------------------------------------------------------------------------------------------------------
 
 void ExtensionInstance::create_state_topic() {
   if (const TopicRef topic = services.directory.find(state_topic_of(extension))) {
+    if (!topic->internal) {
+      extension.say(log::Level::warning, "a client has made " + topic->name + " through an older node: delete it");
+      return static_cast<void>(start_timer(20 * kStartAgainMs, [this] { create_state_topic(); }));
+    }
     if (topic->partitions.size() != extension.shards)
       extension.say(log::Level::warning,
                     fmt::format("it keeps the {} shards that have its state", topic->partitions.size()));
@@ -140,7 +150,7 @@ void ExtensionInstance::create_state_topic() {
 
 void ExtensionInstance::start_shards() {
   const TopicRef topic = services.directory.find(state_topic_of(extension));
-  for (std::size_t i = 0; topic && i < topic->partitions.size(); ++i)
+  for (std::size_t i = 0; topic && topic->internal && i < topic->partitions.size(); ++i)
     if (services.loop_of(topic->partitions[i].shard) == place_.index && !shards_.contains(i))
       start_shard(i, topic->partitions.size());
 }
@@ -149,7 +159,7 @@ void ExtensionInstance::start_shard(std::size_t index, std::size_t count) {
   if (has_stopped_shards_) return;
   const auto failed = guard([=, this] { start_timer(kStartAgainMs, [=, this] { start_shard(index, count); }); });
   shards_[index] =
-      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, {}, failed});
+      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, failed});
 }
 
 void ExtensionInstance::stop_shards() {

@@ -7,6 +7,7 @@
 
 namespace braid {
 
+class BrokerVerbs;
 class Door;
 class ShardState;
 
@@ -16,8 +17,7 @@ class ExtensionInstance final : public ExtensionAgent {
   struct Place {
     Of kind;
     std::size_t index, count;
-    std::function<void()> started = {};  ///< of a loop
-    std::function<void()> failed = {};   ///< of a shard: it has ended, and should be started again
+    std::function<void()> failed = {};  ///< of a shard: it has ended, and should be started again
   };
   ExtensionInstance(caf::actor_config& config, Loop& loop, Services& its_services, Door& door, Extension& its_extension,
                     Place place);
@@ -30,6 +30,7 @@ class ExtensionInstance final : public ExtensionAgent {
   void stop_shards();
 
  private:
+  friend class BrokerVerbs;
   friend class ShardState;
   class Face;
   void begin() override;
@@ -42,6 +43,7 @@ class ExtensionInstance final : public ExtensionAgent {
   Door& door_;
   const Place place_;
   std::unique_ptr<Face> face_;
+  std::unique_ptr<BrokerVerbs> verbs_;
   bool is_starting_ = false;
   std::unique_ptr<ShardState> state_;         ///< of a shard
   std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it

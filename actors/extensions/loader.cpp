@@ -112,6 +112,8 @@ class Defining final : public ext::Definition {
     set_once(extension_.assign, assign);
   }
   void fail_closed() override { extension_.fails_closed = true; }
+  void go_on_when_slow() override { extension_.goes_on_when_slow = true; }
+  void take_requests_of_all() override { extension_.takes_requests_of_all = true; }
 
  private:
   SettingValue read(std::string_view key, SettingKind kind, SettingValue value, std::string_view about,
@@ -195,6 +197,7 @@ class ExtensionLoader {
     extension.role = it.take("role");
     const std::optional<bool> fails_closed = it.fails_closed();
     if (is_lua) extension.origin = "lua";
+    if (entry) extension.version = entry->version;
     const auto define = [&] { is_lua ? define_lua(it, it.take("lua"), fails_closed == true) : entry->define(it); };
     extension.attempt(define) ? it.refuse_unasked() : it.mistake({}, extension.why_stopped());
     extension.fails_closed = fails_closed.value_or(extension.fails_closed);

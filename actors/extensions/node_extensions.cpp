@@ -10,7 +10,9 @@
 namespace braid {
 
 struct NodeExtensions::Home {
-  Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(services, extensions) {}
+  Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(Hooks::of(services)) {
+    hooks.set_extensions(extensions);
+  }
 
   /// Having begun, whether or not the loop has come to it yet.
   static ExtensionInstance& begun(const AgentActor& actor) {
@@ -37,7 +39,7 @@ struct NodeExtensions::Home {
   }
 
   Services& services;
-  Hooks hooks;
+  Hooks& hooks;
   std::vector<AgentActor> of_loop, of_node;
   std::unordered_set<TopicId> topics;  ///< of the first loop
 };
@@ -47,11 +49,11 @@ NodeExtensions::NodeExtensions(ExtensionList extensions, std::vector<OfLoop> loo
   using Place = ExtensionInstance::Place;
   using Of = ExtensionInstance::Of;
   for (std::size_t i = 0; i < loops.size(); ++i) {
-    auto& [services, door, hooks_changed] = loops[i];
+    auto& [services, door] = loops[i];
     Home& home = *homes_.emplace_back(std::make_unique<Home>(services, extensions_));
     for (const auto& each : extensions_)
-      home.of_loop.push_back(spawn_on<ExtensionInstance>(services.loop, services, door, *each,
-                                                         Place{Of::loop, i, loops.size(), hooks_changed}));
+      home.of_loop.push_back(
+          spawn_on<ExtensionInstance>(services.loop, services, door, *each, Place{Of::loop, i, loops.size()}));
     for (const auto& each : extensions_)
       if (i == 0 && each->on_each_node)
         home.of_node.push_back(

@@ -16,7 +16,6 @@ class NodeExtensions {
   struct OfLoop {
     Services& services;
     Door& door;
-    std::function<void()> hooks_changed;
   };
   /// Before the loops run; it outlives their turning. Instances start before anything else happens on their loop.
   NodeExtensions(ExtensionList extensions, std::vector<OfLoop> loops);

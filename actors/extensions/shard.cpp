@@ -1,14 +1,14 @@
 // Braid, Apache-2.0.
 #include "actors/extensions/shard.hpp"
 
+#include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
 #include "model/internal_topics.hpp"
+#include "model/murmur2.hpp"
 
 namespace braid {
 namespace {
 
-/// The first letter of a record's key.
-constexpr char kOfValue = 'v', kOfPosition = 'p';
 constexpr std::int64_t kTransactionTimeoutMs = 60'000;
 /// Of a value in memory, beside its bytes.
 constexpr std::size_t kStateEntryBytes = 128;
@@ -43,6 +43,38 @@ class ShardState::Draft final : public ext::Transaction {
         headers_of(record));
   }
 
+  void append_record(const ext::Record& record) override {
+    const kafka::OpenTopic topic = shard_.it_.kafka_->open_topic(Verb::write, record.topic);
+    if (!topic) return void(status = status_from(topic, record.topic));
+    if (topic->internal || (!record.has_key() && topic->settings.compacts()))
+      return void(status = status_from(Errc::invalid_record));
+    const auto count = static_cast<std::int32_t>(topic->partitions.size());
+    std::vector<HeaderView> headers;
+    for (const ext::Header& each : record.headers) headers.push_back({each.name, each.value});
+    add(topic.ref(),
+        record.has_key() ? partition_for_key(record.key, count).value
+                         : (record.partition < 0 ? shard_.partition_ : record.partition) % count,
+        record.has_key() ? std::optional(record.key) : std::nullopt,
+        record.has_value() ? std::optional(record.value) : std::nullopt, headers, record.time_ms);
+  }
+
+  /// A record that is for a topic with schemas gets its place in a batch only when it has passed.
+  struct Unchecked {
+    TopicRef topic;
+    std::vector<std::int32_t> partitions = {};  ///< by record
+    BatchBuilder records{};
+  };
+  std::map<std::string, Unchecked> unchecked;
+  void add_sifted(const Unchecked& of, const Bytes& batch, const std::vector<bool>& passes) {
+    auto walker = BatchWalker::open(batch, batch.size());
+    RecordView record;
+    for (std::size_t i = 0; walker->next(record); ++i) {
+      std::vector<HeaderView> headers;
+      for (HeaderView each; record.headers.next(each);) headers.push_back(each);
+      if (passes[i]) add_to_batch(of.topic, of.partitions[i], record.key, record.value, headers, record.timestamp);
+    }
+  }
+
   /// Adds the changes to the batches, and closes these.
   void seal() {
     std::uint64_t bytes = shard_.memory_.bytes();
@@ -72,12 +104,21 @@ class ShardState::Draft final : public ext::Transaction {
   };
 
   void add(const TopicRef& topic, std::int32_t partition, std::optional<std::string_view> key,
-           std::optional<std::string_view> value, std::span<const HeaderView> headers) {
+           std::optional<std::string_view> value, std::span<const HeaderView> headers, std::int64_t time_ms = -1) {
+    const Timestamp now = time_ms < 0 ? shard_.it_.loop().wall_clock() : Timestamp(time_ms);
+    if (!topic->settings.schemas.any() || topic->internal)
+      return add_to_batch(topic, partition, key, value, headers, now);
+    Unchecked& waiting = unchecked.try_emplace(topic->name, Unchecked{topic}).first->second;
+    waiting.partitions.push_back(partition);
+    if (!waiting.records.add(now, key, value, headers)) status = status_from(Errc::batch_too_large);
+  }
+
+  void add_to_batch(const TopicRef& topic, std::int32_t partition, std::optional<std::string_view> key,
+                    std::optional<std::string_view> value, std::span<const HeaderView> headers, Timestamp now) {
     BatchBuilder empty(static_cast<std::size_t>(topic->settings.max_message_bytes));
     Part& part =
         parts_.try_emplace(topic->partition(PartitionIndex{partition})->id, Part{topic, partition, std::move(empty)})
             .first->second;
-    const Timestamp now = shard_.it_.loop().wall_clock();
     if (part.builder.add(now, key, value, headers)) return;
     close(part);
     if (!part.builder.add(now, key, value, headers)) status = status_from(Errc::batch_too_large);
@@ -174,6 +215,26 @@ void ShardState::commit_next() {
   const auto draft = std::make_shared<Draft>(*this);
   commits_.front().first(*draft);
   if (it_.extension.is_stopped()) return;  // perhaps in the midst of it
+  check_schemas(draft);
+}
+
+void ShardState::check_schemas(const std::shared_ptr<Draft>& draft) {
+  if (draft->status && !draft->unchecked.empty()) {
+    if (!it_.services.schemas) return give_up("the node stops");
+    Draft::Unchecked& next = draft->unchecked.begin()->second;
+    const Bytes batch = next.records.finish();
+    return it_.services.schemas->sift(
+        next.topic, batch, true, it_.guard([this, draft, batch](const TopicSchemas::Sifted& sifted) {
+          const auto checked = draft->unchecked.extract(draft->unchecked.begin());
+          if (sifted.error == Errc::none)
+            draft->add_sifted(checked.mapped(), batch, sifted.passes);
+          else
+            draft->status = {
+                sifted.error == Errc::invalid_record ? ext::Status::Code::invalid : ext::Status::Code::unavailable,
+                sifted.reason};
+          check_schemas(draft);
+        }));
+  }
   draft->seal();
   if (it_.services.disk_space->low()) draft->status = {ext::Status::Code::unavailable, "the disk has too little room"};
   draft->status && !draft->batches.empty() ? write(draft) : conclude(draft->status);

@@ -13,6 +13,8 @@
 namespace braid {
 
 std::string state_topic_of(const Extension& extension);
+/// The first letter of the key of a record there.
+inline constexpr char kOfValue = 'v', kOfPosition = 'p';
 
 /// Part of its instance, in whose context all of it runs.
 class ShardState {
@@ -34,7 +36,7 @@ class ShardState {
   struct Followed {
     std::string topic;
     Each each;
-    std::set<std::int32_t> partitions = {};  ///< that are being read
+    std::map<std::int32_t, TopicId> partitions = {};  ///< that are being read, and of which topic of that name
   };
   using Records = std::shared_ptr<const ExtensionAgent::RecordsRead>;
 
@@ -45,6 +47,7 @@ class ShardState {
   /// A topic that is made again under its name is read from its beginning.
   std::string position_key(std::string_view topic, std::int32_t partition) const;
   void commit_next();
+  void check_schemas(const std::shared_ptr<Draft>& draft);
   void write(const std::shared_ptr<Draft>& draft);
   void end_transaction(const std::shared_ptr<Draft>& draft);
   void conclude(const ext::Status& status);

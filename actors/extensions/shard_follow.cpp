@@ -22,7 +22,7 @@ void ShardState::follow(std::string topic, Each each) {
 void ShardState::find_partitions(Followed& followed) {
   const TopicRef topic = it_.services.directory.find(followed.topic);
   for (std::size_t i = it_.place_.index; topic && i < topic->partitions.size(); i += it_.place_.count)
-    if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.insert(partition).second)
+    if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.emplace(partition, topic->id).second)
       read_next(followed, partition, Offset(position(followed.topic, partition)));
 }
 
@@ -36,17 +36,21 @@ void ShardState::work_through(Followed& followed, const Records& read, std::size
   const std::int32_t partition = read->records.front().partition;
   const auto behind = std::make_shared<std::size_t>(first);
   const auto fill = [=, this, &followed](ext::Transaction& transaction) {
+    // The offsets of a topic that is gone say nothing of the one that has its name now.
+    const TopicRef topic = it_.services.directory.find(followed.topic);
+    if (!topic || topic->id != followed.partitions.at(partition)) return;
     const std::int64_t until_us = it_.loop().now_us() + kFillUs;
     const std::size_t most = std::min(read->records.size(), first + kMostRecordsOfTransaction);
     do {
       const ext::Record& record = read->records[*behind];
-      it_.run([&] { followed.each(record, transaction); }, record.key.size() + record.value.size());
+      it_.run([&] { followed.each(record, transaction); });
     } while (++*behind < most && it_.loop().now_us() < until_us);
     transaction.advance(followed.topic, partition,
                         *behind < read->records.size() ? read->records[*behind].offset : read->next.value);
   };
   commit(fill, [=, this, &followed](const ext::Status& status) {
     if (!status) return try_again(followed, partition, status);
+    if (*behind == first) return try_again(followed, partition, {ext::Status::Code::not_found, "it was deleted"});
     *behind < read->records.size() ? work_through(followed, read, *behind) : read_next(followed, partition, read->next);
   });
 }

@@ -2,9 +2,10 @@
 //
 // A record batch on its way through hooks, record by record. One in which nothing changes stays the bytes that it was.
 // Else it keeps its header, and each record its offset: where one is taken out there is a gap, as behind compaction,
-// so that producers' sequences and consumers' positions hold. What has changed is not compressed again.
+// so that producers' sequences and consumers' positions hold.
 #pragma once
 
+#include "actors/core/next_step.hpp"
 #include "actors/hooks/message.hpp"
 #include "persistence/compaction/batch_rewrite.hpp"
 
@@ -12,6 +13,9 @@ namespace braid {
 
 class HookedBatch {
  public:
+  /// Of a record that hooks look at. One takes two bytes of a batch, and sixteen times that when it is shown.
+  static constexpr std::int32_t kMostHeaders = 10'000;
+
   /// `records`: of that batch, inflated.
   HookedBatch(Bytes batch, const BatchHeader& header, Bytes records)
       : batch_(std::move(batch)), header_(header), records_(std::move(records)), slices_(records_.view()) {}
@@ -20,12 +24,18 @@ class HookedBatch {
   bool next();
   const RawRecord& record() const { return slices_.record(); }
   Timestamp timestamp() const { return Timestamp(header_.base_timestamp.value + record().timestamp_delta); }
-  HookedMessage::Parts parts(std::string_view topic) const {
+  HookedMessage::Parts parts(std::string_view topic, std::uint8_t qos = 1) const {
     const RawRecord& it = record();
-    return {topic,
-            it.key.value_or(""),
-            it.value.value_or(""),
-            {HookedHeaders::Form::kafka, it.header_bytes, it.header_count}};
+    return {.named = HookedMessage::Named::by_topic,
+            .topic = topic,
+            .key = it.key.value_or(std::string_view()),
+            .value = it.value.value_or(std::string_view()),
+            .headers = {HookedHeaders::Form::kafka, it.header_bytes, it.header_count},
+            .time_ms = timestamp().value,
+            .qos = qos};
+  }
+  HookedMessage show(const ext::Client& client, std::string_view topic, std::uint8_t qos = 1) const {
+    return {client, [&] { return parts(topic, qos); }};
   }
   /// A record without a value stays one, unless it is given a value.
   std::optional<std::string_view> value_of(const HookedMessage& message) const {
@@ -34,11 +44,13 @@ class HookedBatch {
   /// One of these for each record.
   void keep(const HookedMessage& message);
   void take_out();
+  /// Or this: it ends before this record, which is not its first.
+  void cut();
 
   const BatchHeader& header() const { return header_; }
   std::size_t inflated_bytes() const { return records_.size(); }
   bool is_changed() const { return changed_.has_value(); }
-  Bytes finish();
+  Bytes finish(Compression codec = Compression::none);
 
  private:
   ByteWriter& changed();
@@ -51,5 +63,9 @@ class HookedBatch {
   std::int32_t kept_ = 0;
   std::optional<ByteWriter> changed_;
 };
+
+/// Whether it can be inflated on the loop.
+bool is_quickly_opened(const Bytes& batch, const BatchHeader& header);
+NextStep here_or_elsewhere(bool is_quick, std::function<void()> work);
 
 }  // namespace braid

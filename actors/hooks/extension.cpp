@@ -1,12 +1,13 @@
 // Braid, Apache-2.0.
 #include "actors/hooks/extension.hpp"
 
+#include "runtime/loop.hpp"
+
 namespace braid {
 namespace {
 
-/// A machine that is busy makes any call slow now and then. A hundred quick ones make up for that.
+/// Page faults and locks make any call slow now and then. A hundred quick ones make up for that.
 constexpr std::int32_t kDebtOfSlowCall = 100, kMostDebt = 4 * kDebtOfSlowCall;
-constexpr std::int64_t kExcusedUsOfByte = 2;
 
 }  // namespace
 
@@ -17,18 +18,28 @@ void Extension::say(log::Level level, std::string_view text) {
 void Extension::note_slow(const std::string& what) {
   ++slow_calls;
   say(log::Level::warning, "it " + what);
+  if (goes_on_when_slow) return;
   if ((debt_ += kDebtOfSlowCall) > kMostDebt) stop("it is slow again and again; last it " + what);
 }
 
-/// Else whoever may publish could switch a filter off for all, with five large messages.
-void Extension::note_long_call(std::int64_t took_us, std::size_t given_bytes) {
-  const std::string what = "has taken " + std::to_string(took_us / 1000) + " ms of a loop";
-  if (took_us > kSlowUs + kExcusedUsOfByte * static_cast<std::int64_t>(given_bytes)) return note_slow(what);
-  ++slow_calls;
-  say(log::Level::warning, fmt::format("it {}, for {} bytes", what, given_bytes));
+void Extension::note_long_call(std::int64_t took_us) {
+  note_slow("has taken " + std::to_string(took_us / 1000) + " ms of a loop");
+}
+
+bool Extension::call_watched(const Loop& loop, const std::function<void()>& work, std::int64_t& took_us) {
+  const ThreadUse before = ThreadUse::now();
+  const std::int64_t began_us = loop.now_us();
+  if (!attempt(work)) return false;
+  if ((took_us = loop.now_us() - began_us) <= kSlowUs) return --debt_, true;
+  const ThreadUse after = ThreadUse::now();
+  const bool was_kept_from_running =
+      after.preemptions != before.preemptions && after.waits == before.waits && after.cpu_us - before.cpu_us <= kSlowUs;
+  if (!was_kept_from_running) note_long_call(took_us);
+  return true;
 }
 
 void Extension::stop(const std::string& why) {
+  if (is_the_brokers) return say(log::Level::error, why);
   const std::lock_guard lock(mutex_);
   if (is_stopped_.exchange(true)) return;
   why_stopped_ = why;
@@ -48,6 +59,25 @@ void Extension::stop_after_exception() {
 std::string Extension::why_stopped() const {
   const std::lock_guard lock(mutex_);
   return why_stopped_;
+}
+
+std::shared_ptr<ext::Metric> Extension::find_or_add(LabelledFigure figure) {
+  const std::lock_guard lock(mutex_);
+  if (labelled_.size() > 2 * labelled_at_sweep_) {
+    std::erase_if(labelled_, [](const auto& each) { return each.second.value.expired(); });
+    labelled_at_sweep_ = labelled_.size();
+  }
+  LabelledFigure& known = labelled_.try_emplace({figure.what, figure.labels}, figure).first->second;
+  std::shared_ptr<ext::Metric> value = known.value.lock();
+  if (!value) known.value = value = std::make_shared<ext::Metric>(0);
+  return value;
+}
+
+std::vector<Extension::LabelledFigure> Extension::labelled_figures() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<LabelledFigure> all;
+  for (const auto& [key, figure] : labelled_) all.push_back(figure);
+  return all;
 }
 
 void Extension::set_responder(Responder::Of kind, std::size_t index, Responder responder) {

@@ -8,6 +8,7 @@
 #include <deque>
 #include <mutex>
 
+#include "runtime/coarse_clock.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -21,7 +22,9 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::string name, about;
   std::string origin;  ///< its file, "compiled in" or "lua"
   std::string role;    ///< whose rights it has; empty: all
-  bool fails_closed = false;
+  bool fails_closed = false, goes_on_when_slow = false, takes_requests_of_all = false;
+  bool is_the_brokers = false;            ///< its failures are logged, and do not stop it
+  std::uint32_t version = ext::kVersion;  ///< of the interface that it was built for
   struct Setting {
     std::string key, value, about;
   };
@@ -34,6 +37,16 @@ class Extension : public std::enable_shared_from_this<Extension> {
     ext::Metric value = 0;
   };
   std::deque<Figure> figures;
+  /// Shown as long as an instance keeps its value. These two from any thread.
+  struct LabelledFigure {
+    std::string what, about;
+    bool is_counter;
+    ext::Broker::Labels labels;
+    std::weak_ptr<ext::Metric> value = {};
+  };
+  std::shared_ptr<ext::Metric> find_or_add(LabelledFigure figure);
+  /// Those of a name stand together.
+  std::vector<LabelledFigure> labelled_figures() const;
 
   std::function<void(ext::Host&)> on_each_loop, on_each_node;
   std::function<void(ext::Shard&)> at_each_shard;
@@ -57,16 +70,23 @@ class Extension : public std::enable_shared_from_this<Extension> {
       return false;
     }
   }
-  /// The same on a loop, where its time counts. `given_bytes`: what a client has given it to work on.
-  template <class Clock, class Work>
-  bool call(const Clock& loop, Work&& work, std::size_t given_bytes = 0) {
-    const std::int64_t began_us = loop.now_us();
-    if (!attempt(work)) return false;
-    if (const std::int64_t took_us = loop.now_us() - began_us; took_us > kSlowUs) [[unlikely]]
-      note_long_call(took_us, given_bytes);
-    else if (debt_.load(std::memory_order_relaxed) > 0) [[unlikely]]
-      --debt_;
-    return true;
+  /// The same on a loop, where its time counts; `took_us` is right on average. The coarse clock finds a call that
+  /// seems slow, and those behind it are looked at closely.
+  template <class Work>
+  bool call(const Loop& loop, Work&& work, std::int64_t& took_us) {
+    if (debt_.load(std::memory_order_relaxed) > 0) [[unlikely]]
+      return call_watched(loop, std::ref(work), took_us);
+    const std::int64_t began_us = coarse_now_us();
+    const bool has_run = attempt(work);
+    took_us = coarse_now_us() - began_us;
+    if (took_us > kSlowUs && has_run) [[unlikely]]
+      note_long_call(took_us);
+    return has_run;
+  }
+  template <class Work>
+  bool call(const Loop& loop, Work&& work) {
+    std::int64_t took_us = 0;
+    return call(loop, work, took_us);
   }
   void note_slow(const std::string& what);
 
@@ -86,7 +106,8 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::optional<Responder> find_responder(std::size_t loop, std::optional<std::size_t> shard) const;
 
  private:
-  void note_long_call(std::int64_t took_us, std::size_t given_bytes);
+  bool call_watched(const Loop& loop, const std::function<void()>& work, std::int64_t& took_us);
+  void note_long_call(std::int64_t took_us);
   void stop_after_exception();
 
   log::RateLimit log_limit_;
@@ -95,6 +116,8 @@ class Extension : public std::enable_shared_from_this<Extension> {
   mutable std::mutex mutex_;
   std::string why_stopped_;
   std::map<std::pair<Responder::Of, std::size_t>, Responder> responders_;
+  std::map<std::pair<std::string, ext::Broker::Labels>, LabelledFigure> labelled_;
+  std::size_t labelled_at_sweep_ = 0;
 };
 
 /// In the order in which their hooks are called.

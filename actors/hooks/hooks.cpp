@@ -3,184 +3,126 @@
 
 #include <stdexcept>
 
+#include "actors/hooks/gate.hpp"
+
 namespace braid {
-namespace {
 
-using ext::Verdict;
-
-/// Its connection may end before the message is judged.
-class RememberedClient final : public ext::Client {
- public:
-  explicit RememberedClient(const ext::Client& client)
-      : protocol_(client.protocol()),
-        id_(client.id()),
-        user_(client.user()),
-        tenant_(client.tenant()),
-        address_(client.address()),
-        roles_(client.roles()) {}
-
-  std::string_view protocol() const override { return protocol_; }
-  std::string_view id() const override { return id_; }
-  std::string_view user() const override { return user_; }
-  std::string_view tenant() const override { return tenant_; }
-  std::string_view address() const override { return address_; }
-  std::vector<std::string> roles() const override { return roles_; }
-
- private:
-  const std::string protocol_, id_, user_, tenant_, address_;
-  const std::vector<std::string> roles_;
-};
-
-Verdict without_answer(const Extension& failed) {
-  return failed.fails_closed ? Verdict::refuse : Verdict::pass;
+Hooks& Hooks::of(LoopServices& services) {
+  if (!services.all_hooks) services.all_hooks = std::make_shared<Hooks>(services);
+  return *services.all_hooks;
 }
 
-Verdict counted(Extension& by, Verdict verdict) {
-  ++(verdict == Verdict::drop ? by.dropped : by.refused);
-  return verdict;
+Hooks::Hooks(LoopServices& services) : services_(services), waiting_memory_(services.budget) {
+  own_.name = "broker";
+  own_.fails_closed = own_.goes_on_when_slow = own_.is_the_brokers = true;
 }
 
-}  // namespace
-
-// -- messages that wait -----------------------------------------------------------------------------------------------
-
-/// A copy that owns all that it shows.
-class HookedMessage::Waiting final : public ext::Postponed {
- public:
-  explicit Waiting(const HookedMessage& of) : client_(of.client_), copy(client_, own(of.parts_)), hooks_(*of.storing_) {
-    if (of.changes_) copy.changes() = *of.changes_;
-    copy.storing_ = &hooks_;
-  }
-  virtual ~Waiting() = default;
-
-  ext::Message& message() override { return copy; }
-  void answer(Verdict verdict) override {
-    if (verdict == Verdict::later) throw std::logic_error("a postponed message is answered with 'later'");
-    hooks_.services_.loop.post([&hooks = hooks_, of = number, verdict] { hooks.resume(of, verdict); });
-  }
-  std::size_t bytes() const { return bytes_.size(); }
-
- private:
-  Parts own(Parts parts) {
-    const auto views = {&parts.topic, &parts.key, &parts.value, &parts.headers.encoded, &parts.exchange, &parts.queue};
-    for (const std::string_view* each : views) bytes_ += *each;
-    std::size_t at = 0;
-    for (std::string_view* each : views) at += (*each = std::string_view(bytes_).substr(at, each->size())).size();
-    return parts;
-  }
-
-  const RememberedClient client_;
-  std::string bytes_;
-
- public:
-  HookedMessage copy;
-  std::uint64_t number = 0;
-  std::size_t hook = 0;
-  TimerId deadline;
-  Judged judged;
-
- private:
-  Hooks& hooks_;
-};
-
-std::shared_ptr<ext::Postponed> HookedMessage::postpone() {
-  if (!storing_) throw std::logic_error("postpone is for a message that is not stored yet");
-  if (waiting_) return waiting_;
-  waiting_ = std::make_shared<Waiting>(*this);
-  waiting_->number = ++storing_->last_waiting_;
-  return waiting_;
+/// What waits at a gate may own it.
+Hooks::~Hooks() {
+  for (const auto& gate : busy_) gate->when_free(nullptr);
 }
 
-void HookedMessage::when_judged(Judged judged) {
-  waiting_->judged = std::move(judged);
-}
-
-void Hooks::await(std::size_t hook, const std::shared_ptr<Waiting>& waiting) {
-  waiting->hook = hook;
-  waiting->deadline = services_.loop.after(kAnswerWithinMs, [this, of = waiting->number] { resume(of, std::nullopt); });
-  waiting_.emplace(waiting->number, waiting);
-  waiting_memory_.set(waiting_memory_.bytes() + waiting->bytes());
-}
-
-void Hooks::resume(std::uint64_t number, std::optional<Verdict> answer) {
-  const auto taken = waiting_.extract(number);
-  if (!taken) return;
-  Waiting& waiting = *taken.mapped();
-  services_.loop.cancel(waiting.deadline);
-  waiting_memory_.set(waiting_memory_.bytes() - waiting.bytes());
-  Extension& owner = *before_store_[waiting.hook].owner;
-  if (!answer) owner.note_slow("has not answered for a postponed message");
-  Verdict verdict = answer.value_or(without_answer(owner));
-  waiting.copy.waiting_.reset();
-  verdict = verdict == Verdict::pass ? judge_from(waiting.hook + 1, waiting.copy) : counted(owner, verdict);
-  HookedMessage::Judged judged = std::exchange(waiting.judged, nullptr);
-  verdict == Verdict::later ? waiting.copy.when_judged(std::move(judged)) : judged(verdict, waiting.copy);
-}
-
-// -- hooks ------------------------------------------------------------------------------------------------------------
-
-Hooks::Hooks(LoopServices& services, const ExtensionList& extensions)
-    : services_(services), extensions_(extensions), waiting_memory_(services.budget) {
+void Hooks::set_extensions(ExtensionList extensions) {
+  extensions_ = std::move(extensions);
   services_.hooks = this;
 }
 
-void Hooks::add_before_store(MessageHook hook) {
-  before_store_.push_back(std::move(hook));
-  services_.store_hooks = this;
+// -- who wants to see messages and events -----------------------------------------------------------------------------
+
+template <class Function>
+void Hooks::add(std::list<Hook<Function>>& to, Extension& owner, std::function<Function> call) {
+  if (call) {
+    const auto place = std::ranges::find(extensions_, &owner, &std::shared_ptr<Extension>::get) - extensions_.begin();
+    const std::uint64_t rank =
+        (&owner == &own_ ? kRankOfOwnCheck : static_cast<std::uint64_t>(place) << 48) + ++last_hook_;
+    to.insert(std::ranges::upper_bound(to, rank, {}, &Hook<Function>::rank), {&owner, std::move(call), rank});
+    return show_presence();
+  }
+  for (Hook<Function>& each : to) each.is_removed |= each.owner == &owner;
+  // Not now: it may be running, and postpone its message, which nothing may overtake.
+  loop().post([this, &to] {
+    to.remove_if([](const Hook<Function>& each) { return each.is_removed; });
+    show_presence();
+  });
 }
 
-void Hooks::add_before_delivery(MessageHook hook) {
-  before_delivery_.push_back(std::move(hook));
-  services_.delivery_hooks = this;
+void Hooks::add_before_store(Extension& owner, MessageHook hook) {
+  add(before_store_, owner, std::move(hook));
 }
 
-/// Sessions may end behind it, and messages that wait know their hook by its place.
+void Hooks::add_before_delivery(Extension& owner, MessageHook hook) {
+  add(before_delivery_, owner, std::move(hook));
+}
+
+void Hooks::add_listener(Extension& owner, std::function<void(const ext::Event&)> hook) {
+  add(listeners_, owner, std::move(hook));
+}
+
+void Hooks::set_own_check(std::function<ext::Verdict(HookedMessage&)> check,
+                          std::function<bool(std::string_view)> wants) {
+  if (std::exchange(has_own_check_, check != nullptr)) add_before_store(own_, nullptr);
+  own_check_wants_ = std::move(wants);
+  if (check)
+    add_before_store(own_,
+                     [check = std::move(check)](ext::Message& it) { return check(static_cast<HookedMessage&>(it)); });
+}
+
+bool Hooks::looks_at(std::string_view whole_topic) const {
+  return std::ranges::any_of(before_store_, [&](const auto& each) {
+    return !each.is_removed && (each.owner != &own_ || !own_check_wants_ || own_check_wants_(whole_topic));
+  });
+}
+
+/// Sessions may end behind it, and their messages fare as if it had failed.
 void Hooks::remove(const Extension& owner) {
-  for (auto* hooks : {&before_store_, &before_delivery_})
-    for (MessageHook& each : *hooks)
-      if (each.owner == &owner) each.call = [verdict = without_answer(owner)](ext::Message&) { return verdict; };
+  for (MessageHooks* hooks : {&before_store_, &before_delivery_})
+    for (auto& each : *hooks)
+      if (each.owner == &owner) each.call = nullptr;
   const auto is_its = [&](const auto& each) { return each.owner == &owner; };
-  std::erase_if(listeners, is_its);
+  listeners_.remove_if(is_its);
   std::erase_if(sources, is_its);
   std::erase_if(strategies, is_its);
 }
 
-Verdict Hooks::judge_from(std::size_t first, HookedMessage& message) {
-  message.storing_ = this;
-  for (std::size_t i = first; i < before_store_.size(); ++i) {
-    Extension& owner = *before_store_[i].owner;
-    Verdict verdict = Verdict::pass;
-    const auto judge = [&] {
-      verdict = before_store_[i].call(message);
-      if (verdict == Verdict::later && !message.waiting_) throw std::logic_error("'later' without Message::postpone");
-    };
-    if (!owner.call(services_.loop, judge, message.bytes())) verdict = without_answer(owner);
-    if (verdict == Verdict::later) return await(i, message.waiting_), verdict;
-    message.waiting_.reset();
-    if (verdict != Verdict::pass) return counted(owner, verdict);
-  }
-  return Verdict::pass;
-}
-
-bool Hooks::before_delivery(HookedMessage& message) {
-  for (const auto& [owner, call] : before_delivery_) {
-    Verdict verdict = Verdict::pass;
-    const auto judge = [&, &hook = call] {
-      if ((verdict = hook(message)) == Verdict::later) throw std::logic_error("'later' before a delivery");
-    };
-    if (!owner->call(services_.loop, judge, message.bytes())) verdict = without_answer(*owner);
-    if (verdict != Verdict::pass) return counted(*owner, Verdict::drop), false;
-  }
-  return true;
+void Hooks::show_presence() {
+  const auto present = [this](const MessageHooks& hooks, const Hooks* so_far) {
+    const bool has_any = !std::ranges::all_of(hooks, [](const auto& each) { return each.is_removed; });
+    return has_any || (so_far && !busy_.empty()) ? this : nullptr;
+  };
+  services_.delivery_hooks = present(before_delivery_, services_.delivery_hooks);
+  Hooks* const now = present(before_store_, services_.store_hooks);
+  if (std::exchange(services_.store_hooks, now) != now) store_hooks_changed();
 }
 
 bool Hooks::withholds_all() const {
-  return std::ranges::any_of(before_delivery_,
-                             [](const auto& each) { return each.owner->fails_closed && each.owner->is_stopped(); });
+  return std::ranges::any_of(before_delivery_, [](const auto& each) {
+    return !each.is_removed && each.owner->fails_closed && each.owner->is_stopped();
+  });
 }
 
 void Hooks::tell(const ext::Event& event) {
-  for (const auto& each : listeners) each.owner->call(services_.loop, [&] { each.call(event); });
+  const std::uint32_t known_since = event.kind == ext::Event::Kind::unsubscribed ? 2 : 1;
+  for (const auto& each : listeners_)
+    if (!each.is_removed && each.owner->version >= known_since) each.owner->call(loop(), [&] { each.call(event); });
+}
+
+// -- the loop's time --------------------------------------------------------------------------------------------------
+
+void Hooks::spend(std::int64_t took_us) {
+  if (std::exchange(turn_, turn_began_us) != turn_began_us) spent_us_ = 0;
+  spent_us_ += took_us;
+}
+
+void Hooks::make_due(std::shared_ptr<Gate> gate) {
+  if (gate) due_.push_back(std::move(gate));
+  if (!std::exchange(is_serving_posted_, true)) loop().post([this] { serve_due(); });
+}
+
+void Hooks::serve_due() {
+  is_serving_posted_ = false;
+  spent_us_ = 0;
+  for (std::size_t left = due_.size(); left > 0 && !is_slice_over(); --left) due_.pop_front()->go_on();
+  if (!due_.empty()) make_due(nullptr);
 }
 
 // -- parts ------------------------------------------------------------------------------------------------------------
@@ -189,7 +131,7 @@ std::optional<std::size_t> Hooks::choose_member(const ext::Choice& choice) {
   std::optional<std::size_t> chosen;
   for (const auto& each : strategies) {
     const auto choose = [&] { chosen = each.call(choice); };
-    if (each.owner->call(services_.loop, choose, choice.value.size()) && chosen) return chosen;
+    if (each.owner->call(services_.loop, choose) && chosen) return chosen;
   }
   return std::nullopt;
 }

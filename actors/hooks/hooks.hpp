@@ -1,12 +1,16 @@
 // Braid, Apache-2.0.
 //
-// The one place where the broker calls extensions, whatever the protocol. One for each loop of a node that has any;
-// `LoopServices` points to it only where there is something to call, so that what is absent costs one look at a null.
+// What a loop has to call: the hooks and parts of its extensions, and the broker's own check. Messages meet them at a
+// Gate. `LoopServices` points here only where there is something to call, so what is absent costs one look at a null.
 #pragma once
+
+#include <list>
+#include <set>
 
 #include "actors/core/services.hpp"
 #include "actors/hooks/extension.hpp"
 #include "actors/hooks/message.hpp"
+#include "model/fifo.hpp"
 
 namespace braid {
 
@@ -15,28 +19,45 @@ class Hooks {
   /// For a hook or a source that answers later.
   static constexpr std::int64_t kAnswerWithinMs = 5000;
 
-  /// Both outlive it.
-  Hooks(LoopServices& services, const ExtensionList& extensions);
+  static Hooks& of(LoopServices& services);
+  explicit Hooks(LoopServices& services);
+  ~Hooks();
+  Loop& loop() const { return services_.loop; }
+
+  // From the node, before the loop runs.
+  void set_extensions(ExtensionList extensions);
+  std::function<Destinations(const HookedMessage&)> find_destinations;
+  std::function<void()> store_hooks_changed = [] {};
+
   const ExtensionList& extensions() const { return extensions_; }
+
+  /// These at any time, also from within a hook. They are called in the order of their extensions. An empty function
+  /// takes all of that kind and owner away.
+  using MessageHook = std::function<ext::Verdict(ext::Message&)>;
+  void add_before_store(Extension& owner, MessageHook hook);
+  void add_before_delivery(Extension& owner, MessageHook hook);
+  void add_listener(Extension& owner, std::function<void(const ext::Event&)> hook);
+  /// Its instance on this loop ends.
+  void remove(const Extension& owner);
+
+  /// The broker's own hook before storing, in the place of the one before: behind all of extensions, once for a
+  /// message however many keys that has, and also for what extensions send. When it throws or does not answer, the
+  /// message is refused. `wants`: by its whole name, whether batches for a topic have to be opened for it.
+  void set_own_check(std::function<ext::Verdict(HookedMessage&)> check,
+                     std::function<bool(std::string_view topic)> wants = {});
+  bool has_own_check() const { return has_own_check_; }
+  bool looks_at(std::string_view whole_topic) const;
 
   template <class Function>
   struct Hook {
     Extension* owner;
     std::function<Function> call;
+    std::uint64_t rank = 0;
+    bool is_removed = false;  ///< it may be running, so it goes later
   };
-  using MessageHook = Hook<ext::Verdict(ext::Message&)>;
-  void add_before_store(MessageHook hook);
-  void add_before_delivery(MessageHook hook);
-  std::vector<Hook<void(const ext::Event&)>> listeners;
   std::vector<Hook<void(const ext::Credentials&, ext::Host::Vouch)>> sources;
   std::vector<Hook<std::optional<std::size_t>(const ext::Choice&)>> strategies;
-  /// Its instance on this loop ends.
-  void remove(const Extension& owner);
 
-  /// Behind `later` the caller says HookedMessage::when_judged.
-  ext::Verdict before_store(HookedMessage& message) { return judge_from(0, message); }
-  /// False: that reader does not get it.
-  bool before_delivery(HookedMessage& message);
   /// All is withheld until the next start, and not for what it is: what is stored has to stay so.
   bool withholds_all() const;
   void tell(const ext::Event& event);
@@ -50,18 +71,40 @@ class Hooks {
   bool assign(ext::Assignment& assignment) const;
 
  private:
-  friend class HookedMessage;
-  using Waiting = HookedMessage::Waiting;
-  ext::Verdict judge_from(std::size_t first, HookedMessage& message);
-  void await(std::size_t hook, const std::shared_ptr<Waiting>& waiting);
-  void resume(std::uint64_t number, std::optional<ext::Verdict> verdict);
+  friend class Gate;
+  /// By rank. Without a function its instance has ended.
+  using MessageHooks = std::list<Hook<ext::Verdict(ext::Message&)>>;
+  static constexpr std::uint64_t kRankOfOwnCheck = std::uint64_t{1} << 63;
+  /// Of a turn of the loop, for all hooks on messages together.
+  static constexpr std::int64_t kSliceUs = 3000;
+
+  template <class Function>
+  void add(std::list<Hook<Function>>& to, Extension& owner, std::function<Function> call);
+  /// Brings the pointers of `LoopServices` up to date.
+  void show_presence();
+
+  // For gates.
+  bool is_slice_over() const { return spent_us_ >= kSliceUs && turn_ == turn_began_us; }
+  void spend(std::int64_t took_us);
+  /// It goes on in a later turn, behind those that were due before.
+  void make_due(std::shared_ptr<Gate> gate);
+  void serve_due();
 
   LoopServices& services_;
-  const ExtensionList& extensions_;
-  std::vector<MessageHook> before_store_, before_delivery_;
-  std::map<std::uint64_t, std::shared_ptr<Waiting>> waiting_;
-  std::uint64_t last_waiting_ = 0;
+  ExtensionList extensions_;
+  MessageHooks before_store_, before_delivery_;
+  std::list<Hook<void(const ext::Event&)>> listeners_;
+  std::uint64_t last_hook_ = 0;
+  Extension own_;
+  bool has_own_check_ = false;
+  std::function<bool(std::string_view)> own_check_wants_;
+
+  std::set<std::shared_ptr<Gate>> busy_;  ///< with messages or holds
+  Fifo<std::shared_ptr<Gate>> due_;
+  bool is_serving_posted_ = false;
+  std::int64_t turn_ = 0, spent_us_ = 0;
   BudgetShare waiting_memory_;
+  std::uint64_t held_bytes_ = 0;
 };
 
 }  // namespace braid

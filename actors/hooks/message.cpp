@@ -3,11 +3,20 @@
 
 #include <stdexcept>
 
+#include "actors/hooks/gate.hpp"
 #include "codecs/amqp/properties.hpp"
 #include "codecs/mqtt/properties.hpp"
+#include "model/batch_builder.hpp"
+#include "model/tenant.hpp"
+#include "model/utf8.hpp"
 
 namespace braid {
 namespace {
+
+constexpr std::size_t kMostReasonBytes = 200;
+/// Each is a call of each hook.
+constexpr std::size_t kMostKeys = 100;
+constexpr std::string_view kKeyHeaders[] = {"CC", "BCC"};
 
 /// In a topic they may be what a client of another protocol made up.
 amqp::BasicProperties decoded_or_none(std::string_view encoded) {
@@ -33,6 +42,17 @@ void decode_headers(const HookedHeaders& headers, std::vector<ext::Header>& into
   }
 }
 
+HookedHeaders encode_headers(std::span<const HeaderView> headers, Bytes& room) {
+  if (headers.empty()) return {HookedHeaders::Form::kafka, {}};
+  BatchBuilder alone;
+  alone.add(Timestamp(0), std::nullopt, std::nullopt, headers);
+  room = alone.finish();
+  RecordCursor cursor(room.view().substr(kBatchHeaderBytes));
+  RawRecord record;
+  read_record(cursor, record);
+  return {HookedHeaders::Form::kafka, record.header_bytes, record.header_count};
+}
+
 std::span<const ext::Header> HookedMessage::headers() const {
   if (headers_) return *headers_;
   decode_headers(parts_.headers, headers_.emplace());
@@ -44,8 +64,83 @@ std::span<const ext::Header> HookedMessage::headers() const {
 }
 
 void HookedMessage::set_topic(std::string topic) {
-  if (!storing_) throw std::logic_error("set_topic is for a message that is not stored yet");
+  if (!is_inbound_) throw std::logic_error("set_topic is for a message that is not stored yet");
+  if (topic == this->topic()) return;
   changes().topic = topic == parts_.topic ? std::nullopt : std::optional(std::move(topic));
+  if (!parts_.has_more_keys) return;
+  // It goes there and nowhere else.
+  changes_->more_keys.clear();
+  changes_->shown_key = 0;
+  for (const std::string_view name : kKeyHeaders) set_header(std::string(name), std::nullopt);
+}
+
+std::string_view HookedMessage::changed_topic() const {
+  if (changes_->shown_key != 0) return changes_->more_keys[changes_->shown_key - 1];
+  return changes_->topic ? *changes_->topic : parts_.topic;
+}
+
+bool HookedMessage::find_more_keys() {
+  const amqp::Table table = decoded_or_none(parts_.headers.encoded).headers;
+  std::vector<std::string>& keys = changes().more_keys;
+  for (const std::string_view name : kKeyHeaders)
+    if (const auto found = table.find(name); found && found->type() == amqp::FieldType::array)
+      for (const amqp::Field each : found->as_array()) {
+        if (keys.size() == kMostKeys) return false;
+        if (each.value.is_bytes()) keys.emplace_back(each.value.as_text());
+      }
+  return true;
+}
+
+bool HookedMessage::show_next_key() {
+  changes_->shown_key = (changes_->shown_key + 1) % (changes_->more_keys.size() + 1);
+  return changes_->shown_key != 0;
+}
+
+std::shared_ptr<ext::Postponed> HookedMessage::postpone() {
+  if (!is_in_hook_) throw std::logic_error("postpone is for a message that is in a hook");
+  if (!waiting_) waiting_ = std::make_shared<WaitingMessage>(*this, *gate_);
+  return waiting_;
+}
+
+ext::Done HookedMessage::hold() {
+  if (!is_inbound_) throw std::logic_error("hold is for a message that is not stored yet");
+  return gate_ ? gate_->hold(bytes()) : [](const ext::Status&) {};  // its time is over
+}
+
+std::int64_t HookedMessage::time_ms() const {
+  return parts_.time_ms < 0 && gate_ ? gate_->hooks().loop().wall_clock().value : parts_.time_ms;
+}
+
+Destinations HookedMessage::destinations() const {
+  if (!is_inbound_ || !gate_) return {};
+  if (parts_.named == Named::by_topic) return {{whole_name(client_.tenant(), topic())}, {}};
+  return gate_->hooks().find_destinations(*this);
+}
+
+std::string HookedMessage::stored_in() const {
+  if (is_inbound_ && parts_.named == Named::by_topic) return std::string(topic());
+  const Destinations all = destinations();
+  return all.topics.empty() ? "" : std::string(name_within(client_.tenant(), all.topics.front()).value_or(""));
+}
+
+void HookedMessage::set_reason(std::string text) {
+  changes().reason = sendable_reason(std::move(text));
+}
+
+std::string_view HookedMessage::reason() const {
+  return changes_ && !changes_->reason.empty() ? std::string_view(changes_->reason)
+                                               : "an extension refuses the message";
+}
+
+std::string sendable_reason(std::string text) {
+  std::size_t end = std::min(text.size(), kMostReasonBytes);
+  while (end > 0 && end < text.size() && (text[end] & 0xc0) == 0x80) --end;
+  text.resize(end);
+  const bool is_text = is_mqtt_utf8(text);
+  for (char& each : text)
+    if (const auto byte = static_cast<unsigned char>(each); byte < ' ' || byte == 0x7f || (byte > 0x7f && !is_text))
+      each = '?';
+  return text;
 }
 
 void HookedMessage::set_header(std::string name, std::optional<std::string> value) {

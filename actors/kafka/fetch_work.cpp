@@ -176,7 +176,7 @@ void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition
   source.at = *place;
   if (asked.current_leader_epoch >= 0) source.epoch = LeaderEpoch{asked.current_leader_epoch};
   if (asked.last_fetched_epoch >= 0) source.last_read_epoch = LeaderEpoch{asked.last_fetched_epoch};
-  source.next = Offset{asked.fetch_offset};
+  source.from = source.next = Offset{asked.fetch_offset};
   if (session_.services().spans) [[unlikely]]
     source.traced.emplace(known.ref(), source.next);
   source.max_bytes = std::max(asked.partition_max_bytes, 0);
@@ -387,7 +387,7 @@ void FetchWork::fill_response() {
                 ++t;
                 return {};
               } else if (i < sources_.size()) {
-                if (session_.services().delivery_hooks) [[unlikely]]
+                if (session_.services().delivery_hooks || hooked_) [[unlikely]]
                   if (Next next = pass_hooks(sources_[i]); next.more) return next;
                 tell_of(sources_[i++]);
                 return {};
@@ -409,9 +409,14 @@ FetchResponse::Topic& FetchWork::place_of(std::size_t topic) {
 }
 
 Next FetchWork::pass_hooks(Source& source) {
+  // Of many partitions the rest is left for the next fetch. A client that gave up waiting would ask for the same again.
+  constexpr std::int64_t most_ms = 1000;
+  if (!hooked_ && hooked_since_ms_ && session_.loop().now_ms() - *hooked_since_ms_ >= most_ms) source.batches.clear();
   if (!hooked_ && source.batches.empty()) return {.more = false};
+  if (!hooked_since_ms_) hooked_since_ms_ = session_.loop().now_ms();
   if (!hooked_)
-    hooked_ = std::make_shared<HookedFetch>(session_, open_topic(topics_[source.topic]), source.batches, true);
+    hooked_ =
+        std::make_shared<HookedFetch>(session_, open_topic(topics_[source.topic]), source.batches, source.from, true);
   Next next = hooked_->step();
   if (next.more || !std::exchange(hooked_, nullptr)->is_shut()) return next;
   source.batches.clear();

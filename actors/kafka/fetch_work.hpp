@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/access/kafka_access.hpp"
+#include "actors/core/next_step.hpp"
 #include "actors/kafka/call.hpp"
 #include "actors/kafka/fetch_sessions.hpp"
 #include "actors/log/partition/interface.hpp"
@@ -24,7 +25,6 @@ namespace braid::kafka {
 
 class HookedFetch;
 class Session;
-struct Next;
 
 class FetchWork : public std::enable_shared_from_this<FetchWork> {
  public:
@@ -58,7 +58,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
     FetchResponse::Partition place;
     OpenPartition at;
     std::optional<LeaderEpoch> epoch, last_read_epoch;
-    Offset next;                 ///< what is read next
+    Offset from, next;           ///< what was asked for, and what is read next
     Offset end{0};               ///< of what this reader may have, as of the last read
     std::int64_t max_bytes = 0;  ///< what it may still bring
     std::int64_t offered = -1;   ///< to the last read
@@ -106,7 +106,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void fill_response();
   FetchResponse::Topic& place_of(std::size_t topic);
   /// One step of that; it wants no more when the source has what hooks leave of its batches.
-  Next pass_hooks(Source& source);
+  NextStep pass_hooks(Source& source);
   void tell_of(Source& source);
   void keep_new_session();
   void respond();
@@ -119,6 +119,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::vector<TopicName> topics_;
   std::vector<Source> sources_;
   std::shared_ptr<HookedFetch> hooked_;
+  std::optional<std::int64_t> hooked_since_ms_;
   bool wants_session_ = false;    ///< a new one
   FetchSessionRef kept_session_;  ///< that this is the next fetch of
   std::int32_t expected_epoch_ = 0;

@@ -1,35 +1,37 @@
 // Braid, Apache-2.0.
 //
-// Batches on their way through the hooks of extensions (actors/hooks/), as steps of their request (large_requests.hpp):
-// one record is a step, and what is large is inflated on another thread. A step that wants no more says it is done.
+// Batches on their way through a gate (actors/hooks/gate.hpp), as steps of their request (large_requests.hpp):
+// few records are a step, and what is large is inflated on another thread. A step that wants no more says it is done.
 #pragma once
 
 #include "actors/door/caller_view.hpp"
-#include "actors/hooks/batch.hpp"
+#include "actors/hooks/read.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/produce_batch.hpp"
 #include "model/batch_builder.hpp"
 
 namespace braid::kafka {
 
-/// A step with a hook takes as long as that does, so the clock says when a slice is over.
-class HookPace {
- public:
-  Next behind(const HookedMessage& message, const Loop& loop);
-
- private:
-  std::int64_t bytes_until_look_ = 0;
-};
-
 class HookedProduce {
  public:
-  HookedProduce(Session& session, OpenTopic topic, std::int32_t partition, Bytes batch);
+  /// What it needs of its session.
+  struct Producer {
+    LoopServices& services;
+    std::shared_ptr<Gate> gate;
+    std::shared_ptr<const ext::Client> client;
+    std::function<OpenTopic(std::string_view)> open_to_write;
 
-  /// When a hook answers later, `suspend` is called, and what it returns then, which has to own this.
-  Next step(const std::function<std::function<void()>()>& suspend);
+    static Producer of(Session& session);
+  };
+  /// `name`: of the topic, as the client says it.
+  HookedProduce(Producer producer, TopicRef topic, std::string_view name, std::int32_t partition, Bytes batch,
+                bool is_answered);
+  Next step();
 
   // When it is done.
   const BatchRefusal& refusal() const { return opening_->refusal; }
+  /// It is refused for now, and has to come again.
+  bool is_put_off() const { return refusal().error == ErrorCode::kafka_storage_error; }
   /// Then it is checked, and would not pass as a client's any more.
   bool is_changed() const { return batch_->is_changed(); }
   bool is_empty() const { return batch_->header().record_count == 0; }
@@ -39,6 +41,7 @@ class HookedProduce {
     BatchBuilder records;
   };
   std::map<PartitionId, Routed> routed;  ///< to other topics
+  std::shared_ptr<HeldAnswer> held;      ///< mostly null
 
  private:
   struct Opening {
@@ -49,49 +52,37 @@ class HookedProduce {
   Next open();
   /// Compresses what has changed, as the topic says, or else as it came.
   Next close();
-  void settle(ext::Verdict verdict, const HookedMessage& message);
+  Next judge_record();
   void route(const HookedMessage& message);
   void refuse(ErrorCode error, std::string_view reason);
 
-  Session& session_;
-  const CallerView client_;
-  const OpenTopic topic_;
+  const Producer producer_;
+  const ext::Client& client_ = *producer_.client;
+  const TopicRef topic_;
   const std::string_view name_;
   const std::int32_t partition_;
   const std::shared_ptr<Opening> opening_;
   std::optional<HookedBatch>& batch_ = opening_->opened;
-  bool is_closed_ = false;
-  HookPace pace_;
+  const bool is_answered_;
+  bool is_asking_ = false, is_closed_ = false;
+  std::string reason_;  ///< that the refusal shows
 };
 
-/// Appends them, and then calls `done` with `own`, or with the first failure.
-void append_routed(Session& session, std::map<PartitionId, HookedProduce::Routed>& routed, const Appended& own,
+/// Appends what was routed elsewhere and waits for what is held; then calls `done` with `own`, or with a failure in it.
+void finish_hooked(Session& session, HookedProduce& judged, const Appended& own,
                    const std::function<void(const Appended&)>& done);
 
 class HookedFetch {
  public:
-  /// `batches` outlive it, and become what the client gets. `may_cut`: the last ones may be left for the next fetch.
-  HookedFetch(Session& session, OpenTopic topic, std::vector<Bytes>& batches, bool may_cut);
-  Next step();
-  /// When it is done: the client has to ask again, and gets nothing for now.
-  bool is_shut() const;
+  /// As HookedRead.
+  HookedFetch(Session& session, const OpenTopic& topic, std::vector<Bytes>& batches, Offset from, bool may_cut);
+  Next step() { return read_ ? read_->step() : Next{.more = false}; }
+  bool is_shut() const { return read_ && read_->is_shut(); }
 
  private:
-  Next open_next();
-  Next close();
-
-  Session& session_;
   const CallerView client_;
-  const OpenTopic topic_;
-  const std::string_view name_;
-  std::vector<Bytes>& result_;
-  const std::vector<Bytes> read_;
-  std::size_t next_read_ = 0;
-  BatchSequence sequence_{Bytes()};
-  std::shared_ptr<std::optional<HookedBatch>> batch_;
-  std::shared_ptr<Bytes> closed_;  ///< what that has become
-  std::int64_t room_bytes_;        ///< for what batches grow by
-  HookPace pace_;
+  const std::shared_ptr<Gate> gate_;
+  std::optional<HookedRead> read_;
 };
 
 }  // namespace braid::kafka

@@ -12,17 +12,14 @@
 #include <type_traits>
 #include <utility>
 
+#include "actors/core/next_step.hpp"
 #include "actors/kafka/repeats.hpp"
 #include "actors/kafka/session.hpp"
 
 namespace braid::kafka {
 
 /// What a step of a request wants next.
-struct Next {
-  bool more = true;
-  /// Runs on another thread before the next step; must own what it touches.
-  std::function<void()> elsewhere = {};
-};
+using Next = NextStep;
 
 /// A step is about one partition, and takes a microsecond or two; five where its memory is touched for the first time.
 inline constexpr int kStepsPerSlice = 500;
@@ -32,18 +29,22 @@ inline constexpr int kStepsPerSlice = 500;
 template <class Step>
 void in_slices(Session& session, Step step) {
   std::function<void()> elsewhere;
-  for (int steps = 0; steps < kStepsPerSlice && !elsewhere; ++steps) {
+  Gate* gate = nullptr;
+  for (int steps = 0; steps < kStepsPerSlice && !elsewhere && !gate; ++steps) {
     Next next = step();
     if (!next.more) return;
     if (next.elsewhere) elsewhere = std::move(next.elsewhere);
+    gate = next.waits_at;
   }
   session.hold_requests();
-  auto go_on = session.guard([&session, step = std::move(step)]() mutable {
+  std::function<void()> go_on = session.guard([&session, step = std::move(step)]() mutable {
     if (session.is_ended()) return;
     in_slices(session, std::move(step));
     session.release_requests();
   });
-  if (elsewhere)
+  if (gate)
+    when_free(*gate, std::move(go_on));
+  else if (elsewhere)
     session.loop().offload(std::move(elsewhere), std::move(go_on));
   else
     session.loop().post(std::move(go_on));

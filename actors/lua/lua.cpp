@@ -9,8 +9,8 @@
 namespace braid::lua {
 namespace {
 
-constexpr const char* kEventNames[] = {"connected",     "disconnected",  "subscribed",
-                                       "topic_created", "topic_deleted", "group_changed"};
+constexpr const char* kEventNames[] = {"connected",     "disconnected",  "subscribed",  "topic_created",
+                                       "topic_deleted", "group_changed", "unsubscribed"};
 /// Of one call: they lie outside of the sandbox's memory.
 constexpr std::size_t kMostHeaderChanges = 64, kMostPublishes = 16;
 

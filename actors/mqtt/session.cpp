@@ -180,7 +180,7 @@ void Session::publish_read() {
 
 bool Session::is_publishing() const {
   return (access_.publisher() && !access_.publisher()->idle()) || (lasting_ && lasting_->noting) || awaits_hook_ ||
-         (access_.delays() && access_.delays()->in_flight_bytes() != 0);
+         (gates_ && gates_->held != 0) || (access_.delays() && access_.delays()->in_flight_bytes() != 0);
 }
 
 void Session::flush_publisher() {
@@ -229,10 +229,13 @@ void Session::count_kept() {
   const std::uint64_t bytes =
       state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + (will_ ? will_->memory_bytes() : 0) +
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
-      (access_.is_unlimited() ? 0 : access_.memory_bytes()) +
+      (access_.is_unlimited() ? 0 : access_.memory_bytes()) + (gates_ ? gated_bytes() : 0) +
       (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) + lasting_->shared_filters.memory_bytes() : 0);
   kept_.set(this, bytes, [this] {
-    if (state_.shares_memory(kept_.bytes())) return count_kept();
+    // Its state is not all that it keeps.
+    const std::uint64_t before = kept_.bytes();
+    if (state_.shares_memory(before)) count_kept();
+    if (kept_.bytes() <= before / 2) return;
     end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
   });
 }

@@ -23,6 +23,7 @@
 #include "actors/access/mqtt_access.hpp"
 #include "actors/core/connected_client.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/hooks/fate.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/mqtt/stored_window.hpp"
 #include "actors/sessions/acknowledger.hpp"
@@ -34,10 +35,6 @@
 #include "codecs/mqtt/topic_alias.hpp"
 #include "config/json.hpp"
 #include "runtime/connection_actor.hpp"
-
-namespace braid {
-class HookedMessage;
-}
 
 namespace braid::mqtt {
 
@@ -79,7 +76,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(const Connect& connect);
   /// Behind the log-in.
   void claim_client();
-  void claim_with_will();
+  /// `is_rewritten`: its name is so already.
+  void claim_with_will(bool is_rewritten);
   /// What a CONNACK tells an MQTT 5 client.
   PropertyWriter connack_properties() const;
   void claimed(const ClientClaimed& reply);
@@ -122,11 +120,20 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_hooks.cpp
   ReasonCode store_hooked(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt);
+  ReasonCode store_judged(const HookedMessage& message, std::int64_t delay_ms, const Publish& publish,
+                          Acknowledger::Receipt receipt);
   ReasonCode store_revised(const HookedMessage& message, std::int64_t delay_ms, Publish publish,
                            Acknowledger::Receipt receipt);
+  /// Of QoS 2 in a session that lasts: it is stored, and what a hook held it for has failed. It is to come again for
+  /// the hooks alone, which it says by having no name any more.
+  bool note_failed_hold(const Acknowledger::Ready& ready);
   void hook_will();
-  /// What the client gets in its place, until the next call; null: nothing.
-  const Publication* hook_delivery(const Publication& publication, std::string_view name);
+  void write_refusal(PacketType type, PacketId packet_id, ReasonCode reason);
+  /// `stored`: its offset in the session's queue, and whether it may have been sent before.
+  void hook_delivery(const Delivery& delivery, std::string_view name, std::optional<std::pair<Offset, bool>> stored);
+  void give_up_deliveries();
+  Gate& gate(bool is_inbound);
+  std::size_t gated_bytes() const;
 
   // session_watch.cpp
   /// With who the client is.
@@ -214,7 +221,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void deliver(const Delivery& delivery);
   void enqueue(const Delivery& delivery);
   void work_on_queue();
-  void write_publish(const Delivery& delivery);
+  /// `judged`: what hooks have made of it.
+  void write_publish(const Delivery& delivery, const Publication* judged = nullptr);
   /// Fills in what else than its name comes from the message. False when the client takes no packet of that size.
   bool fits(const Publication& publication, OutboundPublish& publish) const;
   void write(const Publication& publication, const OutboundPublish& publish);
@@ -283,7 +291,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void consume();
   void deliver(const DeliverMessages& message);
   void send_stored();
-  void send_stored(const Lasting::Message& message);
+  void send_stored(const Lasting::Message& message, const Publication* judged = nullptr);
   void settle(Offset offset, Settlement settlement);
   void finish_stored(PacketId id, Settlement settlement);
   /// Tells the queue what the turn settled.
@@ -351,8 +359,16 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   };
   std::unique_ptr<Probe> probe_;
   Timestamp accepted_at_;
-  bool is_limited_ = false;   ///< in what it may publish, or how quickly
-  bool awaits_hook_ = false;  ///< a publish does, and so all behind it
+  bool is_limited_ = false;      ///< in what it may publish, or how quickly
+  bool awaits_hook_ = false;     ///< a publish does, and so all behind it
+  bool delivery_waits_ = false;  ///< at its gate: what needs a place in the window stays where it is
+  bool wants_reasons_ = true;    ///< Request Problem Information
+  struct Gates {
+    std::shared_ptr<Gate> in, out;
+    std::size_t held = 0;                                    ///< acknowledgements
+    std::unordered_map<std::uint16_t, std::string> reasons;  ///< of those that will be refusals
+  };
+  std::unique_ptr<Gates> gates_;
   BudgetShare budget_;
   KeptMemory kept_;
   Acknowledger acknowledger_;

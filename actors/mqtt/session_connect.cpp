@@ -53,6 +53,7 @@ void Session::handle(const Connect& connect) {
   bridge_ = connect.bridge;
   client_id_ = std::string(connect.client_id);
   client_max_packet_bytes_ = connect.properties.maximum_packet_size;
+  wants_reasons_ = connect.properties.request_problem_information == 1;
   asked_for_response_information_ = connect.properties.request_response_information == 1;
   if (services_.settings.tls.user_as_client_id && security::is_valid_name(access_.transport_user())) {
     client_id_assigned_ = client_id_.empty();
@@ -103,14 +104,13 @@ void Session::claim_client() {
   DecodeLimits limits = decoder_.limits();
   limits.max_packet_bytes = services_.settings.mqtt_protocol.max_packet_bytes;
   decoder_.set_limits(limits);
-  will_&& services_.store_hooks ? hook_will() : claim_with_will();
+  will_&& services_.store_hooks ? hook_will() : claim_with_will(false);
 }
 
-void Session::claim_with_will() {
+void Session::claim_with_will(bool is_rewritten) {
   if (const auto said = std::exchange(will_, nullptr)) {
     // Before MQTT 5 a forbidden will is dropped, as a forbidden publish is.
     std::string room;
-    const bool is_rewritten = services_.store_hooks != nullptr;  // before they saw it
     if (std::string_view name = said->topic.view(); (is_rewritten || rewrite(name, Rewritten::publish, room)) &&
                                                     is_open_to_clients(name) && access_.allow_publish(name)) {
       WillMessage will = *said;

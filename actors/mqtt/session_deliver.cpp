@@ -41,7 +41,8 @@ void Session::deliver(const Delivery& delivery) {
   if (delivery.qos == 0) {
     if (may_send() && !(state_.queue && services_.settings.mqtt_protocol.queue_qos0 && !state_.queue->empty()))
       return write_publish(delivery);
-  } else if ((!state_.queue || state_.queue->empty()) && state_.outbound.window_open() && may_send()) {
+  } else if ((!state_.queue || state_.queue->empty()) && state_.outbound.window_open() && may_send() &&
+             !delivery_waits_) {
     return write_publish(delivery);
   }
   enqueue(delivery);
@@ -85,13 +86,13 @@ void Session::tell_standing() {
   routers.each([&](std::size_t i) { send(access_.router(i), standing); });
 }
 
-void Session::write_publish(const Delivery& delivery) {
+void Session::write_publish(const Delivery& delivery, const Publication* judged) {
   const Publication* shown = delivery.publication.get();
   OutboundPublish publish;
   publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) return;
-  if (services_.delivery_hooks) [[unlikely]]
-    if (!(shown = hook_delivery(*shown, publish.topic))) return;
+  if (services_.delivery_hooks || judged) [[unlikely]]
+    if (!(shown = judged)) return hook_delivery(delivery, publish.topic, std::nullopt);
   const Publication& publication = *shown;
   publish.qos = static_cast<QoS>(delivery.qos);
   publish.retain = delivery.retain;
@@ -157,7 +158,9 @@ void Session::pump() {
   std::size_t left = kPumpedAtOnce;
   if (state_.queue) {
     auto& queue = *state_.queue;
-    for (; left > 0 && queue.ready() && may_send() && (queue.front().qos == 0 || state_.outbound.window_open()); --left)
+    for (; left > 0 && queue.ready() && may_send() && !delivery_waits_ &&
+           (queue.front().qos == 0 || state_.outbound.window_open());
+         --left)
       write_publish(queue.pop());
     work_on_queue();
   }
@@ -219,7 +222,7 @@ void Session::handle(const Pubcomp& pubcomp) {
 void Session::advance_retained() {
   // The next lot is asked for only when the last has gone, so that what the client does not take stays in the keeper.
   if (asking_retained_ || state_.retained.empty() || (state_.queue && !state_.queue->empty()) ||
-      (lasting_ && lasting_->retained_waiting != 0) || !may_send())
+      (lasting_ && lasting_->retained_waiting != 0) || !may_send() || delivery_waits_)
     return;
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();

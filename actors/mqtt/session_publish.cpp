@@ -31,7 +31,7 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
   // Sent again before PUBREL: acknowledged again, and not passed on a second time [MQTT-4.3.3-10].
   if (publish.qos == QoS::exactly_once) {
     if (UnreleasedIds::Publish* known = state_.unreleased.find(publish.packet_id)) {
-      if (!known->uncertain) {
+      if (!known->uncertain || (known->name == 0 && !services_.store_hooks)) {
         acknowledger_.repeat(publish.packet_id);
         return std::nullopt;
       }
@@ -93,7 +93,7 @@ void Session::acknowledge_ready() {
   if (lasting_ && lasting_->noting) return;
   bool failed = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
-    ReasonCode reason = ready.reason;
+    ReasonCode reason = gates_ && note_failed_hold(ready) ? ReasonCode::unspecified_error : ready.reason;
     // It may be stored, and its name with it. A PUBREC would free the identifier, and behind a crash the next message
     // under it would be taken for this one. So it stays, and the client sends it again.
     if (lasting_ && ready.qos == QoS::exactly_once && reason == ReasonCode::unspecified_error) {
@@ -119,6 +119,7 @@ void Session::acknowledge_ready() {
       return;
     }
     const auto type = ready.qos == QoS::at_least_once ? PacketType::puback : PacketType::pubrec;
+    if (is_failure(reason) && gates_) return write_refusal(type, ready.packet_id, reason);
     encode_acknowledgement(out(), level_, type, ready.packet_id, reason);
   });
   if (failed) end(ReasonCode::unspecified_error, "a publish could not be stored");

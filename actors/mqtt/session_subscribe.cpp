@@ -334,6 +334,8 @@ void Session::unsubscribed(Subscribing& work) {
   unsuback.packet_id = work.packet_id;
   unsuback.reasons.encoded = work.reasons;
   encode(out(), level_, unsuback);
+  for (std::size_t i = 0; i < work.said.size(); ++i)
+    if (static_cast<ReasonCode>(work.reasons[i]) == ReasonCode::success) access_.announce_unsubscription(work.said[i]);
   tell_changed("session/unsubscribed", work);
   if (in_read_) return;
   flush();

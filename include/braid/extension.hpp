@@ -35,7 +35,7 @@
 
 namespace braid::ext {
 
-inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::uint32_t kVersion = 2;
 
 /// How a call has ended.
 ///   host.publish({.topic = "a/b"}, [&](const Status& status) { if (!status) host.warn(status.text); });
@@ -56,6 +56,8 @@ using Done = std::function<void(const Status&)>;
 
 // -- messages ---------------------------------------------------------------------------------------------------------
 
+/// Of a message or a record. A name may be there more than once.
+///   for (const Header& each : message.headers()) host.log(each.name);
 struct Header {
   std::string_view name, value;
 };
@@ -81,6 +83,8 @@ class Client {
   ~Client() = default;
 };
 
+/// What a hook answers.
+///   return message.value().empty() ? Verdict::refuse : Verdict::pass;
 enum class Verdict : std::uint8_t {
   pass,    ///< it goes on, with what was changed
   drop,    ///< it ends here; its publisher is told that all is well
@@ -96,7 +100,8 @@ class Message {
  public:
   /// Who publishes it, or is about to get it.
   virtual const Client& client() const = 0;
-  /// MQTT's topic name, Kafka's topic, AMQP's routing key.
+  /// MQTT's topic name, Kafka's topic, AMQP's routing key. A hook before storing is called for each of `CC` and `BCC`
+  /// too, with the same message.
   virtual std::string_view topic() const = 0;
   /// Of a Kafka record; else the topic as it came.
   virtual std::string_view key() const = 0;
@@ -111,16 +116,45 @@ class Message {
   virtual void set_topic(std::string topic) = 0;
   virtual void set_value(std::string value) = 0;
   /// In the place of all of that name; without a value they are removed.
+  ///   message.set_header("was", std::string(message.value()));
+  ///   message.set_value("hidden");
   virtual void set_header(std::string name, std::optional<std::string> value) = 0;
 
-  /// For a hook before storing that cannot say yet; it then returns Verdict::later. What the same client publishes
-  /// behind the message waits, all others go on.
+  /// For a hook that cannot say yet; it then returns Verdict::later. What the same client publishes, or is to get,
+  /// behind the message waits; all others go on.
   ///   host.after(20, [later = message.postpone()] { later->answer(Verdict::pass); });
   ///   return Verdict::later;
   virtual std::shared_ptr<Postponed> postpone() = 0;
   /// An MQTT will, which passes the hooks before storing at CONNECT, and may never be published.
   ///   if (message.is_will()) return Verdict::pass;
   virtual bool is_will() const = 0;
+
+  // From version 2 on.
+
+  /// MQTT's own. In other protocols 0 where nobody waits for an answer (acks=0, no confirms, settled), else 1.
+  ///   if (message.qos() == 0 && !message.is_retained()) return Verdict::drop;
+  virtual std::int32_t qos() const = 0;
+  virtual bool is_retained() const = 0;
+  /// Since 1970: of a Kafka record, else when the broker took it.
+  ///   if (message.time_ms() < host.time_ms() - 60'000) return Verdict::drop;
+  virtual std::int64_t time_ms() const = 0;
+  /// Before it is stored, by its topic as it is now: the Kafka topic that will have it, also for an MQTT name; empty if
+  /// none. And the queues that AMQP's exchange routes it to; none in other protocols. Each is looked up when asked for.
+  ///   if (message.stored_in() == "sensors" || !message.queues().empty()) ++kept;
+  virtual std::string stored_in() const = 0;
+  virtual std::vector<std::string> queues() const = 0;
+  /// Why it is refused, for its publisher, where the protocol has a place for that. 200 bytes of it are sent.
+  ///   message.set_reason("'temperature' is missing");
+  ///   return Verdict::refuse;
+  virtual void set_reason(std::string text) = 0;
+  /// Before it is stored: it goes on by its verdict, and so do those behind it, but its publisher is not answered
+  /// before the result is called, once, on this loop. A status that is not ok, and 30 seconds of silence, become the
+  /// protocol's error, also for a message that is dropped; one that has passed is stored all the same. Any number for
+  /// each message. What a client publishes waits while it has too many of them open. To have a message sent again,
+  /// fail at once and drop it.
+  ///   host.append({.topic = "copies", .value = std::string(message.value())}, message.hold());
+  ///   if (!is_ready) return message.hold()({Status::Code::unavailable, "not yet"}), Verdict::drop;
+  virtual Done hold() = 0;
 
   std::optional<std::string_view> header(std::string_view name) const {
     for (const Header& each : headers())
@@ -141,6 +175,8 @@ class Message {
 };
 
 /// A message that waits for its verdict, 5 seconds at most.
+///   later->message().set_header("checked", "yes");
+///   later->answer(Verdict::pass);
 class Postponed {
  public:
   /// Good, and may be changed, until the answer.
@@ -162,18 +198,23 @@ struct Outgoing {
 };
 
 /// What an extension gets. Of a subscription `topic` and `key` are the MQTT name, and partition and offset are -1.
+///   if (record.has_value()) newest[std::string(record.key)] = record.value;
 struct Record {
   std::string_view topic, key, value;
   std::vector<Header> headers = {};
   std::int64_t time_ms = -1;  ///< since 1970
   std::int32_t partition = -1;
   std::int64_t offset = -1;
+  /// Kafka tells a key or value that is not there (a tombstone) from an empty one. A view of `{}` is not there.
+  bool has_key() const { return key.data() != nullptr; }
+  bool has_value() const { return value.data() != nullptr; }
 };
 
 // -- what an extension can do -----------------------------------------------------------------------------------------
 
 /// Verbs with somebody's rights: of the extension (Host), or of a client of its protocol (Connection). What was begun
 /// here ends with the Access.
+///   void raise_alarm(Access& access) { access.publish({.topic = "alarms/pump-7", .value = "hot"}); }
 class Access {
  public:
   /// Under an MQTT name, at QoS 1: to subscribers, to the topic that stores the name, to queues bound to amq.topic.
@@ -190,6 +231,7 @@ class Access {
   using Read = std::function<void(const Status&, std::span<const Record>, std::int64_t next)>;
   virtual void read(std::string topic, std::int32_t partition, std::int64_t from, Read done) = 0;
   /// 0 when there is no such topic.
+  ///   if (host.partitions("alarms") == 0) host.warn("nobody keeps alarms");
   virtual std::int32_t partitions(std::string_view topic) = 0;
   /// These two are content with one that is there. The queue is durable, and gets what is published under the keys.
   ///   host.create_topic("alarms", 4);
@@ -200,16 +242,20 @@ class Access {
   /// Once. Returns what `cancel` takes.
   ///   host.after(1000, [&] { host.log("a second has passed"); });
   virtual std::uint64_t after(std::int64_t delay_ms, std::function<void()> work) = 0;
+  /// Does nothing to one that is over.
+  ///   host.cancel(host.after(1000, [&] { host.log("never"); }));
   virtual void cancel(std::uint64_t timer_or_subscription) = 0;
   /// Runs `work` on another thread, where it may compute for long and must own what it touches; then `done` here.
   ///   host.offload([job] { job->solve(); }, [job, later] { later->answer(job->verdict); });
   virtual void offload(std::function<void()> work, std::function<void()> done) = 0;
 
   /// The broker's clocks and dice: with these, and no others, a simulation repeats.
+  ///   const std::int64_t due_us = host.now_us() + 1000 * static_cast<std::int64_t>(host.random() % 100);
   virtual std::int64_t now_us() const = 0;   ///< monotonic
   virtual std::int64_t time_ms() const = 0;  ///< since 1970
   virtual std::uint64_t random() = 0;
   /// To the broker's log; what is beyond ten lines a second is only counted.
+  ///   host.log("started on node " + std::to_string(host.node()));
   virtual void log(std::string_view text) = 0;
   virtual void warn(std::string_view text) = 0;
 
@@ -221,6 +267,8 @@ class Access {
     hold(made);
     return *made;
   }
+  /// The same for one that is made already.
+  ///   host.hold(host.broker().gauge("version", "Of the model.", {}));
   virtual void hold(std::shared_ptr<void> object) = 0;
 
  protected:
@@ -229,11 +277,14 @@ class Access {
 
 /// A client of an extension's own protocol. It may nothing before it has logged in. What it publishes and gets by
 /// subscriptions passes the hooks.
+///   host.on_connection([](Connection& connection) { connection.write("full\n"), connection.close(); });
 class Connection : public Access {
  public:
   /// `take` is offered what has come, and says how many bytes it has used: those of one frame, or 0 to wait for more.
   ///   connection.on_data([&](std::string_view bytes) { connection.write(bytes); return bytes.size(); });
   virtual void on_data(std::function<std::size_t(std::string_view)> take) = 0;
+  /// Once, whoever has ended it.
+  ///   connection.on_close([&] { connection.log(connection.client().address()); });
   virtual void on_close(std::function<void()> closed) = 0;
   /// Without user and password: by its certificate, or as nobody. No data is offered until `done`.
   ///   connection.log_in(user, password, "", [&](const Status& status) { if (!status) connection.close(); });
@@ -250,9 +301,17 @@ class Connection : public Access {
 /// For Host::on_event.
 ///   host.on_event([&](const Event& event) { if (event.kind == Event::Kind::topic_created) host.log(event.name); });
 struct Event {
-  enum class Kind : std::uint8_t { connected, disconnected, subscribed, topic_created, topic_deleted, group_changed };
+  enum class Kind : std::uint8_t {
+    connected,
+    disconnected,
+    subscribed,
+    topic_created,
+    topic_deleted,
+    group_changed,
+    unsubscribed,  ///< from version 2 on
+  };
   Kind kind;
-  const Client* client = nullptr;  ///< of the first three
+  const Client* client = nullptr;  ///< of the first three and the last
   std::string_view name = {};      ///< the filter or queue, the topic, the group
   std::string_view state = {};     ///< of the group, in Kafka's words
 };
@@ -263,7 +322,20 @@ struct Request {
   std::string method, path;  ///< the path behind /ext/NAME, such as "/devices/7"
   std::map<std::string, std::string> query;
   std::string body, user;
+
+  // From version 2 on.
+
+  /// Names in small letters. Not those that hold the log-in: `authorization` and `cookie`.
+  std::map<std::string, std::string> headers = {};
+  /// It has come under /in/NAME (Definition::take_requests_of_all), from anybody who may log in. What it brings is
+  /// stored with the extension's rights, so ask for those of its sender. Any thread may.
+  ///   if (request.is_of_anybody && !request.may_append("orders")) return respond({403});
+  bool is_of_anybody = false;
+  std::function<bool(std::string_view topic)> may_append = {};
+  std::function<bool(std::string_view name, std::string_view topic_storing)> may_publish = {};
 };
+/// To a Request.
+///   respond({.status = 404, .body = R"({"error": "no such device"})", .is_json = true});
 struct Response {
   int status = 200;
   std::string body = {};
@@ -294,7 +366,8 @@ struct Choice {
 };
 
 /// For Definition::assignor: a consumer group, with what `uniform` would do.
-///   it.assignor("first", [](Assignment& group) { for (auto& each : group.partitions) each.member = each.readers[0];
+///   it.assignor("first", [](Assignment& group) {
+///     for (auto& each : group.partitions) each.member = each.readers[0];
 ///   });
 struct Assignment {
   struct Member {
@@ -312,22 +385,161 @@ struct Assignment {
   std::vector<Partition> partitions;
 };
 
+/// A figure at /metrics, for any thread: `++counter`, `gauge = 7`.
+using Metric = std::atomic<std::int64_t>;
+
+/// A thread of an instance's own, for calls that wait for another machine: `offload` has a few threads for the whole
+/// broker. It ends when its last pointer or the instance has gone: what has not begun is destroyed there without being
+/// run, and no `done` is called. Nobody waits for it, and a broker that stops does so for two seconds only.
+///   const auto thread = host.broker().start_thread();
+///   thread->run([job] { job->answer = ask_the_database(); }, [job, &host] { host.log(job->answer); });
+class Thread {
+ public:
+  /// In the order of the calls. `work` must own what it touches; then `done` runs on the instance's loop.
+  virtual void run(std::function<void()> work, std::function<void()> done) = 0;
+  /// An object that is destroyed on that thread, at its end: a connection that takes its time to close.
+  ///   thread->hold(database);
+  virtual void hold(std::shared_ptr<void> object) = 0;
+
+ protected:
+  ~Thread() = default;
+};
+
+/// For Broker::find_topic and list_topics.
+///   if (const auto topic = broker.find_topic("users"); topic && topic->needs_keys) host.log(topic->id);
+struct TopicInfo {
+  std::string name;
+  std::string id = {};  ///< 32 hexadecimal digits; another when the topic was deleted and made again
+  std::int32_t partitions = 0;
+  std::int64_t max_message_bytes = 0;  ///< of a record with what goes around it
+  bool needs_keys = false;             ///< it is compacted
+};
+
+/// For Broker::fetch. Its records are good as long as it is kept, on any thread.
+///   if (got->status) lag = got->end - got->next;
+struct Fetched {
+  Status status;
+  std::span<const Record> records;  ///< none when there were only ends of transactions, or aborted records
+  std::int64_t next = 0;            ///< where to go on
+  std::int64_t first = 0, end = 0;  ///< of the partition: its oldest offset, and that behind all that is committed
+  std::size_t bytes = 0;            ///< of memory that it holds
+};
+
+/// For Broker::decode: a value of a topic, read as that topic's settings say. Or, with a `subject`, one that has to fit
+/// a schema of it.
+///   const Encoded order{.value = record.value, .subject = "orders-value"};
+struct Encoded {
+  std::string_view topic = {}, value = {};
+  std::string_view subject = {}, type = {};  ///< `type`: a message of Protobuf other than the first
+};
+/// What Broker::decode has made of that.
+///   if (decoded.is == Decoded::Is::failed) host.warn(decoded.text);
+struct Decoded {
+  enum class Is : std::uint8_t {
+    plain,   ///< it has no schema, or is JSON as it stands
+    json,    ///< `text` is the payload
+    failed,  ///< `text` says why
+    later,   ///< it is large, or its schema is being fetched: the callback gets one of the others
+  };
+  Is is = Is::plain;
+  std::string text = {};
+};
+
+/// What an instance can do from version 2 on, with the rights of its extension.
+///   host.broker().find_offset("sensors", 0, Broker::kLatest, [&](const Status&, std::int64_t end) { ... });
+class Broker {
+ public:
+  /// See Thread.
+  virtual std::shared_ptr<Thread> start_thread() = 0;
+
+  /// As `read`, about so many bytes of the log, without a copy. Returns what `cancel` takes; `done` is not called then.
+  ///   broker.fetch("sensors", 0, 0, 1 << 20, [&](std::shared_ptr<const Fetched> got) { waiting.push_back(got); });
+  virtual std::uint64_t fetch(std::string topic, std::int32_t partition, std::int64_t from, std::size_t most_bytes,
+                              std::function<void(std::shared_ptr<const Fetched>)> done) = 0;
+  /// Of the first committed record of that time or later; the end when there is none.
+  static constexpr std::int64_t kLatest = -1, kEarliest = -2;
+  ///   broker.find_offset("sensors", 0, host.time_ms() - 60'000, [&](const Status&, std::int64_t at) { from = at; });
+  virtual void find_offset(std::string topic, std::int32_t partition, std::int64_t time_ms,
+                           std::function<void(const Status&, std::int64_t offset)> done) = 0;
+
+  /// `keep` runs on another thread; the broker's own topics are not offered.
+  ///   broker.list_topics([](std::string_view name) { return name.ends_with("-logs"); }, [&](auto topics) { ... });
+  virtual void list_topics(std::function<bool(std::string_view name)> keep,
+                           std::function<void(std::vector<TopicInfo>)> done) = 0;
+  /// See TopicInfo.
+  virtual std::optional<TopicInfo> find_topic(std::string_view name) = 0;
+  /// Topics were made, changed or deleted. For as long as the instance lives.
+  ///   broker.on_topics_changed([&] { is_there = broker.find_topic("sensors").has_value(); });
+  virtual void on_topics_changed(std::function<void()> changed) = 0;
+  /// The topic that stores an MQTT name, with the name as the key; empty: none.
+  ///   const std::string topic = broker.topic_storing("sensors/7");
+  virtual std::string topic_storing(std::string_view name) = 0;
+  /// Those that would store names of a filter, whether they are there or not: by `routes`, and by its first level.
+  ///   for (const std::string& topic : broker.topics_storing("sensors/#")) host.log(topic);
+  virtual std::vector<std::string> topics_storing(std::string_view filter) = 0;
+
+  /// Definitions for all loops: the state of one of the extension's shards, for any of its instances. First what was
+  /// committed, in parts, of which the last has `is_current`, and comes even if there is nothing; then what changes, a
+  /// moment behind its commit. A record without a value is a key that has gone. It waits until this node leads.
+  ///   broker.watch_state(0, [&](std::span<const Record> changes, bool is_current) { ... });
+  virtual void watch_state(std::size_t shard, std::function<void(std::span<const Record>, bool is_current)> each) = 0;
+  /// Gives a request to the `on_request` of a shard, of this extension or another. 503 while that one does not run.
+  /// There is no answer when it ends meanwhile.
+  ///   broker.ask("window", 3, request, [respond](Response answer) { respond(answer); });
+  virtual void ask(std::string extension, std::size_t shard, Request request, std::function<void(Response)> done) = 0;
+  /// How many the extension has; 0 before that is known.
+  ///   if (broker.shards() != 0) broker.ask("window", device % broker.shards(), request, respond);
+  virtual std::size_t shards() = 0;
+
+  /// As those of the Definition, with labels, and shown as long as they are kept.
+  ///   const auto sent = broker.counter("sent", "Messages that were sent.", {{"target", name}});
+  using Labels = std::vector<std::pair<std::string, std::string>>;
+  virtual std::shared_ptr<Metric> counter(std::string_view what, std::string_view about, const Labels& labels) = 0;
+  virtual std::shared_ptr<Metric> gauge(std::string_view what, std::string_view about, const Labels& labels) = 0;
+  /// The instance holds so much more, or less: it counts against `limits.memory_budget_bytes`, which the second says.
+  ///   broker.count_memory(static_cast<std::int64_t>(got->bytes));
+  virtual void count_memory(std::int64_t more_bytes) = 0;
+  virtual std::uint64_t memory_budget_bytes() const = 0;
+
+  /// Reads Avro, Protobuf and JSON Schema payloads by the Schema Registry.
+  ///   const auto show = [&](const Decoded& it) { if (it.is == Decoded::Is::json) host.log(it.text); };
+  ///   show(broker.decode({.topic = record.topic, .value = record.value}, show));
+  virtual Decoded decode(const Encoded& encoded, std::function<void(const Decoded&)> later) = 0;
+
+ protected:
+  ~Broker() = default;
+};
+
 /// An instance of an extension.
+///   it.on_each_node([](Host& host) { host.create_topic("alarms", 4); });
 class Host : public Access {
  public:
+  /// Further verbs.
+  ///   const auto topic = host.broker().find_topic("sensors");
+  Broker& broker();
+
+  /// Its `node.id`.
   virtual std::int32_t node() const = 0;
   /// Which of the node's loops, or of the extension's shards, this instance is for, and how many there are.
+  ///   if (host.index() == 0) host.log(std::to_string(host.count()) + " loops");
   virtual std::size_t index() const = 0;
   virtual std::size_t count() const = 0;
 
   /// Answers under /ext/NAME of the admin port. `respond` may be called later.
+  ///   host.on_request([&seen](const Request&, auto respond) { respond({.body = std::to_string(seen)}); });
   virtual void on_request(std::function<void(const Request&, std::function<void(Response)> respond)> answer) = 0;
 
-  // These only while an instance of `on_each_loop` starts. Each is about what happens on that loop.
+  // These only for an instance of `on_each_loop`; each is about what happens on that loop. The first three at any time,
+  // and an empty function takes all of that kind away that the instance has added. The others only while it starts.
+  //   host.before_store(rules.empty() ? nullptr : std::function(apply_rules));
 
+  /// Once for each message that a client publishes.
+  ///   host.before_store([](Message& it) { return it.value().size() > 1000 ? Verdict::refuse : Verdict::pass; });
   virtual void before_store(std::function<Verdict(Message&)> hook) = 0;
-  /// For each reader anew; what is stored stays as it is. It cannot answer later.
+  /// For each reader anew; what is stored stays as it is.
+  ///   host.before_delivery([](Message& it) { return it.client().has_role("staff") ? Verdict::pass : Verdict::drop; });
   virtual void before_delivery(std::function<Verdict(Message&)> hook) = 0;
+  /// See Event.
   virtual void on_event(std::function<void(const Event&)> hook) = 0;
   /// Is asked about users who have no password at the broker. Nothing: not one of mine. It may answer later.
   using Vouch = std::function<void(std::optional<Identity>)>;
@@ -352,17 +564,24 @@ class Transaction {
   virtual void put(std::string key, std::optional<std::string> value) = 0;
   virtual void append(Outgoing record) = 0;
   /// `next` is what Shard::position says from then on.
+  ///   transaction.advance(record.topic, record.partition, record.offset + 1);
   virtual void advance(std::string_view topic, std::int32_t partition, std::int64_t next) = 0;
+  /// From version 2 on. With its time, unless that is -1, and without key or value if it has none. Without a key its
+  /// `partition`, modulo those of the topic, says where it goes.
+  ///   transaction.append_record({.topic = "users", .key = "ada", .value = {}});  // a tombstone
+  virtual void append_record(const Record& record) = 0;
 
  protected:
   ~Transaction() = default;
 };
 
 /// An instance with state that outlives it. It runs at the leader of the shard that has this state, and nowhere else.
+///   it.at_each_shard(2, [](Shard& shard) { shard.log(std::to_string(shard.state().size()) + " keys"); });
 class Shard : public Host {
  public:
   using State = std::map<std::string, std::string, std::less<>>;
   /// What was committed.
+  ///   if (!shard.state().contains("started")) shard.read("in", 0, shard.position("in", 0), take);
   virtual const State& state() const = 0;
   virtual std::int64_t position(std::string_view topic, std::int32_t partition) const = 0;  ///< 0 at first
   /// `fill` runs when all transactions before it are over. When the outcome is not known `done` is not called: the
@@ -376,17 +595,23 @@ class Shard : public Host {
   ///   });
   virtual void follow(std::string topic, std::function<void(const Record&, Transaction&)> each) = 0;
 
+  /// What Host::broker returns.
+  virtual Broker& further_verbs() = 0;
+
  protected:
   ~Shard() = default;
 };
 
-// -- what an extension is ---------------------------------------------------------------------------------------------
+/// A function at the end of Host would move those of Shard, which each Host of the broker's is.
+inline Broker& Host::broker() {
+  return static_cast<Shard*>(this)->further_verbs();
+}
 
-/// A figure at /metrics, for any thread: `++counter`, `gauge = 7`.
-using Metric = std::atomic<std::int64_t>;
+// -- what an extension is ---------------------------------------------------------------------------------------------
 
 /// Filled in at each start of a node, and by `braid serve --check`: it should do nothing else. What its functions
 /// capture is shared by the loops of that node.
+///   BRAID_EXTENSION(idle, Definition& it) { it.describe("Does nothing as " + std::string(it.name())); }
 class Definition {
  public:
   virtual std::string_view name() const = 0;
@@ -413,14 +638,26 @@ class Definition {
 
   /// Where it runs, one or several of these: on each loop of each node, once on each node, or once in the cluster for
   /// each of so many shards. `start` is called on the instance's loop.
+  ///   it.on_each_loop([](Host& host) { host.log("a loop begins"); });
   virtual void on_each_loop(std::function<void(Host&)> start) = 0;
   virtual void on_each_node(std::function<void(Host&)> start) = 0;
   virtual void at_each_shard(std::size_t shards, std::function<void(Shard&)> start) = 0;
 
   /// For groups of KIP-848 whose members ask for it, or for none. It runs on other threads, and may take its time.
+  ///   it.assignor("same", [](Assignment&) {});
   virtual void assignor(std::string name, std::function<void(Assignment&)> assign) = 0;
   /// When its hooks fail, messages are refused and withheld instead of passing: what `on_failure` is unless it is set.
+  ///   if (it.flag("strict", true, "Whether a leak is worse than a standstill.")) it.fail_closed();
   virtual void fail_closed() = 0;
+
+  // From version 2 on.
+
+  /// Calls of over 10 ms are logged and counted, and never stop it: for one whose work matters more than that.
+  ///   it.go_on_when_slow();
+  virtual void go_on_when_slow() = 0;
+  /// Its `on_request` also gets what is posted to /in/NAME, such as webhooks: see Request::is_of_anybody.
+  ///   if (it.flag("webhook", false, "Whether /in/NAME is answered.")) it.take_requests_of_all();
+  virtual void take_requests_of_all() = 0;
 
  protected:
   ~Definition() = default;
@@ -441,6 +678,7 @@ struct Entry {
 extern "C" [[gnu::weak]] bool braid_compile_in(const braid::ext::Entry* entry);
 
 /// Once in a file that is loaded. NAME: small letters, digits and '_'. The function's body follows.
+///   BRAID_EXTENSION(idle, Definition&) {}
 #define BRAID_EXTENSION(NAME, DEFINITION)                                                              \
   static void braid_define(braid::ext::Definition&);                                                   \
   static constexpr braid::ext::Entry braid_entry{.name = #NAME, .define = braid_define};               \

@@ -29,6 +29,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   ProduceResponse response;
   std::size_t left = 1;  ///< appends under way, and the handler itself
   bool failed = false;
+  bool may_not_be_late = false;  ///< see `have_sent_again`
 
   ProduceWork(Session& its_session, const Call& its_call, std::int16_t its_acks)
       : session(its_session), call(its_call), acks(its_acks) {}
@@ -60,10 +61,15 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   }
   void asked_all(std::int32_t timeout_ms) {
     if (acks != kNoAcks && timeout_ms > 0)
-      session.set_deadline(call, timeout_ms,
-                           [self = shared_from_this()] { self->session.respond(self->call, self->response); });
+      session.set_deadline(call, timeout_ms, [self = shared_from_this()] { self->answer_late(); });
     one_done();
   }
+  void answer_late() {
+    may_not_be_late ? have_sent_again("it is not finished in time") : session.respond(call, response);
+  }
+  /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
+  /// succeed, which librdkafka takes for an acknowledgement of all before it.
+  void have_sent_again(std::string_view why) { session.disconnect("a batch has to come again: " + std::string(why)); }
   void one_done() {
     if (--left > 0) return;
     if (acks != kNoAcks) {
@@ -120,6 +126,17 @@ ErrorCode check_request(const ProduceRequest& request) {
   if (request.acks != kNoAcks && request.acks != kLeaderAck && request.acks != kAllAcks)
     return ErrorCode::invalid_required_acks;
   return ErrorCode::none;
+}
+
+bool is_idempotent(const Bytes& batch) {
+  const auto header = peek_batch_header(batch.span());
+  return header && header->has_producer();
+}
+
+/// It is stored, and what goes with it has failed in a way that producers try again.
+bool is_half_done(const Appended& appended) {
+  constexpr Errc final[] = {Errc::none, Errc::invalid_record, Errc::batch_too_large, Errc::invalid_timestamp};
+  return appended.base_offset.value >= 0 && std::ranges::find(final, appended.error) == std::end(final);
 }
 
 /// Gives the batches of a request to their partitions, one after the other.
@@ -204,29 +221,23 @@ class Appender {
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);
     if (refusal.error != ErrorCode::none) return fail(refusal);
-    if (!work_->session.services().store_hooks) return prepare(std::move(batch));
-    hooked_ = std::make_shared<HookedProduce>(work_->session, known_, data.index, std::move(batch));
+    judged_.reset();
+    if (const Hooks* hooks = work_->session.services().store_hooks; !hooks || !hooks->looks_at(known_->name))
+      return prepare(std::move(batch));
+    hooked_ = std::make_shared<HookedProduce>(HookedProduce::Producer::of(work_->session), known_.ref(),
+                                              work_->session.access().name_of(*known_), data.index, std::move(batch),
+                                              request_.acks != kNoAcks);
     return {};
   }
 
   Next pass_hooks() {
     HookedProduce& hooked = *hooked_;
-    const Next next = hooked.step([this] { return suspend(); });
-    if (!hooked_) return {.more = false};
-    if (next.more) return next;
+    if (Next next = hooked.step(); next.more) return next;
     judged_ = std::move(hooked_);
+    if (hooked.is_put_off() && is_idempotent(hooked.batch()))
+      return work_->have_sent_again(hooked.refusal().reason), Next{.more = false};
     if (hooked.refusal().error != ErrorCode::none) return fail(hooked.refusal());
     return hooked.is_empty() ? send(hooked.batch()) : prepare(hooked.batch());
-  }
-
-  /// All of this goes to the result, which goes on with it.
-  std::function<void()> suspend() {
-    Session& session = work_->session;
-    session.hold_requests();
-    return [&session, rest = std::make_shared<Appender>(std::move(*this))] {
-      in_slices(session, [rest] { return rest->step(); });
-      session.release_requests();
-    };
   }
 
   Next prepare(Bytes batch) {
@@ -276,19 +287,35 @@ class Appender {
       work->have(work->response.responses[t].partition_responses[p], partition, appended);
     };
     append.trusted = judged_ && judged_->is_changed();
-    if (judged_ && !judged_->routed.empty())
-      send_and_delay(partition, std::move(append), std::move(delayed),
-                     [judged = judged_, work = work_, have](const Appended& own) {
-                       append_routed(work->session, judged->routed, own, have);
-                     });
-    else if (!delayed.empty())
-      send_and_delay(partition, std::move(append), std::move(delayed), std::move(have));
-    else if (transaction_ && peek_batch_header(append.batch.span())->is_transactional())
+    const bool is_in_transaction = transaction_ && peek_batch_header(append.batch.span())->is_transactional();
+    if (!delayed.empty() || has_hooks_to_finish())
+      send_with_more(partition, std::move(append), std::move(delayed), is_in_transaction, std::move(have));
+    else if (is_in_transaction)
       send_in_transaction(std::move(append), std::move(have));
     else
       partition.request(&work_->session, std::move(append), std::move(have));
     ++p_;
     return {};
+  }
+
+  bool has_hooks_to_finish() const { return judged_ && (judged_->held || !judged_->routed.empty()); }
+
+  /// Of a batch whose answer waits for more than its partition.
+  void send_with_more(const OpenPartition& partition, AppendBatch append, std::vector<DelayedRecords> delayed,
+                      bool is_in_transaction, std::function<void(const Appended&)> have) {
+    if (is_idempotent(append.batch)) {
+      work_->may_not_be_late = true;
+      have = [work = work_, have](const Appended& all) {
+        is_half_done(all) ? work->have_sent_again(all.reason) : have(all);
+      };
+    }
+    if (has_hooks_to_finish())
+      have = [judged = judged_, work = work_, have](const Appended& own) {
+        finish_hooked(work->session, *judged, own, have);
+      };
+    if (!delayed.empty()) return send_and_delay(partition, std::move(append), std::move(delayed), std::move(have));
+    if (is_in_transaction) return send_in_transaction(std::move(append), std::move(have));
+    partition.request(&work_->session, std::move(append), std::move(have));
   }
 
   /// In this order, so that nothing waits of a batch that its partition refuses.
@@ -303,8 +330,7 @@ class Appender {
     });
   }
 
-  template <class Have>
-  void send_in_transaction(AppendBatch append, Have have) {
+  void send_in_transaction(AppendBatch append, std::function<void(const Appended&)> have) {
     const BatchHeader header = *peek_batch_header(append.batch.span());
     const TransactionalProducer producer{
         {}, {header.producer_id, header.producer_epoch}, work_->call.version >= kFirstProduceThatEnrols};

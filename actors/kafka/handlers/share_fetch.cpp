@@ -131,14 +131,14 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     in_slices(session_,
               [this, self = this->shared_from_this(), lock_ms, at = named_.begin(),
                hooked = std::shared_ptr<HookedFetch>()]() mutable -> Next {
-                if (session_.services().delivery_hooks->withholds_all())
-                  return session_.disconnect("an extension is stopped"), Next{.more = false};
                 if (at == named_.end()) return respond(lock_ms), Next{.more = false};
                 if (!hooked && !at->second.batches.empty())
-                  hooked = std::make_shared<HookedFetch>(
-                      session_, session_.access().open_topic(Verb::read, at->first.topic), at->second.batches, false);
+                  hooked =
+                      std::make_shared<HookedFetch>(session_, session_.access().open_topic(Verb::read, at->first.topic),
+                                                    at->second.batches, Offset(0), false);
                 if (Next next = hooked ? hooked->step() : Next{.more = false}; next.more) return next;
-                hooked.reset();
+                if (hooked && std::exchange(hooked, nullptr)->is_shut())
+                  return session_.disconnect("an extension is stopped"), Next{.more = false};
                 ++at;
                 return {};
               });

@@ -15,10 +15,15 @@ void Extensions::follow_settings() {
   const MqttSettings& settings = services_.settings.mqtt_protocol;
   rewriter.follow(settings.rewrites);
   follow_filters();
-  inspects_publishes = !rewriter.empty() || services_.store_hooks || !settings.topic_metrics.empty();
+  follow_hooks();
   inspects_deliveries = settings.slow_after_ms != 0 || !settings.topic_metrics.empty();
   const bool redirected = std::exchange(redirects_, !settings.redirect.empty());
   if (bans.follow(settings.bans) || (redirects_ && !redirected)) reconsider_clients(0);
+}
+
+void Extensions::follow_hooks() {
+  inspects_publishes =
+      !rewriter.empty() || services_.store_hooks || !services_.settings.mqtt_protocol.topic_metrics.empty();
 }
 
 /// A filter that stays keeps its counts.

@@ -10,10 +10,6 @@
 #include "actors/mqtt/extensions/rates.hpp"
 #include "actors/mqtt/extensions/rewriter.hpp"
 
-namespace braid {
-struct Publication;
-}
-
 namespace braid::mqtt {
 
 /// What the loops of a node count together.
@@ -30,12 +26,12 @@ class Extensions {
 
   /// At the start, and behind each change. Clients that may not stay go.
   void follow_settings();
+  void follow_hooks();
 
   const std::shared_ptr<ConnectCounts> counts;
   BanList bans;
   Rewriter rewriter;
   bool inspects_publishes = false, inspects_deliveries = false;
-  std::shared_ptr<const Publication> revised;  ///< by hooks, for the delivery that is being written
 
  private:
   void follow_filters();

@@ -17,7 +17,7 @@ import stomp
 from broker import HOST, eventually
 from extension_case import BUILT, ExtensionCase, loading, polled
 from mqtt_case import port_of
-from secured import PASSWORD
+from secured import PASSWORD, basic
 from tls_case import PATIENCE_S, run
 
 
@@ -41,15 +41,18 @@ class Loaded(ExtensionCase):
         self.user("doctor", roles=["administrator", "doctor"])
         self.topic("patients")
         sent = ['{"name": "Ada", "ssn": 1, "kin": [{"\\u0073sn": 2, "t": 36.6}]}', "the ssn is no JSON", '{"ssn": 3, broken', '{"a":  1}', '\0\0\0\0\1{"ssn": 4}']
-        hidden = ['{"name":"Ada","kin":[{"t":36.6}]}', sent[1], "null", sent[3], "null"]
+        sent.append('{"a":  "%s", "ssn": 5}' % ("x" * 20_000))  # for another thread
+        hidden = ['{"name":"Ada","kin":[{"t":36.6}]}', sent[1], "null", sent[3], "null", '{"a":"%s"}' % ("x" * 20_000)]
         devices = {user: self.device(user, subscribed="patients/#") for user in ("clerk", "doctor")}
         self.device().publish_all(("patients/1", each) for each in sent)
         for user, wanted in (("clerk", hidden), ("doctor", sent)):
             self.assertEqual([devices[user].next()[1] for _ in sent], wanted)
-            self.assertEqual(self.values("patients", 5, user), wanted)
+            self.assertEqual(self.values("patients", 6, user), wanted)
             channel = self.channel(user)
             channel.basic_qos(prefetch_count=10)
-            self.assertEqual([body for body, _ in self.consumed(channel, "patients", 5, arguments={"x-stream-offset": "first"})], wanted)
+            self.assertEqual([body for body, _ in self.consumed(channel, "patients", 6, arguments={"x-stream-offset": "first"})], wanted)
+            page = self.http("GET", "/api/v1/topics/patients/messages", headers=basic(user))[1]
+            self.assertEqual([each["value"] for each in page["messages"]], wanted)
 
     def start_limited(self, *settings):
         """Nothing is refilled while a test runs."""

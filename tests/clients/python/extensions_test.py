@@ -16,6 +16,7 @@ import pika
 import stomp
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from proton import Delivery, Message
+from proton.reactor import Selector
 from proton.utils import LinkDetached
 
 from broker import HOST, eventually
@@ -141,25 +142,31 @@ class BeforeStore(ProbeCase):
         self.assertEqual((got[2].id, got[2].properties), (7, {"n": 7, "was": "C"}))
         self.assertEqual([body for body, _ in self.consumed(channel, "elsewhere", 2)], ROUTED)
 
-    def test_routing_needs_the_clients_rights_and_the_admin_port_is_no_way_round(self):
+    def test_routing_needs_the_clients_rights(self):
         self.start()
         self.topic("in")
         self.topic("elsewhere")
         self.user("ada", "all topic:in")
         self.assertEqual(self.device("ada").publish("in/1", "route"), 0x87)
         self.assertEqual(self.produced(self.producer("ada"), "in", ["route"]), [confluent_kafka.KafkaError.INVALID_RECORD])
-        for method, body in (("GET", None), ("POST", {"value": "refuse"})):
-            self.assertEqual(self.http(method, "/api/v1/topics/in/messages", body, basic("ada"))[0], 403)
-            self.admin(method, "/api/v1/topics/in/messages", body)
+        self.assertEqual(self.http("POST", "/api/v1/topics/in/messages", {"value": "route"}, basic("ada"))[0], 403)
 
 
 class BeforeDelivery(ProbeCase):
     def test_each_protocol_gets_what_the_hook_leaves(self):
+        self.each_gets_what_is_left("")
+
+    def test_also_in_its_order_when_the_hook_answers_later(self):
+        self.each_gets_what_is_left("slowly ")
+
+    def each_gets_what_is_left(self, how):
         self.start()
         self.topic("out")
-        sent = ["withhold"] * 3 + ["1", "2 show", "withhold", LARGE + " show", LARGE, "withhold", "3"]
-        shown = lambda to: ["1", f"2 shown to {to}", f"{LARGE} shown to {to}", LARGE, "3"]
-        devices = [self.device(subscribed="out/#"), self.device(client_id="kept", lasting=True, subscribed="out/#")]
+        sent = ["withhold", how + "withhold", "withhold", how + "1", f"2 {how}show", "withhold", f"{LARGE} {how}show", LARGE, how + "withhold", "3"]
+        shown = lambda to: [how + "1", f"2 {how}shown to {to}", f"{LARGE} {how}shown to {to}", LARGE, "3"]
+        devices = [self.device(subscribed="out/#"), self.device(subscribed="out/#", ReceiveMaximum=1),
+                   self.device(client_id="kept", lasting=True, subscribed="out/#"), self.device(), self.device(client_id="kept too", lasting=True)]
+        self.assertEqual([each.subscribe("out/#", 0) for each in devices[3:]], [0, 0])
         channel = self.channel("admin", "pushed", "shared", "pulled", "linked")
         for queue in ("pushed", "shared", "pulled", "linked"):
             channel.queue_bind(queue, "amq.topic", "out.#")
@@ -196,9 +203,16 @@ class BeforeDelivery(ProbeCase):
         connection = self.proton()
         receiver = connection.create_receiver("/queues/linked", credit=2)
         self.assertEqual([bytes(receiver.receive().body).decode() for _ in range(5)], shown("amqp"))
-        connection.create_sender("/queues/linked").send(Message("show", subject="s", properties={"n": 7}))
+        connection.create_sender("/queues/linked").send(Message(how + "show", subject="s", properties={"n": 7}))
         got = receiver.receive()
-        self.assertEqual((got.body, got.subject, got.properties), ("shown to amqp", "s", {"n": 7, "shown": "yes"}))
+        self.assertEqual((got.body, got.subject, got.properties), (how + "shown to amqp", "s", {"n": 7, "shown": "yes"}))
+
+        # A selector sees what its reader would.
+        channel.queue_declare("selected", durable=True)
+        for each in sent:
+            channel.basic_publish("", "selected", each)
+        receiver = connection.create_receiver("/queues/selected", options=Selector("shown = 'yes'"))
+        self.assertEqual([bytes(receiver.receive().body).decode() for _ in range(2)], shown("amqp")[1:3])
 
     def test_a_batch_that_is_changed_stays_compressed(self):
         self.start()
@@ -220,8 +234,9 @@ class Parts(ProbeCase):
         self.user("ada", roles=["administrator"])
         self.topic("news")
         device, channel, connection = self.device(subscribed="a/#"), self.channel("admin", "q", "r"), self.proton("ada")
-        channel.basic_consume("q", print)
-        connection.create_receiver("/queues/r")
+        channel.basic_cancel(channel.basic_consume("q", print))
+        connection.create_receiver("/queues/r").close()
+        device.unsubscribe("a/#")
         consumer = confluent_kafka.Consumer(self.librdkafka("admin") | {"group.id": "g"})
         consumer.subscribe(["news"])
         eventually(lambda: consumer.poll(0.05) or consumer.assignment())
@@ -230,7 +245,7 @@ class Parts(ProbeCase):
         self.admin("DELETE", "/api/v1/topics/news")
         self.noted(*(f"{what} {who}" for what in ("connected", "disconnected") for who in ("mqtt admin", "kafka admin", "amqp admin", "amqp ada")),
                    "subscribed mqtt admin a/#", "subscribed amqp admin q", "subscribed amqp ada r", "created news", "deleted news",
-                   "group g Stable", "group g Empty")
+                   "unsubscribed mqtt admin a/#", "unsubscribed amqp admin q", "unsubscribed amqp ada r", "group g Stable", "group g Empty")
 
     def test_a_source_of_users_and_a_strategy(self):
         self.start()
@@ -297,33 +312,35 @@ class Failing(ProbeCase):
         self.assertIn("slow again and again", self.listed()["why"])
         self.assertEqual(device.publish("t", "harmless"), REFUSED)
 
-    def test_large_messages_do_not_get_it_stopped(self):
+    def test_large_messages_are_no_excuse(self):
         self.start()
         self.device().publish_all([("t", "sleep " + LARGE)] * 6)
-        self.assertEqual(self.listed()["state"], "running")
-        self.assertGreaterEqual(self.metrics()['extensions_slow_total{extension="probe"}'], 6)
+        self.assertIn("slow again and again", self.listed()["why"])
 
     def test_what_is_stored_outlasts_one_that_fails_closed(self):
         self.start("extensions.probe.on_failure=refuse")
         self.topic("out")
-        channel = self.channel("admin", "pulled", "linked")
-        for queue in ("pulled", "linked"):
+        channel = self.channel("admin", "pulled", "linked", "pushed")
+        for queue in ("pulled", "linked", "pushed"):
             channel.basic_publish("", queue, "kept")
         self.device(client_id="kept", lasting=True, subscribed="out/#").close()
         self.device().publish("out/1", "kept")
         dropped = lambda: self.metrics()['extensions_dropped_total{extension="probe"}']
         self.device(subscribed="t").publish("t", "trip")
         eventually(lambda: dropped() >= 1)
-        self.assertIsNone(channel.basic_get("pulled")[2])
+        self.assertIsNone(channel.basic_get("pulled", auto_ack=True)[2])
         away = self.device(client_id="kept", lasting=True)
         eventually(lambda: dropped() >= 3)
+        channel.basic_consume("pushed", lambda *_: self.fail("it is delivered"), auto_ack=True)
+        eventually(lambda: channel.connection.process_data_events() or dropped() >= 4)
+        self.assertEqual(self.http("GET", "/api/v1/topics/out/messages")[0], 503)
         with self.assertRaisesRegex(LinkDetached, "is stopped"):
             self.proton().create_receiver("/queues/linked").receive()
-        consumer = self.consumer("out")
-        eventually(lambda: consumer.poll(0.05) or dropped() >= 6)  # it has asked for the same again
+        before, consumer = dropped(), self.consumer("out")
+        eventually(lambda: consumer.poll(0.05) or dropped() >= before + 2)  # it has asked for the same again
         away.close()
         self.broker.restart(by_force=False)
-        self.assertEqual([self.consumed(self.channel(), queue, 1)[0][0] for queue in ("pulled", "linked")], ["kept"] * 2)
+        self.assertEqual([self.consumed(self.channel(), queue, 1)[0][0] for queue in ("pulled", "linked", "pushed")], ["kept"] * 3)
         self.assertEqual(self.device(client_id="kept", lasting=True).next(), ("out/1", "kept"))
 
     def test_who_waits_for_an_answer_holds_up_nobody_else_and_not_for_ever(self):
@@ -387,7 +404,7 @@ class Loading(unittest.TestCase):
         return checked.stderr
 
     def test_what_cannot_be_loaded_is_refused_with_a_sentence(self):
-        for file, words in ((BUILT / "future.so", "built for version 2 of the interface, and this broker has 1"),
+        for file, words in ((BUILT / "future.so", "built for version 3 of the interface, and this broker has 2"),
                             (BUILT / "none.so", "cannot be loaded"), (__file__, "cannot be loaded"),
                             (next(pathlib.Path("/usr/lib").glob("*/libz.so.1")), "is no extension")):
             self.assertIn(words, self.mistakes("--extension", file))

@@ -1,0 +1,51 @@
+// Braid, Apache-2.0.
+//
+// What is behind ext::Broker: the verbs that an instance has from version 2 of the interface on.
+#pragma once
+
+#include "actors/extensions/instance.hpp"
+
+namespace braid {
+
+class OwnThread;
+
+class BrokerVerbs final : public ext::Broker {
+ public:
+  explicit BrokerVerbs(ExtensionInstance& instance) : it_(instance), memory_(instance.services.budget, true) {}
+  virtual ~BrokerVerbs() = default;
+  /// With its instance, on the loop.
+  void end();
+
+  std::shared_ptr<ext::Thread> start_thread() override;
+  std::uint64_t fetch(std::string topic, std::int32_t partition, std::int64_t from, std::size_t most_bytes,
+                      std::function<void(std::shared_ptr<const ext::Fetched>)> done) override;
+  void find_offset(std::string topic, std::int32_t partition, std::int64_t time_ms,
+                   std::function<void(const ext::Status&, std::int64_t)> done) override;
+  void list_topics(std::function<bool(std::string_view)> keep,
+                   std::function<void(std::vector<ext::TopicInfo>)> done) override;
+  std::optional<ext::TopicInfo> find_topic(std::string_view name) override;
+  void on_topics_changed(std::function<void()> changed) override;
+  std::string topic_storing(std::string_view name) override;
+  std::vector<std::string> topics_storing(std::string_view filter) override;
+  using Watcher = std::function<void(std::span<const ext::Record>, bool)>;
+  void watch_state(std::size_t shard, Watcher each) override;
+  void ask(std::string extension, std::size_t shard, ext::Request request,
+           std::function<void(ext::Response)> done) override;
+  std::size_t shards() override;
+  std::shared_ptr<ext::Metric> counter(std::string_view what, std::string_view about, const Labels& labels) override;
+  std::shared_ptr<ext::Metric> gauge(std::string_view what, std::string_view about, const Labels& labels) override;
+  void count_memory(std::int64_t more_bytes) override;
+  std::uint64_t memory_budget_bytes() const override { return it_.services.budget.limit_bytes(); }
+  ext::Decoded decode(const ext::Encoded& encoded, std::function<void(const ext::Decoded&)> later) override;
+
+ private:
+  void read_state(std::int32_t shard, Offset from, bool is_current, const Watcher& each);
+  std::shared_ptr<ext::Metric> figure(Extension::LabelledFigure wanted);
+
+  ExtensionInstance& it_;
+  BudgetShare memory_;
+  std::vector<std::weak_ptr<OwnThread>> threads_;
+  bool has_ended_ = false;
+};
+
+}  // namespace braid
