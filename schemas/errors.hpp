@@ -58,6 +58,7 @@ class Work {
     if (steps > left_) throw Refusal{Code::too_large, "The schemas take too much work to read and compare"};
     left_ -= steps;
   }
+  std::size_t left() const { return left_; }
   static void check_depth(std::size_t depth) {
     if (depth > kMaxDepth) throw Refusal{Code::too_large, "The schemas lead too deep to be compared"};
   }

@@ -46,8 +46,8 @@ Applied apply_batches(schemas::Tables& tables, const std::vector<Bytes>& runs, O
 
 class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
  public:
-  RegistryKeeper(caf::actor_config& config, Loop& loop, LogServices& services)
-      : Pinned(config, loop), services_(services) {}
+  RegistryKeeper(caf::actor_config& config, Loop& loop, LogServices& services, RegistryChanges changes)
+      : Pinned(config, loop), services_(services), changes_(std::move(changes)) {}
   const char* name() const override { return "schema-registry"; }
 
  protected:
@@ -223,6 +223,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     request.durability = Durability::sync;
     services_.partitions.request(
         this, topic->partitions.front().id, std::move(request), [this, reply = worked.reply](const Appended& appended) {
+          ++*changes_;
           finish(writer_, appended.error == Errc::none ? RegistryAnswered{reply}
                                                        : failure("The topic _schemas cannot be written: " +
                                                                  std::string(to_string(appended.error))));
@@ -230,6 +231,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   }
 
   LogServices& services_;
+  const RegistryChanges changes_;
   std::optional<DefinedMemory> memory_{std::in_place, services_.budget, MemoryOf::schemas};
   std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>();
   TopicId topic_;  ///< that they are of; zero: there is none
@@ -242,8 +244,8 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
 }  // namespace
 
-SchemaRegistry spawn_schema_registry(LogServices& services) {
-  return spawn_on<RegistryKeeper>(services.loop, services);
+SchemaRegistry spawn_schema_registry(LogServices& services, RegistryChanges changes) {
+  return spawn_on<RegistryKeeper>(services.loop, services, std::move(changes));
 }
 
 }  // namespace braid

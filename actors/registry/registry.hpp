@@ -11,6 +11,8 @@
 // nobody knows needs no care, and records that a mirror has written count like our own. Users take turns in both lines.
 #pragma once
 
+#include <atomic>
+
 #include "runtime/spelling.hpp"
 #include "schemas/registry/requests.hpp"
 
@@ -29,8 +31,13 @@ struct RegistryAnswered {
 
 using SchemaRegistry = Interface<Answers<AskRegistry, RegistryAnswered>>;
 
+/// Grows with each change, before that is answered.
+using RegistryChanges = std::shared_ptr<std::atomic<std::uint64_t>>;
+
 /// Reads nothing before it is first asked, and makes its topic with the first change.
-SchemaRegistry spawn_schema_registry(LogServices& services);
+SchemaRegistry spawn_schema_registry(LogServices& services, RegistryChanges changes);
+/// One for each loop: what is behind its `LogServices::schemas` (topic_schemas.hpp).
+caf::actor spawn_schema_checker(LogServices& services, SchemaRegistry registry, RegistryChanges changes);
 
 }  // namespace braid
 

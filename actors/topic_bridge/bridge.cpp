@@ -5,6 +5,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "actors/registry/topic_schemas.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/topic_bridge/records.hpp"
 #include "actors/vhosts/topic_names.hpp"
@@ -184,14 +185,38 @@ class Bridge : public Pinned<TopicBridge::base> {
       loops.each([&](std::size_t at) { send(services_.routers[at], message); });
       return;
     }
+    ++unit->missing;
+    if (!group.topic->settings.schemas.any()) return append(group.partition, batch, flags, unit);
+    if (!services_.schemas) return;  // the node stops, and they stay in their queue
+    services_.schemas->sift(
+        group.topic, batch, false,
+        guard([this, partition = group.partition, batch, flags, unit](const TopicSchemas::Sifted& sifted) {
+          append_sifted(partition, batch, flags, sifted, unit);
+        }));
+  }
+
+  void append_sifted(PartitionId partition, const Bytes& batch, const Bytes& flags, const TopicSchemas::Sifted& sifted,
+                     const std::shared_ptr<Unit>& unit) {
+    if (passing(sifted.error)) return unit->failed = true, one_finished(unit);
+    BatchBuilder kept;
+    auto walker = BatchWalker::open(batch, batch.size());
+    RecordView record;
+    for (const bool passes : sifted.passes)
+      if (walker->next(record) && passes) kept.add(walker->message(record));
+    if (kept.empty()) return one_finished(unit);
+    const Bytes its_flags =
+        Bytes::copy(flags.view().substr(0, static_cast<std::size_t>(kept.count())));  // all are alike
+    append(partition, kept.finish(), its_flags, unit);
+  }
+
+  void append(PartitionId partition, const Bytes& batch, const Bytes& flags, const std::shared_ptr<Unit>& unit) {
     AppendBatch request;
     request.batch = batch;
     request.trusted = true;
     request.publish_flags = flags;
     request.publisher = client_;
     request.source = this;
-    ++unit->missing;
-    services_.partitions.request(this, group.partition, std::move(request), [this, unit](const Appended& appended) {
+    services_.partitions.request(this, partition, std::move(request), [this, unit](const Appended& appended) {
       if (passing(appended.error))
         unit->failed = true;
       else if (appended.error != Errc::none)

@@ -1,13 +1,14 @@
 // Braid, Apache-2.0.
 //
-// Avro's types, as far as it matters to who can read whom (Avro 1.12, "Schema Declaration", "Schema Resolution").
+// Avro's types, as far as it matters to payloads and to who can read whom (Avro 1.12, "Schema Declaration", "Schema
+// Resolution").
 #pragma once
 
 #include <array>
 #include <map>
 #include <set>
 
-#include "schemas/schema.hpp"
+#include "schemas/payload.hpp"
 
 namespace braid::schemas::avro {
 
@@ -47,15 +48,20 @@ struct Type {
   std::vector<Field> fields;
   std::map<std::string, std::size_t> field_numbers;
   std::set<std::string> symbols;
-  bool has_default = false;        ///< of an enum
-  std::int64_t size = 0;           ///< of a fixed
-  std::vector<const Type*> parts;  ///< the branches of a union; the items of an array, the values of a map
+  std::vector<std::string_view> symbols_in_order;
+  std::optional<std::int64_t> scale;  ///< of bytes or a fixed that is a decimal
+  bool has_default = false;           ///< of an enum
+  std::int64_t size = 0;              ///< of a fixed
+  std::vector<const Type*> parts;     ///< the branches of a union; the items of an array, the values of a map
 
   bool is_named() const { return sort == Sort::record || sort == Sort::enumeration || sort == Sort::fixed; }
   std::string_view short_name() const { return std::string_view(name).substr(name.rfind('.') + 1); }
 };
 
 std::unique_ptr<Schema> parse(std::string_view text, std::span<const Import> imports, Work& work);
+/// Of what `parse` has made.
+const Type& root_of(const Schema& schema);
+std::unique_ptr<PayloadReader> compile(std::string_view text, std::span<const Import> imports, Work& work);
 Breaks compare(const Type& writer, const Type& reader, Work& work);
 
 }  // namespace braid::schemas::avro

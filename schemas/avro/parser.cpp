@@ -67,6 +67,12 @@ void add_if_given(Json::Object& spelled, const Json& given, const char* name) {
   if (const Json* member = given.find(name)) spelled.emplace_back(name, *member);
 }
 
+std::optional<std::int64_t> scale_of(const Json& given) {
+  if (given.text("logicalType") != "decimal") return std::nullopt;
+  const Json* scale = given.find("scale");
+  return scale && scale->get<std::int64_t>() ? std::clamp<std::int64_t>(*scale->get<std::int64_t>(), 0, 300) : 0;
+}
+
 class AvroSchema final : public Schema {
  public:
   AvroSchema(std::string_view text, std::span<const Import> imports, Work& work) {
@@ -77,6 +83,7 @@ class AvroSchema final : public Schema {
     root_ = read(parse_schema_json(text), "", spelled_, work);
   }
 
+  const Type& root() const { return *root_; }
   std::string text() const override { return to_json(spelled_); }
   std::string normalized(Work&) const override { return to_json(sorted(spelled_)); }
   Breaks breaks_reading(const Schema& writer, Work& work) const override {
@@ -106,6 +113,10 @@ class AvroSchema final : public Schema {
       const char* part = sort == "array" ? "items" : "values";
       Type& made = make(sort == "array" ? Sort::array : Sort::map);
       made.parts = {read(needed<Json>(given, part, sort), space, members.emplace_back(part, Json()).second, work)};
+      type = &made;
+    } else if (sort == "bytes" && scale_of(given)) {
+      Type& made = make(Sort::bytes);
+      made.scale = scale_of(given);
       type = &made;
     } else {
       type = read_name(sort, space, members.front().second);
@@ -175,6 +186,7 @@ class AvroSchema final : public Schema {
       type.size = needed<std::int64_t>(given, "size", type.name);
       if (type.size < 0) invalid("the size of " + in_quotes(type.name) + " is negative");
       spelled.emplace_back("size", type.size);
+      type.scale = scale_of(given);
     }
     return &type;
   }
@@ -183,7 +195,9 @@ class AvroSchema final : public Schema {
     for (const Json& item : needed<Json::Array>(given, "symbols", type.name)) {
       const std::string& symbol = text_of(item, type.name);
       check_name(symbol);
-      if (!type.symbols.insert(symbol).second) invalid(in_quotes(type.name) + " has " + in_quotes(symbol) + " twice");
+      const auto [kept, is_new] = type.symbols.insert(symbol);
+      if (!is_new) invalid(in_quotes(type.name) + " has " + in_quotes(symbol) + " twice");
+      type.symbols_in_order.push_back(*kept);
     }
     const Json* fallback = given.find("default");
     type.has_default = fallback && fallback->get<std::string>();
@@ -219,6 +233,10 @@ class AvroSchema final : public Schema {
 
 std::unique_ptr<Schema> parse(std::string_view text, std::span<const Import> imports, Work& work) {
   return std::make_unique<AvroSchema>(text, imports, work);
+}
+
+const Type& root_of(const Schema& schema) {
+  return static_cast<const AvroSchema&>(schema).root();
 }
 
 }  // namespace braid::schemas::avro

@@ -4,7 +4,7 @@
 // checks both; it was written for files that one trusts, so what would take it long is counted first.
 #pragma once
 
-#include "schemas/schema.hpp"
+#include "schemas/payload.hpp"
 
 namespace google::protobuf {
 class FileDescriptor;
@@ -16,6 +16,9 @@ namespace braid::schemas::protobuf {
 namespace pb = google::protobuf;
 
 std::unique_ptr<Schema> parse(std::string_view text, std::span<const Import> imports, Work& work);
+/// Of what `parse` has made.
+const pb::FileDescriptor& file_of(const Schema& schema);
+std::unique_ptr<PayloadReader> compile(std::string_view text, std::span<const Import> imports, Work& work);
 Breaks compare(const pb::FileDescriptor& writer, const pb::FileDescriptor& reader, Work& work);
 
 /// The syntax of either form, within the limits. True when it was base64.

@@ -126,6 +126,7 @@ class ProtobufSchema final : public Schema {
     file_ = &link(own_, std::move(file), kOwnName, work);
   }
 
+  const pb::FileDescriptor& linked() const { return *file_; }
   std::string text() const override { return text_; }
   std::string identity() const override { return descriptor().SerializeAsString(); }
   std::string serialized() const override { return security::to_base64(identity()); }
@@ -173,6 +174,10 @@ class ProtobufSchema final : public Schema {
 
 std::unique_ptr<Schema> parse(std::string_view text, std::span<const Import> imports, Work& work) {
   return std::make_unique<ProtobufSchema>(text, imports, work);
+}
+
+const pb::FileDescriptor& file_of(const Schema& schema) {
+  return static_cast<const ProtobufSchema&>(schema).linked();
 }
 
 }  // namespace braid::schemas::protobuf

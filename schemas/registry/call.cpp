@@ -34,7 +34,11 @@ Reply answer(const Tables& tables, const Request& request) {
   try {
     Call call(tables, request);
     const Json body = request.handler(call);
-    return {200, body.get<std::string>() ? *body.get<std::string>() : to_json(body), std::move(call.records)};
+    return {200,
+            body.get<std::string>() ? *body.get<std::string>() : to_json(body),
+            std::move(call.records),
+            {},
+            call.found_for_broker};
   } catch (Refusal& refusal) {
     return error_reply(refusal.code, std::move(refusal.message));
   } catch (Denial& denial) {
@@ -186,11 +190,15 @@ void Call::add_imports(const Content& content, std::vector<Import>& imports, std
   }
 }
 
-std::unique_ptr<Schema> Call::parse(const Content& content) {
+std::vector<Import> Call::imports_of(const Content& content) {
   std::vector<Import> imports;
   std::set<std::string_view> names;
   add_imports(content, imports, names, 0);
-  return parse_schema(content.language, content.text, imports, work);
+  return imports;
+}
+
+std::unique_ptr<Schema> Call::parse(const Content& content) {
+  return parse_schema(content.language, content.text, imports_of(content), work);
 }
 
 std::string Call::text_of(const Content& content) {

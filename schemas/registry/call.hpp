@@ -17,6 +17,7 @@ class Call {
   const Request& request;
   Work work;
   std::vector<Record> records;
+  std::shared_ptr<const Found> found_for_broker;
 
   // What it says.
   /// The whole name of the one in the path; empty when the path has none.
@@ -54,6 +55,7 @@ class Call {
   void demand_room() const;
   /// With all that it refers to.
   std::unique_ptr<Schema> parse(const Content& content);
+  std::vector<Import> imports_of(const Content& content);
   /// In the `format` that is asked for.
   std::string text_of(const Content& content);
   /// With its references as the caller says them.

@@ -14,6 +14,7 @@ namespace braid::schemas {
 
 class Call;
 class Tables;
+struct Found;
 using Handler = Json (*)(Call&);
 
 struct Request {
@@ -37,6 +38,7 @@ struct Reply {
   std::string text;                  ///< JSON, or a schema as it is
   std::vector<Record> records = {};  ///< the reply holds once these are durable, all or none
   std::optional<Denial> denial = {};
+  std::shared_ptr<const Found> found = {};  ///< of `find_subject` and `find_reader`
 };
 
 /// May take two seconds. Beside one request that has a body or deletes, others may run on other threads.
@@ -64,6 +66,9 @@ Json get_schema_text(Call& call);
 Json get_schema_by_guid(Call& call);
 Json list_subjects_of_schema(Call& call);
 Json list_versions_of_schema(Call& call);
+// lookups.cpp: for the broker itself, with a whole name or an id (schemas/reading.hpp)
+Json find_subject(Call& call);
+Json find_reader(Call& call);
 // registration.cpp
 Json register_schema(Call& call);
 Json look_up_schema(Call& call);

@@ -11,6 +11,8 @@
 
 namespace braid::schemas {
 
+class PayloadReader;
+
 struct Version {
   SchemaId id = 0;
   bool deleted = false;  ///< softly: it is in no list, but its id is still answered
@@ -24,6 +26,8 @@ struct Entry {
   /// Of its identity and of its normalized text, once a search has needed them. Only requests that bring a schema
   /// touch these, and those run one at a time.
   mutable std::string digests[2];
+  /// While any loop uses it. Only `find_reader` touches this, and those run one at a time too.
+  mutable std::weak_ptr<const PayloadReader> reader;
 };
 
 class Tables {

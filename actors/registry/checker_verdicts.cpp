@@ -1,0 +1,186 @@
+// Braid, Apache-2.0.
+//
+// What becomes of a message for a topic that asks for schemas: in the hook, where its publisher still waits, and in a
+// batch that comes by another way.
+#include "actors/registry/checker.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+using Action = SchemaChecks::Action;
+
+/// Only what is known to be wrong is dropped, and not what has come while its schema was missing.
+Action action_for(const Topic& topic, const schemas::Reading& failed) {
+  const Action action = topic.settings.schemas.action;
+  return action == Action::drop && failed.is != schemas::Reading::Is::mismatch ? Action::refuse : action;
+}
+
+std::optional<std::string_view> unless_null(std::string_view bytes) {
+  return bytes.data() ? std::optional(bytes) : std::nullopt;
+}
+
+schemas::Question check_of(const Topic& topic, std::optional<std::string_view> key,
+                           std::optional<std::string_view> value) {
+  return {schemas::Question::Is::check, topic.name, topic.settings.schemas, key, value};
+}
+
+void log_failure(const Topic& topic, const schemas::Reading& failed) {
+  BRAID_LOG_LIMITED(info, "schemas", {{"topic", topic.name}}, "a message is not stored: {}", failed.reason);
+}
+
+}  // namespace
+
+TopicRef SchemaChecker::find_asking(std::string_view name) const {
+  TopicRef topic = services_.directory.find(name);
+  return topic && topic->settings.schemas.any() && !topic->internal ? topic : nullptr;
+}
+
+void SchemaChecker::follow_topics() {
+  const auto note = [this](const TopicRef& topic, bool is_there) {
+    const bool had_any = !asking_.empty();
+    is_there && topic->settings.schemas.any() ? void(asking_.insert(topic->id)) : void(asking_.erase(topic->id));
+    if (had_any == !asking_.empty()) return;
+    if (had_any) return Hooks::of(services_).set_own_check(nullptr);
+    Hooks::of(services_).set_own_check([this](HookedMessage& message) { return judge(message); },
+                                       [this](std::string_view name) { return find_asking(name) != nullptr; });
+  };
+  services_.directory.for_each([&](const TopicRef& topic) { note(topic, true); });
+  services_.directory.on_change(guard([note](const DirectoryChange& change) {
+    for (const TopicRef& topic : change.removed) note(topic, false);
+    for (const TopicRef& topic : change.upserted) note(topic, true);
+  }));
+}
+
+// -- in the hook ------------------------------------------------------------------------------------------------------
+
+ext::Verdict SchemaChecker::judge(HookedMessage& message) {
+  if (message.is_retained() && message.value().empty()) return ext::Verdict::pass;
+  // AMQP's get to a topic through a queue, behind which they are sifted. Other queues may want them, so here they are
+  // only refused.
+  const bool is_queued = message.parts().named == HookedMessage::Named::by_routing_key;
+  std::vector<TopicRef> topics;
+  for (const std::string& name : message.destinations().topics)
+    if (TopicRef topic = find_asking(name); topic && (!is_queued || topic->settings.schemas.action == Action::refuse))
+      topics.push_back(std::move(topic));
+  return judge_for(std::move(topics), is_queued, message, nullptr);
+}
+
+/// `postponed`: null while it is in the hook.
+ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
+                                      std::shared_ptr<ext::Postponed> postponed) {
+  const auto verdict_by = [this, is_queued](const Topic& topic, const schemas::Reading& reading, ext::Message& it) {
+    if (reading.is != schemas::Reading::Is::fits) return act(topic, reading, it);
+    if (!is_queued) ++services_.metrics.schema_passed;
+    return ext::Verdict::pass;
+  };
+  while (!topics.empty()) {
+    const TopicRef topic = std::move(topics.back());
+    topics.pop_back();
+    const schemas::Question question = check_of(*topic, unless_null(message.key()), unless_null(message.value()));
+    if (const auto reading = read_now(question)) {
+      if (const ext::Verdict verdict = verdict_by(*topic, *reading, message); verdict != ext::Verdict::pass)
+        return verdict;
+      continue;
+    }
+    if (!postponed) postponed = message.postpone();
+    read_later(question, [=, this](const schemas::Reading& reading) {
+      ext::Verdict verdict = verdict_by(*topic, reading, postponed->message());
+      if (verdict == ext::Verdict::pass) verdict = judge_for(topics, is_queued, postponed->message(), postponed);
+      if (verdict != ext::Verdict::later) postponed->answer(verdict);
+    });
+    return ext::Verdict::later;
+  }
+  return ext::Verdict::pass;
+}
+
+ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& reading, ext::Message& message) {
+  log_failure(topic, reading);
+  const Action action = action_for(topic, reading);
+  if (action == Action::drop) return ++services_.metrics.schema_dropped, ext::Verdict::drop;
+  // A will may never be published, and is no letter yet.
+  if (action == Action::refuse || message.is_will()) {
+    ++services_.metrics.schema_refused;
+    message.set_reason(reading.reason);
+    return ext::Verdict::refuse;
+  }
+  Letter letter{unless_null(message.key()), unless_null(message.value()), {}, reading.reason, message.client().user()};
+  for (const ext::Header& each : message.headers()) letter.headers.push_back({each.name, each.value});
+  write_dead_letter(topic, std::move(letter), [held = message.hold()](Errc error, const std::string& why_not) {
+    held({error == Errc::none ? ext::Status::Code::ok : ext::Status::Code::unavailable, why_not});
+  });
+  return ext::Verdict::drop;
+}
+
+// -- in batches -------------------------------------------------------------------------------------------------------
+
+struct SchemaChecker::Sifting {
+  TopicRef topic;
+  BatchWalker walker;
+  bool can_refuse;
+  std::function<void(const Sifted&)> then;
+  RecordView record = {};
+  Sifted result = {};
+  std::size_t missing = 1;  ///< dead letters, and the walk itself
+};
+
+void SchemaChecker::sift(TopicRef topic, Bytes batch, bool can_refuse, std::function<void(const Sifted&)> then) {
+  const auto sifting =
+      std::make_shared<Sifting>(Sifting{topic, *BatchWalker::open(batch, batch.size()), can_refuse, std::move(then)});
+  auto& line = siftings_[topic->name];
+  line.push_back(sifting);
+  if (line.size() == 1) soon([this, sifting] { sift_on(sifting); });
+}
+
+void SchemaChecker::sift_on(const std::shared_ptr<Sifting>& sifting) {
+  while (sifting->result.error != Errc::invalid_record && sifting->walker.next(sifting->record)) {
+    const schemas::Question question = check_of(*sifting->topic, sifting->record.key, sifting->record.value);
+    const auto reading = read_now(question);
+    if (!reading)
+      return read_later(question, [this, sifting](const schemas::Reading& late) {
+        note_sifted(sifting, late);
+        sift_on(sifting);
+      });
+    note_sifted(sifting, *reading);
+  }
+  finish_sifting_part(sifting);
+}
+
+void SchemaChecker::note_sifted(const std::shared_ptr<Sifting>& sifting, const schemas::Reading& reading) {
+  const Topic& topic = *sifting->topic;
+  sifting->result.passes.push_back(reading.is == schemas::Reading::Is::fits);
+  if (sifting->result.passes.back()) return void(++services_.metrics.schema_passed);
+  log_failure(topic, reading);
+  const Action action = action_for(topic, reading);
+  if (action == Action::drop) return void(++services_.metrics.schema_dropped);
+  if (action == Action::refuse && sifting->can_refuse) {
+    ++services_.metrics.schema_refused;
+    sifting->result.error = Errc::invalid_record;
+    sifting->result.reason = reading.reason;
+    return;
+  }
+  Letter letter{sifting->record.key, sifting->record.value, {}, reading.reason, {}};
+  HeaderReader headers = sifting->record.headers;
+  for (HeaderView each; headers.next(each);) letter.headers.push_back(each);
+  ++sifting->missing;
+  write_dead_letter(topic, std::move(letter), [this, sifting](Errc error, const std::string& why_not) {
+    if (error != Errc::none && sifting->result.error == Errc::none) {
+      sifting->result.error = error;
+      sifting->result.reason = why_not;
+    }
+    finish_sifting_part(sifting);
+  });
+}
+
+void SchemaChecker::finish_sifting_part(const std::shared_ptr<Sifting>& sifting) {
+  if (--sifting->missing != 0) return;
+  const auto line = siftings_.find(sifting->topic->name);
+  line->second.pop_front();
+  if (line->second.empty())
+    siftings_.erase(line);
+  else
+    soon([this, next = line->second.front()] { sift_on(next); });
+  sifting->then(sifting->result);
+}
+
+}  // namespace braid
