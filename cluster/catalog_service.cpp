@@ -166,10 +166,17 @@ class CatalogService : public Pinned<CatalogActor::base> {
       // No compacted topic could be made any more, nor some of the broker's own.
       if (const auto wanted = parse_topic_config({{key, edit.value.value_or("")}}, {}); wanted && wanted->is_tiered())
         return ClusterSettingsApplied{Errc::invalid_setting, key + ": topics are tiered one by one, not by default"};
+      if (is_of_schemas(key))
+        return ClusterSettingsApplied{Errc::invalid_setting,
+                                      key + ": topics ask for schemas one by one, not by default"};
       if (auto why = refusal_of(key, edit.value); !why.empty())
         return ClusterSettingsApplied{Errc::invalid_setting, why};
     }
     return submit<ClusterSettingsApplied>(request);
+  }
+
+  static bool is_of_schemas(const std::string& key) {
+    return (key.starts_with("confluent.") || key.starts_with("schema.")) && topic_name_of(key);
   }
 
   /// An older node takes these for topics like any other.
@@ -180,6 +187,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
 
   /// Nothing, or a sentence. Not the catalog's own judgement: what that applies must not depend on a node's settings.
   std::string refusal_of(const std::string& key, const std::optional<std::string>& value) const {
+    if (is_of_schemas(key) && version_.is_before(cluster::version_of_schema_checks)) return key + kUpgradeFirst;
     if (key != "storage" && !key.starts_with("remote.storage.")) return {};
     const auto wanted = parse_topic_config(value ? TopicConfig{{key, *value}} : TopicConfig{}, {});
     // An older node would refuse what the others apply. Of these it knows only remote.storage.enable=false.

@@ -36,8 +36,8 @@ constexpr ListWords kAzureList{"</EnumerationResults>", "Blob", "Name", "Content
 
 class BucketStore final : public Store {
  public:
-  BucketStore(const StoreSetting& setting, Patience patience)
-      : setting_(setting), patience_(patience), is_azure_(setting.kind == StoreKind::azure) {
+  BucketStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
+      : setting_(setting), patience_(patience), extras_(extras), is_azure_(setting.kind == StoreKind::azure) {
     if (is_azure_ && setting_.secret.starts_with('?')) setting_.secret.erase(0, 1);
   }
 
@@ -82,7 +82,7 @@ class BucketStore final : public Store {
 
  private:
   std::string url_of(const std::string& key) const {
-    return setting_.url + "/" + setting_.prefix + key + (is_azure_ ? "?" + setting_.secret : "");
+    return setting_.url + "/" + setting_.prefix + percent_encoded(key, "/") + (is_azure_ ? "?" + setting_.secret : "");
   }
   std::string url_of_list(const std::string& prefix, const std::string& more) const {
     const std::string below = prefix.empty() ? "" : "&prefix=" + percent_encoded(prefix);
@@ -94,21 +94,23 @@ class BucketStore final : public Store {
   }
 
   StoreResult<HttpAnswer> send(HttpRequest request) const {
-    request.is_signed = !is_azure_;
+    const AwsKeys keys{setting_.region, "s3", setting_.user, setting_.secret, extras_.session_token};
+    if (!is_azure_) request.signed_with = &keys;
     request.headers.push_back(is_azure_ ? "x-ms-version: 2021-08-06"
                                         : "x-amz-content-sha256: " + hex_of(digest_of(EVP_sha256(), request.body)));
-    return send_http(setting_, patience_, request);
+    return send_http(extras_.tls, patience_, request);
   }
 
   StoreSetting setting_;
   const Patience patience_;
+  const StoreExtras extras_;
   const bool is_azure_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience) {
-  return std::make_unique<BucketStore>(setting, patience);
+std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
+  return std::make_unique<BucketStore>(setting, patience, extras);
 }
 
 }  // namespace braid::objects

@@ -12,12 +12,16 @@ void Extents::insert(const Extent& extent) {
 }
 
 void Extents::erase(const ObjectName& name) {
-  for (auto at = behind(Offset(name.end.value - 1)); at != all_.end() && at->end == name.end; ++at) {
-    if (static_cast<const ObjectName&>(*at) != name) continue;
-    bytes_ -= at->bytes;
-    all_.erase(at);
-    return;
-  }
+  const auto at = find(name);
+  if (at == all_.end()) return;
+  bytes_ -= at->bytes;
+  all_.erase(at);
+}
+
+std::deque<Extent>::const_iterator Extents::find(const ObjectName& name) const {
+  for (auto at = behind(Offset(name.end.value - 1)); at != all_.end() && at->end == name.end; ++at)
+    if (static_cast<const ObjectName&>(*at) == name) return at;
+  return all_.end();
 }
 
 std::deque<Extent>::const_iterator Extents::behind(Offset offset) const {

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The objects of one partition, in the order of its log. Neighbours may overlap, and where an object was given up
-// there is a hole.
+// What stores have of one partition, in the order of its log: each extent is an object, or a section of a pack.
+// Neighbours may overlap, and where an object was given up there is a hole.
 #pragma once
 
 #include <deque>
@@ -14,6 +14,17 @@ namespace braid::objects {
 struct Extent : ObjectName {
   std::string store;
   std::uint64_t bytes = 0;
+  struct InPack {
+    PackName name;
+    std::uint64_t position = 0, bytes = 0;  ///< of the section; of the whole
+  };
+  std::optional<InPack> pack = {};
+
+  /// These four: of the object that has it.
+  std::string object_key() const { return pack ? key_of(pack->name) : key_of(*this); }
+  const Folder& object_folder() const { return pack ? pack->name.folder : folder; }
+  std::uint64_t object_bytes() const { return pack ? pack->bytes : bytes; }
+  std::uint64_t position() const { return pack ? pack->position : 0; }
 
   /// For retention. When records arrived is not known any more, but it was before that.
   Timestamp newest() const { return std::max(max_timestamp, uploaded); }
@@ -23,6 +34,7 @@ class Extents {
  public:
   void insert(const Extent& extent);
   void erase(const ObjectName& name);
+  bool contains(const ObjectName& name) const { return find(name) != all_.end(); }
 
   /// By their ends.
   const std::deque<Extent>& all() const { return all_; }
@@ -34,6 +46,8 @@ class Extents {
   Offset covered_from(Offset offset) const;
 
  private:
+  std::deque<Extent>::const_iterator find(const ObjectName& name) const;
+
   std::deque<Extent> all_;
   std::uint64_t bytes_ = 0;
 };

@@ -6,38 +6,28 @@
 
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
-#include <dlfcn.h>
 
 #include "model/byte_io.hpp"
+#include "model/shared_library.hpp"
 
 namespace braid::objects {
 namespace {
 
-/// Of an answer whose size is not known before: a page of a list, an error.
-constexpr std::size_t kLongestAnswerBytes = 256u << 20;
 constexpr long kSocketBufferBytes = 512 << 10, kLeastBytesPerSecond = 1024;
 
-struct Curl {
-  void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-  bool is_whole = library != nullptr;
-  void* find(const char* name) {
-    void* found = library ? dlsym(library, name) : nullptr;
-    is_whole = is_whole && found;
-    return found;
-  }
-#define BRAID_CURL(name) decltype(&curl_##name) name = reinterpret_cast<decltype(&curl_##name)>(find("curl_" #name))
-  BRAID_CURL(global_init);
-  BRAID_CURL(easy_init);
-  BRAID_CURL(easy_reset);
-  BRAID_CURL(easy_setopt);
-  BRAID_CURL(easy_perform);
-  BRAID_CURL(easy_getinfo);
-  BRAID_CURL(easy_strerror);
-  BRAID_CURL(easy_cleanup);
-  BRAID_CURL(slist_append);
-  BRAID_CURL(slist_free_all);
-#undef BRAID_CURL
-  bool works = is_whole && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+struct Curl : SharedLibrary {
+  Curl() : SharedLibrary({"libcurl.so.4"}) {}
+  BRAID_SYMBOL(curl_global_init);
+  BRAID_SYMBOL(curl_easy_init);
+  BRAID_SYMBOL(curl_easy_reset);
+  BRAID_SYMBOL(curl_easy_setopt);
+  BRAID_SYMBOL(curl_easy_perform);
+  BRAID_SYMBOL(curl_easy_getinfo);
+  BRAID_SYMBOL(curl_easy_strerror);
+  BRAID_SYMBOL(curl_easy_cleanup);
+  BRAID_SYMBOL(curl_slist_append);
+  BRAID_SYMBOL(curl_slist_free_all);
+  bool works = is_whole() && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
 };
 
 struct Transfer {
@@ -74,73 +64,105 @@ int ends_early(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return *static_cast<Transfer*>(context)->stopping;
 }
 
-void set_connection(const Curl& curl, CURL* handle, const StoreSetting& store, Patience patience) {
-  curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
-  curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, store.url.starts_with("https") ? "https" : "http,https");
-  curl.easy_setopt(handle, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
-  curl.easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(patience.timeout_ms));
-  curl.easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, kLeastBytesPerSecond);
-  curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, static_cast<long>(patience.timeout_ms / 1000));
-  curl.easy_setopt(handle, CURLOPT_BUFFERSIZE, kSocketBufferBytes);
-  curl.easy_setopt(handle, CURLOPT_UPLOAD_BUFFERSIZE, kSocketBufferBytes);
-  if (store.ca.empty()) return;
-  curl.easy_setopt(handle, CURLOPT_CAINFO, store.ca.c_str());
-  curl.easy_setopt(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+void set_connection(const Curl& curl, CURL* handle, Patience patience) {
+  curl.curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
+  curl.curl_easy_setopt(handle, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  curl.curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(patience.timeout_ms));
+  curl.curl_easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, kLeastBytesPerSecond);
+  curl.curl_easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, static_cast<long>(patience.timeout_ms / 1000));
+  curl.curl_easy_setopt(handle, CURLOPT_BUFFERSIZE, kSocketBufferBytes);
+  curl.curl_easy_setopt(handle, CURLOPT_UPLOAD_BUFFERSIZE, kSocketBufferBytes);
+  if (patience.is_for_whole) curl.curl_easy_setopt(handle, CURLOPT_TIMEOUT_MS, static_cast<long>(patience.timeout_ms));
+}
+
+void set_tls(const Curl& curl, CURL* handle, const HttpTls& tls) {
+  curl.curl_easy_setopt(handle, CURLOPT_SSL_VERIFYPEER, tls.is_verified ? 1L : 0L);
+  curl.curl_easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, tls.is_verified ? 2L : 0L);
+  if (!tls.certificate.empty()) curl.curl_easy_setopt(handle, CURLOPT_SSLCERT, tls.certificate.c_str());
+  if (!tls.key.empty()) curl.curl_easy_setopt(handle, CURLOPT_SSLKEY, tls.key.c_str());
+  if (tls.ca.empty()) return;
+  curl.curl_easy_setopt(handle, CURLOPT_CAINFO, tls.ca.c_str());
+  curl.curl_easy_setopt(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+}
+
+/// The caller frees the list.
+curl_slist* set_headers(const Curl& curl, CURL* handle, const HttpRequest& request) {
+  curl_slist* headers = nullptr;
+  for (const std::string& header : request.headers) headers = curl.curl_slist_append(headers, header.c_str());
+  if (const AwsKeys* keys = request.signed_with) {
+    curl.curl_easy_setopt(handle, CURLOPT_AWS_SIGV4, ("aws:amz:" + keys->region + ":" + keys->service).c_str());
+    curl.curl_easy_setopt(handle, CURLOPT_USERNAME, keys->access_key.c_str());
+    curl.curl_easy_setopt(handle, CURLOPT_PASSWORD, keys->secret_key.c_str());
+    if (!keys->session_token.empty())
+      headers = curl.curl_slist_append(headers, ("x-amz-security-token: " + keys->session_token).c_str());
+  }
+  curl.curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
+  return headers;
 }
 
 void set_request(const Curl& curl, CURL* handle, const HttpRequest& request, Transfer& transfer) {
-  curl.easy_setopt(handle, CURLOPT_URL, request.url.c_str());
-  curl.easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request.method);
-  curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
-  curl.easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);
-  curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
-  curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, ends_early);
-  curl.easy_setopt(handle, CURLOPT_XFERINFODATA, &transfer);
-  if (request.method != std::string_view("PUT")) return;
+  curl.curl_easy_setopt(handle, CURLOPT_URL, request.url.c_str());
+  curl.curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request.method);
+  curl.curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
+  curl.curl_easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);
+  curl.curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+  curl.curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, ends_early);
+  curl.curl_easy_setopt(handle, CURLOPT_XFERINFODATA, &transfer);
+  curl.curl_easy_setopt(handle, CURLOPT_CONNECT_ONLY, request.method ? 0L : 1L);
   curl_off_t bytes = 0;
   for (const Bytes& part : request.body) bytes += static_cast<curl_off_t>(part.size());
-  curl.easy_setopt(handle, CURLOPT_UPLOAD, 1L);
-  curl.easy_setopt(handle, CURLOPT_INFILESIZE_LARGE, bytes);
-  curl.easy_setopt(handle, CURLOPT_READFUNCTION, give_body);
-  curl.easy_setopt(handle, CURLOPT_READDATA, &transfer);
-  curl.easy_setopt(handle, CURLOPT_SEEKFUNCTION, rewind_body);
-  curl.easy_setopt(handle, CURLOPT_SEEKDATA, &transfer);
+  if (!request.method || request.method != std::string_view("PUT")) {
+    if (request.body.empty()) return;
+    // Only so does libcurl sign it.
+    curl.curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body[0].size()));
+    curl.curl_easy_setopt(handle, CURLOPT_POSTFIELDS, bytes ? request.body[0].view().data() : "");
+    return;
+  }
+  curl.curl_easy_setopt(handle, CURLOPT_UPLOAD, 1L);
+  curl.curl_easy_setopt(handle, CURLOPT_INFILESIZE_LARGE, bytes);
+  curl.curl_easy_setopt(handle, CURLOPT_READFUNCTION, give_body);
+  curl.curl_easy_setopt(handle, CURLOPT_READDATA, &transfer);
+  curl.curl_easy_setopt(handle, CURLOPT_SEEKFUNCTION, rewind_body);
+  curl.curl_easy_setopt(handle, CURLOPT_SEEKDATA, &transfer);
 }
 
 }  // namespace
 
-StoreResult<HttpAnswer> send_http(const StoreSetting& store, Patience patience, const HttpRequest& request) {
-  // A name node says where to go on, and a libcurl before 7.85 ignores our list of protocols.
-  if (!request.url.starts_with("https://") && !(request.url.starts_with("http://") && store.url.starts_with("http://")))
-    return Unexpected{StoreError{"it sends on to an address of another protocol"}};
+bool may_follow(std::string_view from, std::string_view to) {
+  return to.starts_with("https://") || (to.starts_with("http://") && from.starts_with("http://"));
+}
+
+StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const HttpRequest& request) {
+  // libcurl would read files, too.
+  if (!may_follow(request.url, request.url)) return Unexpected{StoreError{"its address is not one of HTTP"}};
   static const Curl curl;
   if (!curl.works) return Unexpected{StoreError{"libcurl.so.4 cannot be loaded (Debian: libcurl4)"}};
-  thread_local const std::unique_ptr<CURL, void (*)(CURL*)> own(curl.easy_init(), curl.easy_cleanup);
-  CURL* const handle = own.get();
+  thread_local const std::unique_ptr<CURL, void (*)(CURL*)> own(curl.curl_easy_init(), curl.curl_easy_cleanup);
+  // libcurl never uses or closes a connection that was only made.
+  const decltype(own) once(request.method ? nullptr : curl.curl_easy_init(), curl.curl_easy_cleanup);
+  CURL* const handle = request.method ? own.get() : once.get();
   if (!handle) return Unexpected{StoreError{"libcurl has no memory"}};
   Transfer transfer{.to_send = request.body,
                     .received = ByteWriter(request.expected_bytes + 256),
-                    .most_bytes = request.expected_bytes ? request.expected_bytes + (64u << 10) : kLongestAnswerBytes,
+                    .most_bytes = request.expected_bytes ? request.expected_bytes + (64u << 10) : request.most_bytes,
                     .stopping = patience.stopping};
-  set_connection(curl, handle, store, patience);
+  set_connection(curl, handle, patience);
+  set_tls(curl, handle, tls);
   set_request(curl, handle, request, transfer);
-  if (request.is_signed) {
-    curl.easy_setopt(handle, CURLOPT_AWS_SIGV4, ("aws:amz:" + store.region + ":s3").c_str());
-    curl.easy_setopt(handle, CURLOPT_USERNAME, store.user.c_str());
-    curl.easy_setopt(handle, CURLOPT_PASSWORD, store.secret.c_str());
-  }
-  curl_slist* headers = nullptr;
-  for (const std::string& header : request.headers) headers = curl.slist_append(headers, header.c_str());
-  curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
-  const CURLcode result = curl.easy_perform(handle);
+  curl_slist* const headers = set_headers(curl, handle, request);
+  const CURLcode result = curl.curl_easy_perform(handle);
   HttpAnswer answer;
   const char* location = nullptr;
-  curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
-  curl.easy_getinfo(handle, CURLINFO_REDIRECT_URL, &location);
+  curl.curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
+  curl.curl_easy_getinfo(handle, CURLINFO_REDIRECT_URL, &location);
   if (location) answer.location = location;
-  curl.easy_reset(handle);
-  curl.slist_free_all(headers);
-  if (result != CURLE_OK) return Unexpected{StoreError{curl.easy_strerror(result)}};
+  curl_off_t retry_after_s = 0;
+  curl.curl_easy_getinfo(handle, CURLINFO_RETRY_AFTER, &retry_after_s);
+  answer.retry_after_s = retry_after_s;
+  curl.curl_easy_reset(handle);
+  curl.curl_slist_free_all(headers);
+  if (result == CURLE_WRITE_ERROR) return Unexpected{StoreError{"its answer is too long"}};
+  if (result != CURLE_OK) return Unexpected{StoreError{curl.curl_easy_strerror(result)}};
   answer.body = transfer.received.finish();
   return answer;
 }

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// One request to a store, by libcurl. Blocks; each thread keeps its connections.
+// One request to a store or a connector's target, by libcurl. Blocks; each thread keeps its connections.
 #pragma once
 
 #include <optional>
@@ -9,25 +9,34 @@
 
 namespace braid::objects {
 
+/// For AWS Signature Version 4.
+struct AwsKeys {
+  std::string region, service, access_key, secret_key, session_token;
+};
+
 struct HttpRequest {
-  const char* method;
+  const char* method;  ///< null: connects, and sends nothing
   std::string url;
   std::vector<std::string> headers = {};
-  std::span<const Bytes> body = {};
-  std::size_t expected_bytes = 0;  ///< of the answer, if that is known
-  bool is_signed = false;          ///< with AWS Signature Version 4; the query has to be sorted and escaped
+  std::span<const Bytes> body = {};      ///< in one part, unless it is PUT
+  std::size_t expected_bytes = 0;        ///< of the answer, if that is known
+  std::size_t most_bytes = 256u << 20;   ///< if it is not
+  const AwsKeys* signed_with = nullptr;  ///< then the query has to be sorted and escaped
 };
 struct HttpAnswer {
   long status = 0;
   Bytes body;
   std::string location;
+  std::int64_t retry_after_s = 0;
 
   bool is_done() const { return status / 100 == 2; }
   /// With the code that S3, Azure or Hadoop give for it.
   StoreError refusal() const;
 };
 
-StoreResult<HttpAnswer> send_http(const StoreSetting& store, Patience patience, const HttpRequest& request);
+StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const HttpRequest& request);
+/// Whether who was told to ask `from` may be sent on to `to`: never from TLS to plain text.
+bool may_follow(std::string_view from, std::string_view to);
 /// The body of an answer to a request for `length` bytes.
 StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length);
 Outcome<StoreError> done(const StoreResult<HttpAnswer>& answer);

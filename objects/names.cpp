@@ -64,6 +64,21 @@ std::optional<ObjectName> parse_object_key(std::string_view key) {
   return is_possible && key_of(name) == key ? std::optional(name) : std::nullopt;
 }
 
+std::string key_of(const PackName& name) {
+  return hex_of(name.folder) + "/packs/" + std::to_string(name.uploaded.value) + "-" +
+         std::to_string(name.table_bytes) + "-" + std::to_string(name.chance);
+}
+
+std::optional<PackName> parse_pack_key(std::string_view key) {
+  std::string_view rest = key;
+  PackName name{take_id(rest), {}};
+  rest.remove_prefix(rest.find('/') + 1);
+  name.uploaded = Timestamp(take_number<std::int64_t>(rest));
+  name.table_bytes = take_number<std::uint32_t>(rest);
+  name.chance = take_number<std::uint32_t>(rest);
+  return name.table_bytes > 0 && key_of(name) == key ? std::optional(name) : std::nullopt;
+}
+
 std::string folder_of(const Folder& folder, SerialName::Kind kind) {
   return hex_of(folder) + (kind == SerialName::Kind::ahead ? "/ahead/" : "/catalog/");
 }

@@ -3,10 +3,11 @@
 // What objects are called. A cluster writes into a folder of its own, named by chance, so that no two ever meet:
 //
 //   FOLDER/TOPIC/PARTITION-FIRST-END-NEWEST-UPLOADED-INDEX-CHANCE   a range of a partition (log_object.hpp)
+//   FOLDER/packs/UPLOADED-TABLE-CHANCE                              such ranges of many partitions (pack.hpp)
 //   FOLDER/ahead/EPOCH-NUMBER                                       the newest batches of many (ahead_object.hpp)
 //   FOLDER/catalog/EPOCH-NUMBER                                     topics, and offsets of groups (description.hpp)
 //
-// The first says all that a manifest does, so a list of the store is enough to make one.
+// The first says all that a manifest does, and the second has a table of such names: the store is enough to make one.
 #pragma once
 
 #include <optional>
@@ -30,6 +31,14 @@ struct ObjectName {
 };
 std::string key_of(const ObjectName& name);
 std::optional<ObjectName> parse_object_key(std::string_view key);
+
+struct PackName {
+  Folder folder;
+  Timestamp uploaded;
+  std::uint32_t table_bytes = 0, chance = 0;
+};
+std::string key_of(const PackName& name);
+std::optional<PackName> parse_pack_key(std::string_view key);
 
 /// What a leader writes one after the other. A deposed one's sort before its successor's.
 struct SerialName {

@@ -3,12 +3,14 @@
 
 namespace braid::objects {
 
-std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience) {
+std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience, StoreExtras extras) {
+  if (!setting.ca.empty()) extras.tls.ca = setting.ca;
   StoreSetting plain = setting;
   while (plain.url.size() > 1 && plain.url.ends_with('/')) plain.url.pop_back();
   if (!plain.prefix.empty()) plain.prefix += '/';
-  if (plain.kind == StoreKind::directory) return open_directory(plain);
-  return plain.kind == StoreKind::webhdfs ? open_webhdfs(plain, patience) : open_bucket(plain, patience);
+  if (plain.kind == StoreKind::directory) return with_time_out(open_directory(plain), patience);
+  return plain.kind == StoreKind::webhdfs ? open_webhdfs(plain, patience, extras)
+                                          : open_bucket(plain, patience, extras);
 }
 
 }  // namespace braid::objects

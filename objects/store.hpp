@@ -49,14 +49,28 @@ class Store {
 struct Patience {
   std::int64_t timeout_ms;            ///< without progress
   const std::atomic<bool>* stopping;  ///< ends requests within a second
+  bool is_for_whole = false;          ///< the time is for a whole request, with progress or without
+};
+
+struct HttpTls {
+  std::string ca = {}, certificate = {}, key = {};  ///< files of PEM
+  bool is_verified = true;
+};
+
+/// What a connector asks of a store beyond its setting.
+struct StoreExtras {
+  HttpTls tls = {};
+  std::string session_token = {};  ///< of S3's temporary keys
+  bool replaces = false;           ///< a key may be given another content, and has the last one
 };
 
 /// Asks the store nothing yet.
-std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience);
+std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience, StoreExtras extras = {});
 
 // What that chooses from.
-std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience);
-std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience);
+std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
+std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
 std::unique_ptr<Store> open_directory(const StoreSetting& setting);
+std::unique_ptr<Store> with_time_out(std::unique_ptr<Store> store, Patience patience);
 
 }  // namespace braid::objects

@@ -13,7 +13,8 @@ constexpr int kDeepestFolder = 3;
 
 class WebHdfsStore final : public Store {
  public:
-  WebHdfsStore(const StoreSetting& setting, Patience patience) : setting_(setting), patience_(patience) {}
+  WebHdfsStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
+      : setting_(setting), patience_(patience), extras_(extras) {}
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
     const std::string unfinished = key + std::string(kUnfinished);
@@ -22,7 +23,9 @@ class WebHdfsStore final : public Store {
     if (where->location.empty()) return Unexpected{where->refusal()};
     const auto written = done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
     if (!written) return written;
-    const auto named = send({"PUT", url_of(unfinished, "RENAME&destination=/" + setting_.prefix + key)});
+    const std::string rename = url_of(unfinished, "RENAME&destination=/" + percent_encoded(setting_.prefix + key, "/"));
+    if (extras_.replaces) return done(send({"PUT", rename + "&renameoptions=OVERWRITE"}));
+    const auto named = send({"PUT", rename});
     if (!done(named) || named->body.view().find("true") != std::string_view::npos) return done(named);
     // An earlier try may have got through.
     const auto there = done(send({"GET", url_of(key, "GETFILESTATUS")}));
@@ -75,16 +78,21 @@ class WebHdfsStore final : public Store {
            (setting_.user.empty() ? "" : "&user.name=" + percent_encoded(setting_.user)) +
            (setting_.secret.empty() ? "" : "&delegation=" + percent_encoded(setting_.secret));
   }
-  StoreResult<HttpAnswer> send(const HttpRequest& request) const { return send_http(setting_, patience_, request); }
+  StoreResult<HttpAnswer> send(const HttpRequest& request) const {
+    if (!may_follow(setting_.url, request.url))
+      return Unexpected{StoreError{"it sends on to an address of another protocol"}};
+    return send_http(extras_.tls, patience_, request);
+  }
 
   const StoreSetting setting_;
   const Patience patience_;
+  const StoreExtras extras_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience) {
-  return std::make_unique<WebHdfsStore>(setting, patience);
+std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
+  return std::make_unique<WebHdfsStore>(setting, patience, extras);
 }
 
 }  // namespace braid::objects

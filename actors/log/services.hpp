@@ -27,6 +27,7 @@ namespace braid {
 
 class ColdLogs;
 class NodeHealth;
+class TopicSchemas;
 namespace cluster {
 class Lane;
 }
@@ -66,6 +67,7 @@ struct LogServices : LoopServices {
   /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
+  TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without residents
   /// False on a node that follows the shards: it keeps their logs, and has no residents.
   bool has_residents = true;
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and

@@ -1,9 +1,13 @@
 // Braid, Apache-2.0.
 #include "actors/tier/archive.hpp"
 
+#include <unistd.h>
+
 #include "actors/tier/keeper.hpp"
+#include "actors/tier/packer.hpp"
 #include "actors/tier/tier.hpp"
 #include "model/internal_topics.hpp"
+#include "objects/backup_mark.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::tier {
@@ -15,12 +19,19 @@ constexpr std::int64_t kLeastSampleMs = 3600'000;
 /// Each is a dozen series.
 constexpr std::size_t kTopicsShown = 500;
 
+std::string backup_mark_of(const Settings& settings) {
+  return settings.storage.path + "/" + std::string(objects::kBackupMark);
+}
+
 }  // namespace
 
 void Archive::open(const std::vector<LogServices*>& loops, std::vector<GroupCoordinator> coordinators,
                    const std::function<void(const caf::actor&)>& watch) {
   const LogServices& first = *loops.front();
-  if (first.settings.tier.stores.empty() && !first.directory.find(kTierTopic)) return;
+  const TopicRef manifests = first.directory.find(kTierTopic);
+  const bool has_manifests = manifests && manifests->internal;
+  if (!has_manifests) ::unlink(backup_mark_of(first.settings).c_str());
+  if (first.settings.tier.stores.empty() && !has_manifests) return;
   const auto archive = std::make_shared<Archive>(loops, std::move(coordinators));
   for (LogServices* services : loops) {
     const auto actor = std::make_shared<caf::actor>(spawn_on<Tier>(services->loop, *services, *archive));
@@ -34,13 +45,16 @@ Archive::Archive(std::vector<LogServices*> all, std::vector<GroupCoordinator> of
     : loops(std::move(all)),
       coordinators(std::move(of_groups)),
       settings(loops.front()->settings.tier),
+      has_backup_mark(::access(backup_mark().c_str(), F_OK) == 0),
       stores(settings, stopping),
       cache(stores, loops.front()->settings.storage.path + "/cache",
             {std::min<std::uint64_t>(loops.front()->budget.cache_bytes(), 256u << 20), settings.cache_bytes},
             loops.front()->budget),
       keeper(std::make_unique<Keeper>(*this)),
+      packer(std::make_unique<Packer>(*this)),
       began_ms_(loops.front()->loop.now_ms()),
-      holdings_(loops.size()) {
+      holdings_(loops.size()),
+      holds_(loops.size(), kLoading) {
   const std::size_t each = loops.size() * (settings.stores.size() + 1);
   for (const std::size_t most : {each * Tier::kUploadsAtOnce, each, loops.size(), std::size_t{1}, std::size_t{1}})
     threads_.emplace_back(most);
@@ -54,8 +68,27 @@ void Archive::end() {
   cache.end();
 }
 
+unsigned Archive::holds() const {
+  const std::lock_guard lock(mutex_);
+  unsigned all = 0;
+  for (const unsigned of_loop : holds_) all |= of_loop;
+  return all;
+}
+
+void Archive::note_holds(std::size_t loop, unsigned holds) {
+  const std::lock_guard lock(mutex_);
+  holds_[loop] = holds;
+}
+
+std::string Archive::backup_mark() const {
+  return backup_mark_of(loops.front()->settings);
+}
+
 std::vector<std::string> Archive::note_holdings(std::size_t loop, Holdings holdings, std::int64_t now_ms) {
   std::vector<std::string> problems = stores.problems(now_ms);
+  for (const HoldText& text : kHoldTexts)
+    if ((holds() & text.hold) && !(text.hold == kInheriting && is_restoring))
+      problems.push_back(std::string(text.sentence) + "; no object is deleted until `braid storage check --mend`");
   const std::lock_guard lock(mutex_);
   std::swap(holdings_[loop], holdings);
   if (problems.empty()) return at_outage_.reset(), problems;

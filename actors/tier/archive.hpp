@@ -8,6 +8,7 @@
 
 #include "actors/groups/interface.hpp"
 #include "actors/tier/block_cache.hpp"
+#include "actors/tier/inventory.hpp"
 #include "config/json.hpp"
 #include "persistence/catalog/topic.hpp"
 
@@ -18,6 +19,27 @@ struct LogServices;
 namespace braid::tier {
 
 class Keeper;
+class Packer;
+
+/// Why no object is deleted or written anew for now: some that the manifests do not name may be needed.
+enum Hold : unsigned {
+  kLoading = 1,
+  kDamaged = 2,     ///< a manifest
+  kInheriting = 4,  ///< a restore has begun
+  kCopy = 8,        ///< started from a backup: the objects may be another's, and nothing is written either
+};
+struct HoldText {
+  Hold hold;
+  const char *problem, *sentence, *remedy;  ///< the first is its key in the manifest, too
+};
+inline constexpr HoldText kHoldTexts[] = {
+    {kDamaged, "damaged_manifest", "a manifest is damaged: readers wait before what it may have lost",
+     "let readers pass what no store has"},
+    {kInheriting, "unfinished_restore", "a restore from a store has broken off, and is to be run again",
+     "give up what it has not restored"},
+    {kCopy, "copy_of_a_cluster",
+     "this cluster was started from a backup, and only reads the objects, which may be those of one that still runs",
+     "take the objects over: the cluster that was backed up must be gone"}};
 
 /// What a person has asked for: its answer, or a sentence.
 using Report = Result<Json, std::string>;
@@ -40,6 +62,12 @@ class Archive {
     return topic.settings.store.empty() && !stores.names().empty() ? stores.names().front() : topic.settings.store;
   }
 
+  /// Of all loops.
+  unsigned holds() const;
+  void note_holds(std::size_t loop, unsigned holds);
+  /// The file that `braid restore` leaves, until a manifest says the same for all nodes.
+  std::string backup_mark() const;
+
   /// These two block, in a job: check.cpp, restore.cpp.
   Report check(bool mends);
   Report restore(const std::string& store, const std::string& folder, bool is_dry_run);
@@ -57,10 +85,14 @@ class Archive {
   const std::vector<GroupCoordinator> coordinators;
   const TierSettings settings;
   std::atomic<bool> stopping = false;
+  std::atomic<bool> is_restoring = false;
+  const bool has_backup_mark;
   std::atomic<std::int64_t> serial_number = 0;  ///< of the last SerialName
   Stores stores;
   BlockCache cache;
   const std::unique_ptr<Keeper> keeper;
+  Inventory inventory;
+  const std::unique_ptr<Packer> packer;
 
  private:
   std::string outlook(std::uint64_t waiting_bytes, std::int64_t now_ms);
@@ -68,6 +100,7 @@ class Archive {
   const std::int64_t began_ms_;
   mutable std::mutex mutex_;
   std::vector<Holdings> holdings_;                                   ///< by loop
+  std::vector<unsigned> holds_;                                      ///< likewise
   std::optional<std::pair<std::int64_t, std::uint64_t>> at_outage_;  ///< when it was noticed, and what waited then
   std::deque<WaitingThreads> threads_;
 };

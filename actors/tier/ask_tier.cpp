@@ -28,6 +28,19 @@ void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier
     if (archive.stopping) throw StepFailed("the node stops");
 }
 
+std::optional<std::vector<Extent>> fetch_pack_table(Archive& archive, const std::string& store,
+                                                    const objects::PackName& name, std::uint64_t bytes) {
+  if (bytes < name.table_bytes) return std::nullopt;
+  auto table = archive.stores.get({store}, key_of(name), bytes - name.table_bytes, name.table_bytes);
+  if (!table && table.error().is_lost) return std::nullopt;
+  return read_pack_table(needed(std::move(table), store), name, store, bytes);
+}
+
+void set_hold(Archive& archive, Hold hold, bool is_on) {
+  for (std::size_t loop = 0; loop < archive.loops.size(); ++loop)
+    ask_tier(archive, loop, [=](Tier& tier, Tier::Then done) { tier.set_hold(hold, is_on, std::move(done)); });
+}
+
 std::optional<std::size_t> find_loop_of(Archive& archive, const objects::ObjectName& name) {
   return look_at_tier(archive, 0, [name](Tier& tier) -> std::optional<std::size_t> {
     const TopicRef topic = tier.services.directory.find(name.topic);

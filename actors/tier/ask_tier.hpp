@@ -46,6 +46,13 @@ Reply ask_actor(Archive& archive, Whom whom, Request request) {
   return std::move(**reply);
 }
 
+/// Nothing when the pack is damaged, or gone by now.
+std::optional<std::vector<Extent>> fetch_pack_table(Archive& archive, const std::string& store,
+                                                    const objects::PackName& name, std::uint64_t bytes);
+
+/// On all loops, and durably.
+void set_hold(Archive& archive, Hold hold, bool is_on);
+
 /// Where that partition's tier is; nothing when the topic is gone.
 std::optional<std::size_t> find_loop_of(Archive& archive, const objects::ObjectName& name);
 

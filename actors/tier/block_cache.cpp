@@ -15,13 +15,14 @@ namespace {
 constexpr std::size_t kFetchingThreads = 16;
 
 std::string name_of(const PartWish& wish) {
-  std::string name = key_of(wish.extent) + (wish.block ? "@" + std::to_string(wish.block->position) : "");
+  std::string name = wish.ahead ? key_of(wish.ahead->name) : key_of(wish.extent);
+  if (wish.block) name += "@" + std::to_string(wish.block->position);
   std::ranges::replace(name, '/', '-');
   return name;
 }
 
 std::uint32_t length_of(const PartWish& wish) {
-  return wish.block ? wish.block->bytes : wish.extent.index_bytes;
+  return wish.ahead ? wish.ahead->object_bytes : wish.block ? wish.block->bytes : wish.extent.index_bytes;
 }
 
 std::uint64_t memory_of(const Part& part) {
@@ -32,6 +33,8 @@ std::uint64_t memory_of(const Part& part) {
 
 /// Null unless these bytes are what was wished for.
 PartRef part_of(const PartWish& wish, Bytes bytes) {
+  if (wish.ahead)
+    return objects::read_ahead_object(bytes) ? std::make_shared<const Part>(Part{{}, std::move(bytes), {}}) : nullptr;
   if (!wish.block) {
     auto index = objects::read_index(bytes, wish.extent, wish.extent.bytes);
     return index ? std::make_shared<const Part>(Part{std::move(*index), std::move(bytes), {}}) : nullptr;
@@ -108,6 +111,21 @@ void BlockCache::load(const PartWish& wish, std::function<void(PartRef)> loaded)
   if (is_new) threads_->run([this, wish, name] { bring(wish, name); });
 }
 
+void BlockCache::keep(const objects::Reference& ahead, Bytes object) {
+  const auto part = std::make_shared<const Part>(Part{{}, std::move(object), {}});
+  const std::string name = name_of({{}, {}, false, {}, ahead});
+  std::list<Recent::Entry> gone;
+  const std::lock_guard lock(mutex_);
+  gone = remember(name, part);
+}
+
+/// What had to go for it, to be freed without the lock.
+std::list<BlockCache::Recent::Entry> BlockCache::remember(const std::string& name, const PartRef& part) {
+  auto gone = in_memory_.add({name, memory_of(*part), part}, limits_.memory_bytes);
+  memory_.set(in_memory_.bytes());
+  return gone;
+}
+
 void BlockCache::bring(const PartWish& wish, const std::string& name) {
   // Who reads at the tail comes first.
   [[maybe_unused]] thread_local const int is_lowered = ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
@@ -124,8 +142,7 @@ void BlockCache::bring(const PartWish& wish, const std::string& name) {
   std::list<Recent::Entry> gone;
   std::unique_lock lock(mutex_);
   if (wish.block) ++(is_fetched ? misses_ : hits_);
-  if (part) gone = in_memory_.add({name, memory_of(*part), part}, limits_.memory_bytes);
-  memory_.set(in_memory_.bytes());
+  if (part) gone = remember(name, part);
   const auto waiting = loading_.extract(name);
   lock.unlock();
   for (const auto& loaded : waiting.mapped()) loaded(part);
@@ -135,17 +152,19 @@ void BlockCache::bring(const PartWish& wish, const std::string& name) {
 
 PartRef BlockCache::fetch(const PartWish& wish) {
   const objects::Extent& extent = wish.extent;
-  const std::string key = key_of(extent);
+  const std::string& store = wish.ahead ? wish.ahead->store : extent.store;
+  const std::string key = wish.ahead ? key_of(wish.ahead->name) : extent.object_key();
   const std::uint32_t length = length_of(wish);
-  auto got =
-      stores_.get({extent.store, wish.topic}, key, wish.block ? wish.block->position : extent.bytes - length, length);
+  const std::uint64_t within = wish.block ? wish.block->position : extent.bytes - length;
+  auto got = stores_.get({store, wish.topic}, key, wish.ahead ? 0 : extent.position() + within, length);
   if (!got && !got.error().is_lost) return nullptr;
   PartRef part = got ? part_of(wish, std::move(*got)) : nullptr;
   const StoreError error{key + ": " + (got ? "it does not match its checksum" : got.error().text), true};
   stores_.note_outcome(
-      extent.store,
-      fmt::format("has lost offsets before {} of partition {} of the topic '{}'",
-                  (wish.block ? wish.block->end : extent.end).value, extent.partition.value, wish.topic),
+      store,
+      wish.ahead ? "has lost records of topics without disks, in " + key
+                 : fmt::format("has lost offsets before {} of partition {} of the topic '{}'",
+                               (wish.block ? wish.block->end : extent.end).value, extent.partition.value, wish.topic),
       part ? nullptr : &error);
   return part;
 }

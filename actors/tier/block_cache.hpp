@@ -8,6 +8,7 @@
 #include <list>
 
 #include "actors/tier/stores.hpp"
+#include "objects/ahead_object.hpp"
 #include "objects/extents.hpp"
 #include "objects/log_object.hpp"
 #include "runtime/memory_budget.hpp"
@@ -15,7 +16,7 @@
 
 namespace braid::tier {
 
-/// An object's index, or one of its blocks.
+/// An extent's index, or one of its blocks; or all of an object that was written ahead.
 struct Part {
   objects::ObjectIndex index;
   Bytes bytes;
@@ -30,6 +31,7 @@ struct PartWish {
   /// the future's.
   bool is_inherited = false;
   std::optional<objects::ObjectIndex::Block> block = {};  ///< nothing: the index
+  std::optional<objects::Reference> ahead = {};           ///< in the place of the extent
 };
 
 class BlockCache {
@@ -44,6 +46,8 @@ class BlockCache {
   /// `loaded` runs on any thread, with null after a failure. Without it the part is only brought near, if there is a
   /// thread to spare.
   void load(const PartWish& wish, std::function<void(PartRef)> loaded);
+  /// What was just written ahead, so that readers at the tail need not ask the store. In memory only.
+  void keep(const objects::Reference& ahead, Bytes object);
   /// Past the cache; blocks. Null after a failure.
   PartRef fetch(const PartWish& wish);
   std::uint64_t room_bytes() const { return std::max(limits_.memory_bytes, limits_.disk_bytes); }
@@ -74,6 +78,7 @@ class BlockCache {
   };
 
   void prepare_directory();
+  std::list<Recent::Entry> remember(const std::string& name, const PartRef& part);
   void bring(const PartWish& wish, const std::string& name);
   PartRef read_from_disk(const PartWish& wish, const std::string& name);
   void write_to_disk(const std::string& name, const Bytes& bytes);

@@ -13,15 +13,28 @@ constexpr std::size_t kFindingsShown = 1000;
 /// Store and key.
 using Address = std::pair<std::string, std::string>;
 
-std::map<Address, Tier::Named> read_manifests(Archive& archive) {
-  std::map<Address, Tier::Named> all;
+struct NamedObject {
+  Extent any;
+  std::vector<Extent> live = {};
+  std::uint64_t live_bytes = 0;
+};
+using Manifests = std::map<Address, NamedObject>;
+
+/// What logs make of an object that no manifest has.
+enum class Use : std::uint8_t { none, copied, in_place };
+
+Manifests read_manifests(Archive& archive) {
+  Manifests all;
   const LogServices& first = *archive.loops.front();
   for (ShardId shard{0}; shard.value < first.shard_homes.size(); ++shard.value)
     for (std::string after;;) {
       const auto some =
           look_at_tier(archive, first.loop_of(shard), [=](Tier& tier) { return tier.list_named(shard, after); });
       if (some.empty()) break;
-      for (const Tier::Named& named : some) all.emplace(Address{named.extent.store, key_of(named.extent)}, named);
+      for (const auto& [record, extent, is_live] : some) {
+        NamedObject& object = all.try_emplace({extent.store, extent.object_key()}, NamedObject{extent}).first->second;
+        if (is_live) object.live.push_back(extent), object.live_bytes += extent.bytes;
+      }
       after = some.back().record;
     }
   return all;
@@ -40,10 +53,10 @@ class Check {
 
  private:
   void compare(const objects::Folder& own) {
-    const auto before = read_manifests(archive_);
+    const Manifests before = read_manifests(archive_);
     std::set<std::pair<std::string, objects::Folder>> folders;
     for (const std::string& store : archive_.stores.names()) folders.emplace(store, own);
-    for (const auto& [address, named] : before) folders.emplace(address.first, named.extent.folder);
+    for (const auto& [address, named] : before) folders.emplace(address.first, named.any.object_folder());
     std::map<Address, std::uint64_t> listed;
     for (const auto& [store, folder] : folders)
       for (const objects::ListedObject& object :
@@ -52,27 +65,94 @@ class Check {
     // A deposed leader would take its successor's objects for strays.
     ask_tier(archive_, archive_.loops.front()->loop_of(ShardId{0}),
              [](Tier& tier, Tier::Then done) { tier.confirm_term(ShardId{0}, std::move(done)); });
-    const auto behind = read_manifests(archive_);
+    const Manifests behind = read_manifests(archive_);
+    judge_references();
+    std::vector<Extent> partly_live;
     for (const auto& [address, named] : behind) {
-      if (!named.is_live || !before.contains(address) || !before.at(address).is_live) continue;
+      if (named.live.empty() || !before.contains(address) || before.at(address).live.empty()) continue;
       const auto there = listed.find(address);
-      if (there == listed.end() || there->second != named.extent.bytes) give_up(named.extent, there != listed.end());
+      if (there == listed.end() || there->second != named.any.object_bytes())
+        give_up(named, there != listed.end());
+      else if (named.any.pack && named.live_bytes + named.any.pack->name.table_bytes < there->second)
+        partly_live.push_back(named.any);
       ++objects_;
-      bytes_ += static_cast<std::int64_t>(named.extent.bytes);
+      bytes_ += static_cast<std::int64_t>(named.any.object_bytes());
     }
+    for (const Extent& any : partly_live) put_back(sections_of(any.store, any.pack->name, any.pack->bytes), true);
     // In whichever store: two may be one place.
     std::set<std::string_view> named;
     for (const auto* reading : {&before, &behind})
-      for (const auto& each : *reading) named.insert(each.first.second);
+      for (const auto& [address, object] : *reading)
+        if (!object.live.empty() || !(archive_.holds() & kDamaged)) named.insert(address.second);
     for (const auto& [address, bytes] : listed) {
       std::string_view key = address.second;
       if (key.ends_with(objects::kUnfinished)) key.remove_suffix(objects::kUnfinished.size());
       if (!named.insert(key).second) continue;
+      // What is on its way is only looked at for what a damaged manifest may have lost.
+      const Address whole{address.first, std::string(key)};
+      const bool is_loose = before.contains(whole) || behind.contains(whole), is_whole = whole == address;
       if (const auto name = objects::parse_object_key(key))
-        judge_unnamed({*name, address.first, bytes}, key == address.second, name->folder == own);
+        judge_unnamed(whole, {{*name, address.first, bytes}}, is_whole && bytes >= name->index_bytes,
+                      name->folder == own && !is_loose);
+      if (const auto name = objects::parse_pack_key(key))
+        judge_unnamed(whole, is_whole ? sections_of(address.first, *name, bytes) : std::vector<Extent>(), is_whole,
+                      name->folder == own && !is_loose);
       if (const auto name = objects::parse_serial_key(key); name && name->folder == own)
         judge_serial(address.first, *name);
     }
+    for (const HoldText& text : kHoldTexts) {
+      if (!(archive_.holds() & text.hold)) continue;
+      note({}, text.problem, text.remedy, "");
+      if (mends_) set_hold(archive_, text.hold, false);
+    }
+  }
+
+  std::vector<Extent> sections_of(const std::string& store, const objects::PackName& name, std::uint64_t bytes) {
+    return fetch_pack_table(archive_, store, name, bytes).value_or(std::vector<Extent>());
+  }
+
+  /// Uploads stop before a reference to an object that is gone.
+  void judge_references() {
+    for (std::size_t loop = 0; loop < archive_.loops.size(); ++loop)
+      for (PartitionId next{0};;) {
+        const auto some = look_at_tier(archive_, loop, [next](Tier& tier) { return tier.find_unuploaded(next); });
+        if (some.empty()) break;
+        for (const Tier::Placed& log : some) judge_references(loop, log);
+        next = PartitionId{some.back().partition.value + 1};
+      }
+  }
+
+  void judge_references(std::size_t loop, Tier::Placed log) {
+    std::string key;
+    for (bool goes_on = true; goes_on;) {
+      const auto references = std::make_shared<Tier::References>();
+      ask_tier(archive_, loop, [log, references](Tier& tier, const Tier::Then& done) {
+        tier.read_references(log, log.extent.end,
+                             [=](Tier::References read) { *references = std::move(read), done(); });
+      });
+      goes_on = !references->empty();
+      for (const auto& [end, reference] : *references) {
+        if (!(goes_on = is_gone(reference))) break;
+        log.extent.end = end;
+        log.extent.store = reference.store;
+        key = key_of(reference.name);
+      }
+    }
+    if (key.empty()) return;
+    // Else the object has gone because it was needed no more.
+    const auto now = look_at_tier(archive_, loop, [log](Tier& tier) { return tier.find_unuploaded(log.partition); });
+    if (now.empty() || now.front().partition != log.partition || now.front().extent.first != log.extent.first) return;
+    note(log.extent, "missing", "give its records up, unless another object has them", key);
+    if (mends_)
+      ask_tier(archive_, loop,
+               [log](Tier& tier, Tier::Then done) { tier.pass_references(log, log.extent.end, std::move(done)); });
+  }
+
+  bool is_gone(const objects::Reference& reference) {
+    if (const auto known = is_gone_.find(reference.name); known != is_gone_.end()) return known->second;
+    const auto end = archive_.stores.get({reference.store}, key_of(reference.name), reference.object_bytes - 1, 1);
+    if (!end && !end.error().is_lost) needed(end, reference.store);
+    return is_gone_[reference.name] = !end;
   }
 
   /// This node leads, so a later epoch is of what went on behind the backup that it was restored from. A restore from
@@ -83,26 +163,47 @@ class Check {
     if (mends_) needed(archive_.stores.remove({store}, key_of(name)), store);
   }
 
-  void give_up(const Extent& extent, bool is_there) {
-    note(extent, is_there ? "wrong_size" : "missing", "give its records up, unless the disks have them",
-         key_of(extent));
+  void give_up(const NamedObject& object, bool is_there) {
+    const std::string key = object.any.object_key();
+    for (const Extent& extent : object.live)
+      note(extent, is_there ? "wrong_size" : "missing", "give its records up, unless the disks have them", key);
     if (!mends_) return;
-    if (is_there) needed(archive_.stores.remove({extent.store}, key_of(extent)), extent.store);
-    relist(extent, false);
+    if (is_there) needed(archive_.stores.remove({object.any.store}, key), object.any.store);
+    for (const Extent& extent : object.live) relist(extent, false);
   }
 
   /// In the folder of a cluster that this one was restored from, nothing is a stray: it may be another heir's.
-  void judge_unnamed(const Extent& extent, bool is_whole, bool is_own) {
-    auto hole = is_whole && extent.bytes >= extent.index_bytes ? find_hole(extent) : std::nullopt;
-    if (!hole && !is_own) return;
-    note(extent, hole ? "unlisted" : "stray", hole ? "put it back into the log" : "delete it", key_of(extent));
-    if (!mends_) return;
-    for (; hole; hole = find_hole(extent)) {
-      const PartRef index = fetch({extent, {}});
-      if (hole->end == extent.end) return relist(extent, true);
-      relist(cut(extent, index->index, *hole), true);
+  void judge_unnamed(const Address& address, const std::vector<Extent>& extents, bool is_whole, bool may_go) {
+    if (is_whole && extents.empty())
+      return note({{}, address.first}, "unreadable", "leave it: a log may need it", address.second);
+    // What else is in it may be of after a backup, and a restore would take it for this log's.
+    const bool is_all_needed = is_whole && std::ranges::all_of(extents, [this](const Extent& extent) {
+                                 const auto hole = find_hole(extent);
+                                 return hole && hole->end == extent.end;
+                               });
+    const Use use = is_whole ? put_back(extents, is_all_needed || !may_go) : Use::none;
+    if (!may_go || use == Use::in_place) return;
+    if (use == Use::none)
+      note(extents.size() == 1 ? extents.front() : Extent{{}, address.first}, "stray", "delete it", address.second);
+    if (mends_) needed(archive_.stores.remove({address.first}, address.second), address.first);
+  }
+
+  /// Those that logs need and do not have.
+  Use put_back(const std::vector<Extent>& extents, bool may_stay) {
+    Use use = Use::none;
+    for (const Extent& extent : extents) {
+      auto hole = find_hole(extent);
+      if (!hole) continue;
+      note(extent, "unlisted", "put it back into the log", extent.object_key());
+      use = std::max(use, Use::copied);
+      for (; mends_ && hole; hole = find_hole(extent)) {
+        const PartRef index = fetch({extent, {}});
+        const bool stays = may_stay && hole->end == extent.end;
+        relist(stays ? extent : cut(extent, index->index, *hole), true);
+        if (stays) use = Use::in_place;
+      }
     }
-    if (is_own) needed(archive_.stores.remove({extent.store}, key_of(extent)), extent.store);
+    return use;
   }
 
   std::optional<Tier::Hole> find_hole(const Extent& extent) {
@@ -112,13 +213,14 @@ class Check {
 
   PartRef fetch(const PartWish& wish) {
     PartRef part = archive_.cache.fetch(wish);
-    if (!part) throw StepFailed(key_of(wish.extent) + " cannot be read, and stays as it is");
+    if (!part) throw StepFailed(wish.extent.object_key() + " cannot be read, and stays as it is");
     return part;
   }
 
   /// A new object with no more than the hole. Since a backup was restored, the log may have other records behind it.
   Extent cut(const Extent& whole, const objects::ObjectIndex& index, Tier::Hole hole) {
     Extent piece = whole;
+    piece.pack.reset();
     piece.first = hole.first;
     piece.end = hole.end;
     objects::ObjectWriter writer;
@@ -162,6 +264,7 @@ class Check {
   const bool mends_;
   std::int64_t objects_ = 0, bytes_ = 0, found_ = 0;
   Json::Array findings_;
+  std::map<objects::SerialName, bool> is_gone_;
 };
 
 }  // namespace

@@ -64,8 +64,12 @@ void Keeper::work(std::int64_t now_ms) {
   lock.unlock();
   bool is_described = false, is_retired = false;
   try {
+    // Only then are all holds known.
+    for (std::size_t loop = 0; loop < archive_.loops.size(); ++loop)
+      look_at_tier(archive_, loop, [](Tier&) { return true; });
+    if (archive_.holds() & kCopy) throw StepFailed("the stores may be another cluster's");
     is_described = !describes || describe();
-    is_retired = retire_ahead_objects(retires);
+    is_retired = !(archive_.holds() & kDamaged) && retire_ahead_objects(retires);
   } catch (const std::exception& failure) {
     log::debug("tier", "a round of the keeper has failed: {}", failure.what());
   }
@@ -92,7 +96,9 @@ objects::Folder Keeper::make_folder() {
   const auto made = ask_actor<TopicsApplied>(
       archive_, [](Tier& tier) { return tier.services.catalog; }, CreateTopics{{manifests}});
   if (const auto folder = find_folder()) return *folder;
-  const StoreError error{made.topics.empty() ? made.reason : made.topics.front().reason};
+  StoreError error{made.topics.empty() ? made.reason : made.topics.front().reason};
+  if (!made.topics.empty() && made.topics.front().error == Errc::topic_exists)
+    error.text += ", made by a client through an older node: delete it";
   for (const std::string& store : archive_.stores.names())
     archive_.stores.note_outcome(store, "has no manifests", &error);
   throw StepFailed("the manifests cannot be made: " + error.text);
@@ -201,16 +207,25 @@ bool Keeper::retire_ahead_objects(bool begins) {
   }
   if (retiring_.empty()) return has_worked;
   bool is_flushed = true;
-  for (std::size_t loop = 0; loop < archive_.loops.size(); ++loop)
-    is_flushed &= look_at_tier(archive_, loop, [begins](Tier& tier) {
-      if (begins) tier.flush();
-      return tier.is_flushed();
-    });
+  for (std::size_t loop = 0; loop < archive_.loops.size(); ++loop) {
+    if (begins) spare_from(look_at_tier(archive_, loop, [](Tier& tier) { return tier.flush(); }));
+    is_flushed &= look_at_tier(archive_, loop, [](Tier& tier) { return tier.is_flushed(); });
+  }
   if (!is_flushed) return has_worked;
-  for (auto& [store, names] : retiring_)
+  for (auto& [store, names] : retiring_) {
+    // The oldest first: to a restore a later one takes back what an earlier one has planned in vain.
+    std::ranges::sort(names, std::greater());
     while (!names.empty() && archive_.stores.remove({store}, key_of(names.back()))) names.pop_back();
+  }
   std::erase_if(retiring_, [](const auto& it) { return it.second.empty(); });
   return has_worked && retiring_.empty();
+}
+
+/// No log refers to the object of a round that is under way yet.
+void Keeper::spare_from(std::int64_t number) {
+  const LeaderEpoch own = archive_.loops.front()->start_epoch;
+  for (auto& [store, names] : retiring_)
+    std::erase_if(names, [=](const SerialName& name) { return name.epoch == own && name.number >= number; });
 }
 
 std::vector<SerialName> Keeper::list_own(const std::string& store, SerialName::Kind kind) {

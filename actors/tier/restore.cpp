@@ -36,26 +36,36 @@ class Restore {
   Restore(Archive& archive, std::string store) : archive_(archive), store_(std::move(store)) {}
 
   Json run(const std::string& folder, bool is_dry_run) {
-    const auto listed = needed(archive_.stores.list(store_, ""), store_);
+    auto listed = needed(archive_.stores.list(store_, ""), store_);
+    std::ranges::sort(listed, {}, &objects::ListedObject::key);
     read_description(listed, folder);
     take_objects(store_, listed);
     for (const std::string& store : archive_.stores.names())
       if (store != store_) take_objects(store, needed(archive_.stores.list(store, ""), store));
     for (auto& [key, log] : logs_) chain(log);
     read_ahead_objects(listed);
+    for (auto& [key, log] : logs_) log.ahead.erase(log.ahead.begin(), log.ahead.upper_bound(log.tiered_end()));
     for (const Description::Topic& topic : description_.topics) refuse_if_taken(topic);
     for (const auto& [key, log] : logs_)
       if (log.end() > kLastOffset) throw StepFailed("the store has an offset that no log reaches");
     Json report = make_report(is_dry_run);
     if (is_dry_run) return report;
+    if (archive_.holds() & kCopy) throw StepFailed("this cluster was started from a backup, and owns no objects");
+    if (!packs_.empty() && !look_at_tier(archive_, 0, [](Tier& tier) { return tier.may_pack(); }))
+      throw StepFailed("the store has objects of a later version: first upgrade all nodes");
     archive_.keeper->make_folder();
+    // A pack of which some sections are restored would else be taken for mostly dead.
+    set_hold(archive_, kInheriting, true);
     for (const Description::Topic& topic : description_.topics) restore_topic(topic);
     for (const Description::Group& group : description_.groups) restore_group(group);
     if (!archive_.keeper->describe())
       throw StepFailed("all is restored, but a store does not take the new description");
+    for (const auto& [address, is_needed] : packs_)
+      if (!is_needed) needless_.push_back(address);
     std::ranges::sort(serial_names_);  // the newest description last
     for (const SerialName& name : serial_names_) needless_.emplace_back(store_, key_of(name));
     for (const auto& [store, key] : needless_) needed(archive_.stores.remove({store}, key), store);
+    set_hold(archive_, kInheriting, false);
     log::info("tier", {{"store", store_}}, "{} topics and {} groups of the cluster {} are restored",
               description_.topics.size(), description_.groups.size(), description_.cluster_id);
     return report;
@@ -98,7 +108,10 @@ class Restore {
     for (const Description::Topic& topic : description_.topics) {
       partition_counts_[topic.id] = topic.partition_count;
       for (const auto& [index, partition] : topic.partitions)
-        if (Log* log = find_log(topic.id, PartitionIndex(index))) log->described = partition;
+        if (Log* log = find_log(topic.id, PartitionIndex(index))) {
+          log->described = partition;
+          for (const auto& [folder, end] : partition.inherited) ancestors_.insert(folder);
+        }
     }
   }
 
@@ -111,24 +124,38 @@ class Restore {
 
   void take_objects(const std::string& store, const std::vector<objects::ListedObject>& listed) {
     for (const objects::ListedObject& object : listed) {
-      const auto name = objects::parse_object_key(object.key);
-      Log* log = name && object.bytes >= name->index_bytes ? find_log(name->topic, name->partition) : nullptr;
       // What two stores list is one object under two names, or a copy: the second is not needless for that.
-      if (!log || !taken_.insert(object.key).second) continue;
-      const auto inherited = log->described.inherited.find(name->folder);
-      if (name->folder == folder_ || (inherited != log->described.inherited.end() && name->end <= inherited->second))
-        log->extents.push_back({*name, store, object.bytes});
+      if (!taken_.insert(object.key).second) continue;
+      if (const auto name = objects::parse_object_key(object.key); name && object.bytes >= name->index_bytes)
+        take_extent({*name, store, object.bytes});
+      const auto pack = objects::parse_pack_key(object.key);
+      if (!pack || (pack->folder != folder_ && !ancestors_.contains(pack->folder))) continue;
+      const auto sections = fetch_pack_table(archive_, store, *pack, object.bytes);
+      if (!sections) throw StepFailed(object.key + " is damaged; remove it to go on without its records");
+      packs_[{store, object.key}] = pack->folder != folder_;
+      for (const Extent& section : *sections) take_extent(section);
     }
+  }
+
+  void take_extent(const Extent& extent) {
+    Log* log = find_log(extent.topic, extent.partition);
+    if (!log) return;
+    const auto inherited = log->described.inherited.find(extent.object_folder());
+    if (extent.object_folder() == folder_ ||
+        (inherited != log->described.inherited.end() && extent.end <= inherited->second))
+      log->extents.push_back(extent);
   }
 
   /// Objects have committed records only, so it does not matter whether a manifest ever had them.
   void chain(Log& log) {
     std::ranges::sort(log.extents, {}, [](const Extent& it) { return std::pair(it.first, -it.end.value); });
     for (Extent& extent : std::exchange(log.extents, {}))
-      if (extent.end > log.tiered_end())
+      if (extent.end > log.tiered_end()) {
+        if (extent.pack) packs_[{extent.store, extent.object_key()}] = true;
         log.extents.push_back(std::move(extent));
-      else
+      } else if (!extent.pack) {
         needless_.emplace_back(extent.store, key_of(extent));
+      }
   }
 
   void read_ahead_objects(const std::vector<objects::ListedObject>& listed) {
@@ -142,10 +169,18 @@ class Restore {
       for (const objects::AheadPiece& piece : *pieces) {
         Log* log = find_log(piece.topic, piece.partition);
         for (BatchSequence each(piece.batches); log && each.next();)
-          if (each.header().next_offset() > log->tiered_end())
-            log->ahead[each.header().next_offset()] = Bytes::copy(each.batch().view());
+          take_ahead_batch(*log, each.header(), each.batch());
       }
     }
+  }
+
+  /// In the order in which they were written. One that was not appended where it was planned, and all behind it, gave
+  /// their offsets to others.
+  static void take_ahead_batch(Log& log, const BatchHeader& header, const Bytes& batch) {
+    if (const auto same = log.ahead.find(header.next_offset()); same != log.ahead.end() && same->second == batch)
+      return;
+    log.ahead.erase(log.ahead.upper_bound(header.base_offset), log.ahead.end());
+    log.ahead[header.next_offset()] = Bytes::copy(batch.view());
   }
 
   TopicRef find_topic(const std::string& name) const {
@@ -257,16 +292,24 @@ class Restore {
   std::map<TopicId, std::int32_t> partition_counts_;
   std::map<std::pair<TopicId, PartitionIndex>, Log> logs_;
   std::set<std::string> taken_;  ///< keys
+  std::set<objects::Folder> ancestors_;
+  std::map<std::pair<std::string, std::string>, bool> packs_;  ///< by store and key: whether it is needed
   std::vector<SerialName> serial_names_;
   std::vector<std::pair<std::string, std::string>> needless_;  ///< store and key
 };
 
 }  // namespace
 
-Report Archive::restore(const std::string& store, const std::string& folder, bool is_dry_run) try {
-  return Restore(*this, store).run(folder, is_dry_run);
-} catch (const std::exception& failure) {
-  return Unexpected{std::string(failure.what())};
+Report Archive::restore(const std::string& store, const std::string& folder, bool is_dry_run) {
+  Report report = Json();
+  is_restoring = !is_dry_run;
+  try {
+    report = Restore(*this, store).run(folder, is_dry_run);
+  } catch (const std::exception& failure) {
+    report = Unexpected{std::string(failure.what())};
+  }
+  is_restoring = false;
+  return report;
 }
 
 }  // namespace braid::tier

@@ -42,7 +42,11 @@ Outcome<StoreError> Stores::put(const Errand& errand, const std::string& key, st
   std::uint64_t bytes = 0;
   for (const Bytes& part : parts) bytes += part.size();
   Outcome<StoreError> outcome = store.put(key, parts);
-  count(errand.topic, {.puts = 1, .gets = outcome && reads_back, .put_bytes = outcome ? bytes : 0});
+  std::uint64_t own_bytes = outcome ? bytes : 0;
+  for (const auto& [topic, its_bytes] : errand.shares)
+    if (outcome) count(topic, {.put_bytes = its_bytes}), own_bytes -= its_bytes;
+  count(errand.shares.size() == 1 ? errand.shares.begin()->first : errand.topic,
+        {.puts = 1, .gets = outcome && reads_back, .put_bytes = own_bytes});
   if (outcome && reads_back) {
     const Bytes end = parts.back().slice(parts.back().size() - std::min(kReadBackBytes, parts.back().size()));
     const auto again = store.get(key, bytes - end.size(), end.size());

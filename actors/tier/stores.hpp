@@ -19,6 +19,7 @@ using objects::StoreResult;
 struct Errand {
   std::string store;
   std::string topic = {};
+  std::map<std::string, std::uint64_t> shares = {};  ///< of what is put, in place of one topic: the bytes of each
 };
 
 class Stores {

@@ -5,6 +5,8 @@
 
 #include "actors/log/health/node_health.hpp"
 #include "actors/tier/keeper.hpp"
+#include "actors/tier/packer.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid::tier {
@@ -12,7 +14,7 @@ namespace {
 
 constexpr std::size_t kLogsInTurn = 200, kTopicsInTurn = 2000;
 /// About, in memory.
-constexpr std::uint64_t kLogBytes = 1024, kExtentBytes = 400;
+constexpr std::uint64_t kLogBytes = 1024, kExtentBytes = 600;
 
 }  // namespace
 
@@ -23,7 +25,7 @@ Tier::behavior_type Tier::make_behavior() {
   services.health->reads("the manifests of object stores");
   services.health->stores_have({});
   services.directory.on_change(guard([this](const DirectoryChange& changed) { follow(changed); }));
-  if (const TopicRef own = services.directory.find(kTierTopic)) open_manifests(*own);
+  if (const TopicRef own = services.directory.find(kTierTopic); own && own->internal) open_manifests(*own);
   ++loading_;
   take_in_from(0);
   return {[](const Wake&) {}};  // an actor without a behaviour ends
@@ -58,7 +60,7 @@ void Tier::follow(const DirectoryChange& changed) {
     return std::ranges::any_of(topic->partitions, [this](const PartitionPlacement& it) { return has(it.id); });
   };
   for (const TopicRef& topic : changed.upserted) {
-    if (topic->name == kTierTopic && !folder_) open_manifests(*topic);
+    if (topic->name == kTierTopic && topic->internal && !folder_) open_manifests(*topic);
     take_in(*topic);
   }
   for (const TopicRef& topic : changed.removed) archive_.stores.forget_topic(topic->name);
@@ -92,8 +94,12 @@ void Tier::sweep_from(PartitionId first, Archive::Holdings holdings) {
     if (place && place->topic->settings.is_tiered()) held.waiting_bytes += log.waiting_bytes;
     retain(partition, log, place ? place->topic.get() : nullptr);
   }
-  for (auto& [store, line] : lines_) answer_waiters(line);
+  // One that has waited too long takes all others along: that makes one object, where each would make its own.
+  for (auto& [store, line] : lines_)
+    if (std::exchange(line.is_overdue, false)) line.due.merge(line.waiting);
+  start_uploads();
   remove_loose();
+  if (folder_ && may_pack()) archive_.packer->work_if_due(loop().now_ms());
   std::uint64_t records = 0;
   for (const auto& [shard, manifest] : manifests_) records += manifest.records.size();
   tables_.set(logs_.size() * kLogBytes + records * kExtentBytes);
@@ -137,12 +143,17 @@ Offset Tier::uploaded_end(PartitionId partition, const Log& log) const {
 Offset Tier::log_start(PartitionId partition, Offset local) const {
   const Log* log = find_log(partition);
   if (!log) return local;
+  if (is_doubtful(*log)) return log->start;
   return std::max(log->start, log->extents.empty() ? local : std::min(local, log->extents.all().front().first));
 }
 
 std::optional<Offset> Tier::tiered_end(PartitionId partition) const {
   const Log* log = find_log(partition);
   return !log || log->extents.empty() ? std::nullopt : std::optional(log->extents.all().back().end);
+}
+
+bool Tier::may_pack() const {
+  return !services.lane || !services.lane->options().version.is_before(cluster::version_of_packs);
 }
 
 void Tier::later(std::int64_t delay_ms, Then then) {

@@ -10,8 +10,8 @@
 #include "actors/log/services.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/tier/archive.hpp"
-#include "objects/ahead_object.hpp"
 #include "objects/description.hpp"
+#include "objects/pack.hpp"
 #include "runtime/backoff.hpp"
 
 namespace braid::tier {
@@ -36,15 +36,44 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   Offset log_start(PartitionId partition, Offset local_start) const override;
   std::optional<Offset> tiered_end(PartitionId partition) const override;
   Timestamp max_timestamp(PartitionId partition) const override;
+  bool has_references(PartitionId partition) const override;
   void read(const ReadRequest& request, std::function<void(ColdBatches)> reply) override;
   void batch_for_timestamp(PartitionId partition, Offset from, Timestamp at,
                            std::function<void(Errc, std::optional<Offset>)> reply) override;
   void delete_before(PartitionId partition, Offset before, Then reply) override;
   void note_appended(PartitionId partition, std::size_t bytes) override;
-  void when_stored(PartitionId partition, Offset end, AppendDone reply) override;
+  void write_ahead(PartitionId partition, AheadWriter writer) override;
   TierFigures figures() const override { return archive_.figures(loop().now_ms()); }
 
-  // tier_upkeep.cpp: for the keeper, a check and a restore, which come by `ask_tier`.
+  // tier_manifest.cpp: the steps of a new object, for uploads and for the packer.
+  struct Placed {
+    PartitionId partition;
+    ShardId shard;
+    Extent extent;
+  };
+  struct Listing : Placed {
+    std::vector<Extent> replaced = {};  ///< if any: it is live only if one of these still is
+  };
+  /// With its first extent, before its first byte is sent. The inventory is to be told when all are enlisted.
+  void announce(const Placed& first, Then then);
+  void abandon(const Placed& first);
+  void enlist(std::span<const Listing> listings, Then then);
+  std::uint64_t object_bytes() const;
+
+  // tier_upkeep.cpp: for the keeper, the packer, a check and a restore, which come by `ask_tier`.
+  struct Live : Placed {
+    std::string topic;
+    std::int64_t span_ms = 1;  ///< of the records that may expire together
+  };
+  /// Those of them that logs of this loop have.
+  std::vector<Live> find_live(std::span<const Extent> extents) const;
+  /// One that lasts is the affair of the loop of shard 0.
+  void set_hold(Hold hold, bool is_on, Then then);
+  /// Some logs with references, from `first` on; their extents are what is not uploaded.
+  std::vector<Placed> find_unuploaded(PartitionId first) const;
+  /// What some batches from there on refer to, with their ends, up to the first that is no reference.
+  using References = std::vector<std::pair<Offset, objects::Reference>>;
+  void read_references(const Placed& log, Offset from, std::function<void(References)> then);
   struct Described {
     TopicRef topic;
     PartitionIndex index;
@@ -52,8 +81,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   };
   /// Some from `first` on; none at the end.
   std::vector<Described> describe_from(PartitionId first) const;
-  /// All that partitions with `storage=object` have now is to be in objects of their own; whether it is.
-  void flush();
+  /// All that was written ahead is to be uploaded, but for the objects from the number on that it returns.
+  std::int64_t flush();
   bool is_flushed() const;
   /// The keys of some of a shard's records behind `after`, with their objects.
   struct Named {
@@ -62,6 +91,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
     bool is_live;
   };
   std::vector<Named> list_named(ShardId shard, const std::string& after) const;
+  /// Gives up the references before `end`.
+  void pass_references(const Placed& log, Offset end, Then then);
   /// `then` runs only if this node still led the shard at the call.
   void confirm_term(ShardId shard, Then then);
   /// The first offsets of that object which the log needs, and neither its manifest nor the disks have.
@@ -74,6 +105,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// Puts the object into its manifest, or takes it out and leaves it where it is.
   void relist(const Extent& extent, bool is_listed, Then then);
 
+  /// All nodes know packs and references.
+  bool may_pack() const;
   /// Nothing until the cluster has tiered anything.
   const std::optional<objects::Folder>& folder() const { return folder_; }
   std::string store_of(const Topic& topic) const { return archive_.store_of(topic); }
@@ -84,21 +117,29 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   behavior_type make_behavior() override;
 
  private:
+  /// Readers ask again at once.
+  static constexpr std::int64_t kPauseAfterFailureMs = 1000;
+
   struct Log {
     ShardId shard;
     Offset start{0};  ///< as the manifest says: what lies before it is deleted
     objects::Extents extents;
     std::uint64_t waiting_bytes = 0;     ///< that are in no object, about
     std::int64_t waiting_since_ms = -1;  ///< -1: nothing is known to
-    Offset flush_to{0}, ahead_end{0};
-    bool is_measured = false;   ///< `waiting_bytes` has what was there before the tier began
-    bool is_uploading = false;  ///< or in line for it
-    bool is_moving = false;     ///< its start, by retention
+    Offset flush_to{0};
+    std::optional<Offset> ahead_end;  ///< of what was written ahead; nothing: all that was there before may be
+    bool has_references = false;
+    bool is_marking = false;  ///< that is being changed
+    bool is_in_round = false;
+    bool is_measured = false;  ///< `waiting_bytes` has what was there before the tier began
+    bool is_uploading = false;
+    bool is_moving = false;  ///< its start, by retention
   };
   struct Manifest {
     StateLog log;
     std::map<std::string, std::string> records = {};  ///< as they are durable
     std::size_t repeating = 0;                        ///< changes that the log may have, and `records` has not
+    bool is_damaged = false;                          ///< and so is not written anew, which would hide that
   };
   /// An object that is in no log, or not yet.
   struct Loose {
@@ -106,24 +147,25 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
     Extent extent;
     std::int64_t stays_until_ms;
   };
-  struct Waiter {
-    PartitionId partition;
-    Offset end;
-    std::int64_t since_ms;
-    AppendDone done;
-  };
   /// What is on its way to one store.
   struct Line {
-    std::deque<PartitionId> due;
+    std::set<PartitionId> due, waiting;         ///< to go now; to go along when one has waited too long
+    std::map<PartitionId, std::uint64_t> ripe;  ///< that have enough for a section, and how much
+    std::uint64_t ripe_bytes = 0;
+    PartitionId last_uploaded, last_ahead;  ///< they take turns
     std::size_t uploads = 0;
-    std::deque<Waiter> waiters;
-    bool is_writing_ahead = false;
+    bool is_overdue = false, is_gathering = false;
+
+    std::map<PartitionId, AheadWriter> writers;
+    std::size_t writers_room = 0;
+    std::int64_t round_number = 0;  ///< of the object that is written ahead; 0: none is
+    std::int64_t writers_since_ms = 0, round_began_ms = 0, paused_until_ms = 0;
+    Timer round_timer;
     Backoff ahead_backoff{{.first_ms = 50, .longest_ms = 5000}};
   };
   struct Upload;
   struct Ahead;
   using UploadRef = std::shared_ptr<Upload>;
-  using AheadRef = std::shared_ptr<Ahead>;
 
   // tier.cpp
   void follow(const DirectoryChange& change);
@@ -138,6 +180,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   Offset local_start(PartitionId partition, const Log& log) const;
   /// Up to where nothing of the disks' part is missing in the store.
   Offset uploaded_end(PartitionId partition, const Log& log) const;
+  /// Its manifest may have lost anything.
+  bool is_doubtful(const Log& log) const { return folder_ && manifests_.at(log.shard).is_damaged; }
   void later(std::int64_t delay_ms, Then then);
   /// A function for any thread that has `then` run here, once. So no thread ever owns what belongs to the loop.
   Then from_outside(Then then);
@@ -149,8 +193,10 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   void load_manifest(std::vector<ShardId> shards);
   /// In force when durable, and tried until then.
   void change(ShardId shard, std::vector<StateChange> changes, Then then);
+  void change_all(std::map<ShardId, std::vector<StateChange>> changes, Then then);
+  void note_holds();
   void apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& value);
-  void snapshot_if_due(Manifest& manifest);
+  void write_snapshot(Manifest& manifest);
   std::int64_t after_late_requests_ms() const { return loop().now_ms() + 3 * archive_.settings.timeout_ms; }
 
   // tier_retention.cpp
@@ -160,28 +206,40 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   void move_start(PartitionId partition, Offset start, Offset loose_until, Then then);
   void trim_disk(PartitionId partition);
   void remove_loose();
+  Inventory::Fate judge_loose(const Extent& extent);
 
   // tier_upload.cpp
   /// Null unless its records go to a store, and may do so now.
   TopicRef topic_to_upload(PartitionId partition) const;
-  std::uint64_t object_bytes() const;
-  bool is_small(const Extent& extent) const;
+  std::uint64_t ripe_bytes(const Log& log) const;
   Offset uploadable_end(PartitionId partition, const Log& log) const;
   void consider_upload(PartitionId partition, Log& log);
-  void start_uploads(const std::string& store);
+  void leave_lines(PartitionId partition);
+  void start_uploads();
   void gather(const UploadRef& upload);
+  bool open_section(Upload& upload);
   bool take_read(Upload& upload, const ReadResult& read);
-  void announce(const UploadRef& upload);
+  void close_section(Upload& upload, bool has_failed);
+  void finish_object(const UploadRef& upload);
   void send_object(const UploadRef& upload);
-  void enlist(const UploadRef& upload);
-  void end_upload(const Upload& upload, bool goes_on);
+  void enlist_from(const UploadRef& upload, std::size_t first);
+  void end_section(const Upload& upload, std::size_t place);
+  void end_upload(const Upload& upload, bool has_worked);
 
   // tier_ahead.cpp
-  Offset stored_end(PartitionId partition, const Log& log) const;
-  void write_ahead_later(const std::string& store, std::int64_t least_ms);
-  void gather_ahead(const AheadRef& ahead);
-  void send_ahead(const AheadRef& ahead);
-  void answer_waiters(Line& line);
+  Offset ahead_end(PartitionId partition, const Log& log) const;
+  void mark_references(PartitionId partition, Log& log, bool has_them);
+  void plan_round(const std::string& store);
+  void begin_round(const std::string& store);
+  void take_into_round(Ahead& round, PartitionId partition, AheadWriter writer);
+  void end_round(const Ahead& round, bool has_worked);
+
+  // tier_references.cpp
+  /// Of the journal, with the batches in the place of references. storage_failed when the first cannot be had.
+  void read_local(const ReadRequest& request, std::function<void(ReadResult)> reply);
+  void resolve(const ReadRequest& request, const ReadResult& read, std::function<void(ReadResult)> reply);
+  std::uint32_t forgettings(PartitionId partition) const;
+  void read_referred(const ReadRequest& request, std::function<void(ColdBatches)> reply);
 
   // tier_read.cpp
   PartWish wish_for(const Extent& extent) const;
@@ -202,6 +260,7 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   std::vector<Then> when_loaded_;
   std::size_t loading_ = 0;
   bool is_loaded_ = false, is_sweeping_ = false, is_removing_ = false;
+  bool is_marking_copy_ = false;
   BudgetShare buffers_, tables_;
 };
 

@@ -1,113 +1,153 @@
 // Braid, Apache-2.0.
 //
-// Topics with `storage=object`. Their writers wait until one object has the new batches of all such partitions of the
-// loop. No manifest names it: it is there for a restore, until the keeper has seen each partition upload its own.
+// Topics with `storage=object`. In each round one object takes the waiting batches of all such partitions of the loop,
+// and their logs get references to it. No manifest names it: it stays until the keeper has seen all of that uploaded.
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/tier.hpp"
 
 namespace braid::tier {
+namespace {
+
+/// It is read as a whole, and its batches are appended in one turn.
+constexpr std::size_t kRoundRoom = 8u << 20;
+
+/// What the logs are to have for the pieces. A marker has no records, and replicas look into it.
+std::vector<Bytes> entries_for(const Bytes& object, objects::Reference reference) {
+  std::vector<Bytes> entries;
+  const auto pieces = objects::read_ahead_object(object);
+  for (const objects::AheadPiece& piece : *pieces) {
+    const BatchHeader header = *read_batch_header(piece.batches);
+    reference.position = static_cast<std::uint32_t>(piece.batches.data() - object.data());
+    reference.bytes = static_cast<std::uint32_t>(piece.batches.size());
+    entries.push_back(header.is_control() ? Bytes::copy(piece.batches.view()) : write_reference(header, reference));
+  }
+  return entries;
+}
+
+}  // namespace
 
 struct Tier::Ahead {
-  std::string store;
-  std::deque<PartitionId> partitions = {};  ///< that are still to be read
-  std::map<PartitionId, Offset> ends = {};
-  std::vector<objects::AheadPiece> pieces = {};
-  std::uint64_t bytes = 0;
+  struct Member {
+    PartitionId partition;
+    AheadWriter writer;
+    std::size_t batches = 0;
+  };
+  Errand errand;
+  bool makes_references = false;
+  std::vector<Member> members = {};
+  std::vector<objects::AheadPiece> pieces = {};  ///< a batch each
+  std::size_t room = 0;                          ///< that they take
+  std::shared_ptr<std::vector<Bytes>> entries = std::make_shared<std::vector<Bytes>>();
 };
 
-Offset Tier::stored_end(PartitionId partition, const Log& log) const {
-  return std::max(log.ahead_end, uploaded_end(partition, log));
+bool Tier::has_references(PartitionId partition) const {
+  const Log* log = find_log(partition);
+  return log && (log->has_references || is_doubtful(*log));
 }
 
-void Tier::when_stored(PartitionId partition, Offset end, AppendDone reply) {
-  const auto place = services.directory.find_partition(partition);
-  const Log* log = find_log(partition);
-  if (!place || !log) return reply(Errc::unknown_outcome);
-  if (stored_end(partition, *log) >= end) return reply(Errc::none);
+Offset Tier::ahead_end(PartitionId partition, const Log& log) const {
+  const Offset end = services.log_of(log.shard).state(partition).end;
+  return std::min(end, log.ahead_end.value_or(end));
+}
+
+void Tier::mark_references(PartitionId partition, Log& log, bool has_them) {
+  if (std::exchange(log.is_marking, true)) return;
+  change(log.shard, {references_record(partition, has_them)}, [&log] { log.is_marking = false; });
+}
+
+void Tier::write_ahead(PartitionId partition, AheadWriter writer) {
   enter([&] {
-    const std::string store = store_of(*place->topic);
-    lines_[store].waiters.push_back({partition, end, loop().now_ms(), std::move(reply)});
-    write_ahead_later(store, 0);
+    const auto place = services.directory.find_partition(partition);
+    const std::string store = place ? store_of(*place->topic) : "";
+    for (auto& [name, line] : lines_)
+      if (const auto earlier = line.writers.extract(partition)) line.writers_room -= earlier.mapped().room;
+    if (Log* log = find_log(partition); log && folder_ && !log->has_references && may_pack())
+      mark_references(partition, *log, true);
+    Line& line = lines_[store];
+    line.writers_since_ms = line.writers.empty() ? writer.since_ms : std::min(line.writers_since_ms, writer.since_ms);
+    line.writers_room += writer.room;
+    line.writers.emplace(partition, std::move(writer));
+    if (line.writers.size() == 1 || line.writers_room >= kRoundRoom) plan_round(store);
   });
 }
 
-void Tier::write_ahead_later(const std::string& store, std::int64_t least_ms) {
+void Tier::plan_round(const std::string& store) {
   Line& line = lines_[store];
-  if (line.waiters.empty() || std::exchange(line.is_writing_ahead, true)) return;
-  const std::int64_t due_ms = line.waiters.front().since_ms + archive_.settings.gather_interval_ms;
-  later(std::max(least_ms, due_ms - loop().now_ms()), [this, store, &line] {
-    const auto ahead = std::make_shared<Ahead>(Ahead{store});
-    std::set<PartitionId> seen;
-    for (const Waiter& waiter : line.waiters)
-      if (seen.insert(waiter.partition).second) ahead->partitions.push_back(waiter.partition);
-    gather_ahead(ahead);
+  if (line.writers.empty() || line.round_number != 0) return;
+  const std::int64_t gathered_ms =
+      std::max(line.writers_since_ms, line.round_began_ms) + archive_.settings.gather_interval_ms;
+  const std::int64_t due_ms = std::max(line.paused_until_ms, line.writers_room >= kRoundRoom ? 0 : gathered_ms);
+  line.round_timer = after(std::max<std::int64_t>(0, due_ms - loop().now_ms()), [this, store] { begin_round(store); });
+}
+
+void Tier::begin_round(const std::string& store) {
+  Line& line = lines_[store];
+  line.round_number = ++archive_.serial_number;
+  line.round_began_ms = loop().now_ms();
+  const auto round = std::make_shared<Ahead>(Ahead{{store}, may_pack()});
+  while (!line.writers.empty() && round->room < kRoundRoom) {
+    const auto next = line.writers.upper_bound(line.last_ahead);
+    auto waiting = line.writers.extract(next == line.writers.end() ? line.writers.begin() : next);
+    line.last_ahead = waiting.key();
+    line.writers_room -= waiting.mapped().room;
+    take_into_round(*round, waiting.key(), std::move(waiting.mapped()));
+  }
+  if (round->pieces.empty()) return archive_.keeper->work_if_due(loop().now_ms()), end_round(*round, false);
+  buffers_.set(buffers_.bytes() + round->room);
+  const objects::SerialName name{*folder_, objects::SerialName::Kind::ahead, services.start_epoch, line.round_number};
+  const auto put = [&archive = archive_, errand = round->errand, name, pieces = round->pieces, entries = round->entries,
+                    makes_references = round->makes_references] {
+    const Bytes object = write_ahead_object(pieces);
+    if (!archive.stores.put(errand, key_of(name), {&object, 1}, false)) return false;
+    const objects::Reference reference{errand.store, name, static_cast<std::uint32_t>(object.size())};
+    if (makes_references) return *entries = entries_for(object, reference), archive.cache.keep(reference, object), true;
+    for (const objects::AheadPiece& piece : pieces) entries->push_back(piece.batches);
+    return true;
+  };
+  aside(Archive::Work::ahead, put, [this, round](bool has_worked) {
+    buffers_.set(buffers_.bytes() - round->room);
+    archive_.keeper->note_ahead_object();
+    end_round(*round, has_worked);
   });
 }
 
-void Tier::gather_ahead(const AheadRef& ahead) {
-  if (ahead->partitions.empty() || ahead->bytes >= object_bytes()) return send_ahead(ahead);
-  const PartitionId partition = ahead->partitions.front();
-  ahead->partitions.pop_front();
-  const auto go_on = [this, ahead] { later(0, [this, ahead] { gather_ahead(ahead); }); };
-  const Log* log = find_log(partition);
-  const TopicRef topic = log ? topic_to_upload(partition) : nullptr;
-  if (!topic || store_of(*topic) != ahead->store) return go_on();
-  ShardLog& local = services.log_of(log->shard);
-  const Offset from = ahead->ends.contains(partition) ? ahead->ends[partition] : stored_end(partition, *log);
-  const Offset limit = local.committed_end(partition);
-  if (from >= limit) return go_on();
-  const objects::AheadPiece whose{topic->id, services.directory.find_partition(partition)->index, {}};
-  local.read({.partition = partition, .from = from, .limit = limit, .max_bytes = 512u << 10},
-             guard([this, ahead, partition, whose, from, limit, go_on](const ReadResult& read) {
-               Offset end = read.error == Errc::damaged ? std::min(read.readable_from, limit) : from;
-               ByteWriter batches(read.bytes);
-               for (const Bytes& bytes : read.batches)
-                 for (BatchSequence each(bytes); each.next(); end = each.header().next_offset())
-                   batches.raw(each.batch());
-               ahead->bytes += batches.size();
-               buffers_.set(buffers_.bytes() + batches.size());
-               if (batches.size() > 0) ahead->pieces.push_back({whose.topic, whose.partition, batches.finish()});
-               if (end > from) ahead->ends[partition] = end;
-               if (end > from && end < limit) ahead->partitions.push_back(partition);
-               go_on();
-             }));
-}
-
-void Tier::send_ahead(const AheadRef& ahead) {
-  const auto sent = [this, ahead](bool has_worked) {
-    buffers_.set(buffers_.bytes() - ahead->bytes);
-    for (const auto& [partition, end] : ahead->ends)
-      if (Log* log = find_log(partition); log && has_worked) log->ahead_end = std::max(log->ahead_end, end);
-    Line& line = lines_[ahead->store];
-    answer_waiters(line);
-    line.is_writing_ahead = false;
-    if (has_worked) line.ahead_backoff.reset();
-    write_ahead_later(ahead->store, has_worked ? 0 : line.ahead_backoff.failed(loop().now_ms(), loop().random()));
-  };
-  if (ahead->pieces.empty()) return archive_.keeper->work_if_due(loop().now_ms()), sent(false);
-  const objects::SerialName name{*folder_, objects::SerialName::Kind::ahead, services.start_epoch,
-                                 ++archive_.serial_number};
-  aside(
-      Archive::Work::ahead,
-      [&archive = archive_, store = ahead->store, name, pieces = std::move(ahead->pieces)] {
-        const bool has_worked =
-            archive.stores.put({store}, key_of(name), write_ahead_object(pieces), false).has_value();
-        archive.keeper->note_ahead_object();
-        return has_worked;
-      },
-      sent);
-}
-
-void Tier::answer_waiters(Line& line) {
-  for (Waiter& waiter : std::exchange(line.waiters, {})) {
-    const Log* log = services.directory.find_partition(waiter.partition) ? find_log(waiter.partition) : nullptr;
-    if (log && stored_end(waiter.partition, *log) >= waiter.end)
-      waiter.done(Errc::none);
-    else if (!log || loop().now_ms() - waiter.since_ms > archive_.settings.timeout_ms)
-      waiter.done(Errc::unknown_outcome);
-    else
-      line.waiters.push_back(std::move(waiter));
+void Tier::take_into_round(Ahead& round, PartitionId partition, AheadWriter writer) {
+  Ahead::Member& member = round.members.emplace_back(Ahead::Member{partition, std::move(writer)});
+  Log* log = find_log(partition);
+  const TopicRef topic = log && !log->is_marking && !log->is_in_round ? topic_to_upload(partition) : nullptr;
+  if (!topic || topic->settings.storage != TopicStorage::object || store_of(*topic) != round.errand.store) return;
+  if (round.makes_references && !log->has_references) return;
+  std::vector<Bytes> batches;
+  member.writer.take(kRoundRoom - round.room, batches);
+  member.batches = batches.size();
+  log->is_in_round = !batches.empty();
+  const PartitionIndex index = services.directory.find_partition(partition)->index;
+  for (Bytes& batch : batches) {
+    round.room += AheadWriter::room_for(batch);
+    round.errand.shares[topic->name] += batch.size();
+    round.pieces.push_back({topic->id, index, std::move(batch)});
   }
+}
+
+void Tier::end_round(const Ahead& round, bool has_worked) {
+  std::span<const Bytes> entries = *round.entries;
+  for (const Ahead::Member& member : round.members) {
+    const std::size_t count = has_worked ? member.batches : 0;
+    member.writer.ended(entries.first(count));
+    entries = entries.subspan(count);
+    if (member.batches == 0) continue;
+    Log& log = logs_.at(member.partition);
+    log.is_in_round = false;
+    log.ahead_end = services.log_of(log.shard).state(member.partition).end;
+  }
+  Line& line = lines_[round.errand.store];
+  line.round_number = 0;
+  if (has_worked) line.ahead_backoff.reset();
+  const bool has_failed = !has_worked && !round.pieces.empty();
+  line.paused_until_ms = loop().now_ms() + (has_worked   ? 0
+                                            : has_failed ? line.ahead_backoff.failed(loop().now_ms(), loop().random())
+                                                         : archive_.settings.gather_interval_ms);
+  plan_round(round.errand.store);
 }
 
 }  // namespace braid::tier

@@ -6,9 +6,6 @@
 namespace braid::tier {
 namespace {
 
-/// Readers ask again at once.
-constexpr std::int64_t kPauseAfterFailureMs = 1000;
-
 using Block = objects::ObjectIndex::Block;
 using objects::BatchPlace;
 
@@ -53,7 +50,12 @@ void Tier::read(const ReadRequest& request, std::function<void(ColdBatches)> rep
   const Log& log = logs_.at(request.partition);
   const Offset local = local_start(request.partition, log);
   const auto extent = log.extents.behind(request.from);
-  if (extent == log.extents.all().end() || extent->first > request.from)
+  const bool is_in_object = extent != log.extents.all().end() && extent->first <= request.from;
+  if (request.from >= local && !(is_in_object && log.has_references))
+    return enter([&] { read_referred(request, std::move(reply)); });
+  if (!is_in_object && is_doubtful(log))
+    return enter([&] { later(kPauseAfterFailureMs, [reply] { reply({Errc::storage_failed}); }); });
+  if (!is_in_object)
     return reply({.go_on_from = extent == log.extents.all().end() ? local : std::min(local, extent->first)});
   if (request.max_bytes == 0 && !request.at_least_one) return reply({});
   const auto have_index = [this, request, reply, wish = wish_for(*extent)](const PartRef& index) mutable {
@@ -98,6 +100,8 @@ void Tier::batch_for_timestamp(PartitionId partition, Offset from, Timestamp at,
                                std::function<void(Errc, std::optional<Offset>)> reply) {
   const Log* log = find_log(partition);
   if (!log) return reply(Errc::none, std::nullopt);
+  if (is_doubtful(*log) && log->extents.covered_from(from) < local_start(partition, *log))
+    return reply(Errc::storage_failed, std::nullopt);
   const auto reaches = [from, at](const auto& it) { return it.end > from && it.max_timestamp >= at; };
   const auto extent = std::find_if(log->extents.behind(from), log->extents.all().end(), reaches);
   if (extent == log->extents.all().end() || extent->first >= local_start(partition, *log))

@@ -10,17 +10,23 @@ namespace braid::tier {
 
 namespace {
 constexpr Offset kBehindAll{INT64_MAX};
-constexpr std::int64_t kAsMuchAsAll = -2;
-constexpr std::size_t kRemovedAtOnce = 100, kLooseLookedAt = 5000;
+constexpr std::size_t kRemovedAtOnce = 100, kLooseLookedAt = 500;
 }  // namespace
 
 void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
-  if (log.is_moving) return;
+  if (log.is_moving || log.is_marking || is_doubtful(log)) return;
   const bool is_tiered = topic && topic->settings.is_tiered();
   const Offset local = local_start(partition, log);
-  const bool is_over = !is_tiered && log.extents.empty() && !log.is_uploading && (!topic || local >= log.start);
+  const bool has_left_store = topic && topic->settings.storage != TopicStorage::object;
+  if (log.has_references && !log.is_in_round && has_left_store)
+    log.ahead_end = log.flush_to = ahead_end(partition, log);
+  if (log.has_references && !log.is_in_round && (!topic || (has_left_store && local >= log.flush_to)))
+    return mark_references(partition, log, false);
+  const bool is_over = !is_tiered && log.extents.empty() && !log.is_uploading && !log.has_references &&
+                       !log.is_in_round && (!topic || local >= log.start);
   if (is_over && !(folder_ && manifests_.at(log.shard).records.contains(start_record(partition, {}).key.str()))) {
     logs_.erase(partition);
+    leave_lines(partition);
     return archive_.keeper->topics_have_changed(false);
   }
   if (!folder_) return;
@@ -92,27 +98,31 @@ void Tier::trim_disk(PartitionId partition) {
   if (!log || !place) return;
   const TopicSettings& settings = place->topic->settings;
   Offset start = log->start;
-  if (settings.is_tiered() && !log->extents.empty()) {
-    Offset wanted = services.journal_of(log->shard)
-                        .retention_start(partition, services.expiry_clock.now(),
-                                         std::max<std::int64_t>(settings.local_retention_ms, -1),
-                                         std::max<std::int64_t>(settings.local_retention_bytes, -1));
-    // But for a small last object, which the next one is to replace.
-    if (const Extent& last = log->extents.all().back(); settings.storage == TopicStorage::object &&
-                                                        settings.local_retention_ms == kAsMuchAsAll &&
-                                                        settings.local_retention_bytes == kAsMuchAsAll)
-      wanted = is_small(last) ? last.first : last.end;
+  if (log->has_references || settings.storage == TopicStorage::object) {
+    start = uploaded_end(partition, *log);
+  } else if (settings.is_tiered() && !log->extents.empty()) {
+    const Offset wanted = services.journal_of(log->shard)
+                              .retention_start(partition, services.expiry_clock.now(),
+                                               std::max<std::int64_t>(settings.local_retention_ms, -1),
+                                               std::max<std::int64_t>(settings.local_retention_bytes, -1));
     start = std::max(start, std::min(wanted, uploaded_end(partition, *log)));
   }
   if (start > local_start(partition, *log)) services.log_of(log->shard).set_log_start(partition, start, [](Errc) {});
 }
 
+Inventory::Fate Tier::judge_loose(const Extent& extent) {
+  // A damaged manifest may have lost that it became live. It is only forgotten, and a check finds it.
+  if (find_hole(extent)) return Inventory::Fate::forget;
+  const TopicRef topic = services.directory.find(extent.topic);
+  const bool is_unwanted = !topic || (!topic->settings.is_tiered() && topic->settings.remote_delete_on_disable);
+  return archive_.inventory.judge_loose(extent, is_unwanted, loop().now_ms());
+}
+
 void Tier::remove_loose() {
-  if (is_removing_) return;
+  if (is_removing_ || archive_.holds() != 0) return;
   struct Removal {
-    ShardId shard;
-    std::string record, key;
-    Errand errand;
+    std::string record, topic;
+    Loose loose;
     bool is_done;
   };
   const auto removals = std::make_shared<std::vector<Removal>>();
@@ -121,23 +131,22 @@ void Tier::remove_loose() {
        ++at, --left) {
     const auto& [record, loose] = *at;
     removed_until_ = record;
-    if (loose.stays_until_ms > loop().now_ms()) continue;
-    // A damaged manifest may have lost that it became live. It is only forgotten, and a check finds it.
-    removals->push_back({loose.shard,
-                         record,
-                         key_of(loose.extent),
-                         {loose.extent.store, topic_name(loose.extent.topic)},
-                         find_hole(loose.extent).has_value()});
+    const auto fate = loose.stays_until_ms > loop().now_ms() ? Inventory::Fate::wait : judge_loose(loose.extent);
+    if (fate == Inventory::Fate::wait) continue;
+    removals->push_back(
+        {record, loose.extent.pack ? "" : topic_name(loose.extent.topic), loose, fate == Inventory::Fate::forget});
   }
   if (at == loose_.end()) removed_until_.clear();
-  if (removals->empty()) return;
+  if (removals->empty() && at == loose_.end()) return;
   is_removing_ = true;
-  const auto remove = [removals, &stores = archive_.stores] {
-    std::set<std::string> failing;
+  const auto remove = [removals, &archive = archive_] {
+    std::set<std::string> failing, deleted;
     for (Removal& it : *removals) {
-      if (it.is_done || failing.contains(it.errand.store)) continue;
-      it.is_done = stores.remove(it.errand, it.key).has_value();
-      if (!it.is_done) failing.insert(it.errand.store);
+      const Extent& extent = it.loose.extent;
+      if (it.is_done || failing.contains(extent.store)) continue;
+      it.is_done = !deleted.insert(extent.store + "/" + extent.object_key()).second ||
+                   archive.stores.remove({extent.store, it.topic}, extent.object_key());
+      it.is_done ? archive.inventory.note_deleted(extent) : static_cast<void>(failing.insert(extent.store));
     }
     return failing.empty();
   };
@@ -146,11 +155,11 @@ void Tier::remove_loose() {
     for (const Removal& it : *removals) {
       if (!it.is_done || !loose_.contains(it.record)) continue;
       loose_.at(it.record).stays_until_ms = INT64_MAX;
-      changes[it.shard].push_back({Bytes::copy(it.record), std::nullopt});
+      changes[it.loose.shard].push_back({Bytes::copy(it.record), std::nullopt});
     }
-    for (auto& [shard, of_shard] : changes) change(shard, std::move(of_shard), [] {});
+    change_all(std::move(changes), [] {});
     is_removing_ = false;
-    if (has_worked) remove_loose();
+    if (has_worked && !removed_until_.empty()) remove_loose();
   });
 }
 

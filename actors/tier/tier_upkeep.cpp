@@ -27,26 +27,72 @@ std::vector<Tier::Described> Tier::describe_from(PartitionId first) const {
     described.push_back({place->topic, place->index, {at->second.start}});
     for (const Extent& extent : at->second.extents.all()) {
       if (extent.folder == folder_) break;
-      described.back().partition.inherited[extent.folder] = extent.end;
+      if (extent.object_folder() != folder_) described.back().partition.inherited[extent.object_folder()] = extent.end;
     }
   }
   return described;
 }
 
-void Tier::flush() {
+std::int64_t Tier::flush() {
   for (auto& [partition, log] : logs_)
     if (const auto place = services.directory.find_partition(partition);
-        place && place->topic->settings.storage == TopicStorage::object)
-      log.flush_to = std::min(services.log_of(log.shard).committed_end(partition),
-                              services.log_of(log.shard).state(partition).disk_end);
+        place && (log.has_references || place->topic->settings.storage == TopicStorage::object))
+      log.flush_to = ahead_end(partition, log);
+  std::int64_t under_way = INT64_MAX;
+  for (const auto& [store, line] : lines_)
+    if (line.round_number != 0) under_way = std::min(under_way, line.round_number);
+  return under_way;
 }
 
 bool Tier::is_flushed() const {
   return std::ranges::all_of(logs_, [this](const auto& it) {
-    const auto place = it.second.flush_to.value > 0 ? services.directory.find_partition(it.first) : std::nullopt;
-    return !place || place->topic->settings.storage != TopicStorage::object ||
-           uploaded_end(it.first, it.second) >= it.second.flush_to;
+    const auto& [partition, log] = it;
+    const auto place = log.flush_to.value > 0 ? services.directory.find_partition(partition) : std::nullopt;
+    return !place || (!log.has_references && place->topic->settings.storage != TopicStorage::object) ||
+           uploaded_end(partition, log) >= std::min(log.flush_to, ahead_end(partition, log));
   });
+}
+
+std::vector<Tier::Live> Tier::find_live(std::span<const Extent> extents) const {
+  constexpr std::int64_t kLongestSpanMs = 7 * 24 * 3600'000, kSpansOfRetention = 8;
+  std::vector<Live> found;
+  for (const Extent& extent : extents) {
+    const auto partition = partition_of(extent);
+    const Log* log = partition ? find_log(*partition) : nullptr;
+    if (!log || !log->extents.contains(extent)) continue;
+    const TopicRef topic = services.directory.find(extent.topic);
+    const std::int64_t kept_ms = topic->settings.retention_ms < 0 ? INT64_MAX : topic->settings.retention_ms;
+    found.push_back({{*partition, log->shard, extent},
+                     topic->name,
+                     std::clamp<std::int64_t>(kept_ms / kSpansOfRetention, 1, kLongestSpanMs)});
+  }
+  return found;
+}
+
+void Tier::set_hold(Hold hold, bool is_on, Then then) {
+  const auto noted = [this, then = std::move(then)] { note_holds(), sweep_later(), then(); };
+  for (auto& [shard, manifest] : manifests_)
+    if (hold == kDamaged && std::exchange(manifest.is_damaged, false)) write_snapshot(manifest);
+  if (hold == kDamaged || !manifests_.contains(ShardId{0})) return noted();
+  const Bytes key = Bytes::copy(std::string_view(std::ranges::find(kHoldTexts, hold, &HoldText::hold)->problem));
+  change(ShardId{0}, {{key, is_on ? std::optional(Bytes::literal("1")) : std::nullopt}}, noted);
+}
+
+std::vector<Tier::Placed> Tier::find_unuploaded(PartitionId first) const {
+  std::vector<Placed> found;
+  for (auto at = logs_.lower_bound(first); at != logs_.end() && found.size() < kChangesAtOnce; ++at) {
+    const auto place = at->second.has_references ? services.directory.find_partition(at->first) : std::nullopt;
+    if (!place) continue;
+    const Offset from = uploaded_end(at->first, at->second);
+    found.push_back(
+        {at->first, at->second.shard, {{*folder_, place->topic->id, place->index, from, from, {}, {}}, {}}});
+  }
+  return found;
+}
+
+void Tier::pass_references(const Placed& log, Offset end, Then then) {
+  const auto passed = guard([then](Errc) { then(); });
+  if (services.log_of(log.shard).set_log_start(log.partition, end, passed) != Errc::none) then();
 }
 
 std::vector<Tier::Named> Tier::list_named(ShardId shard, const std::string& after) const {

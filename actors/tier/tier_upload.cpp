@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The way of an object: gathered from the journal, announced in the manifest as loose, sent, and enlisted as live.
-// Whenever that breaks off, the manifest names what may be in the store, and the disks still have it all.
+// The way of an object: gathered from the journal, a section for each partition until it is full; announced in a
+// manifest as loose; sent; and its sections enlisted as live. Whenever that breaks off, a manifest names what may be in
+// the store, and the disks still have it all.
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
@@ -9,17 +10,23 @@
 namespace braid::tier {
 
 namespace {
-constexpr std::uint64_t kSmallObjectBytes = 16u << 20, kGatheredInTurnBytes = 512u << 10;
-}
+constexpr std::uint64_t kGatheredInTurnBytes = 512u << 10;
+/// Each section is kept in memory for as long as it lives. Unless time is up a full object has no more than the first.
+constexpr std::uint64_t kRipeSections = 32, kMostSections = 2000;
+}  // namespace
 
 struct Tier::Upload {
-  PartitionId partition;
-  std::string topic;
-  Extent extent = {};  ///< its end grows while it is gathered
-  Offset new_from{0};  ///< before it lies the small object that it replaces
-  Offset limit{0}, committed_end{0};
-  std::uint64_t waiting_bytes = 0, new_bytes = 0;
-  objects::ObjectWriter writer = {};
+  struct Section {
+    Offset limit{0}, committed_end{0};
+    std::uint64_t waiting_bytes = 0, bytes = 0;
+    bool has_failed = false;
+  };
+  Errand errand;
+  std::vector<Listing> listings = {};  ///< the end of the last grows while it is gathered
+  std::vector<Section> sections = {};  ///< of those
+  std::optional<objects::ObjectWriter> open = {};
+  objects::PackWriter pack = {};
+  std::uint64_t bytes = 0;
   std::shared_ptr<const std::vector<Bytes>> parts = {};
   Backoff backoff{{.first_ms = 100, .longest_ms = 30000, .forget_after_ms = INT64_MAX}};
 };
@@ -27,22 +34,24 @@ struct Tier::Upload {
 TopicRef Tier::topic_to_upload(PartitionId partition) const {
   const auto place = services.directory.find_partition(partition);
   if (!place || !folder_) return nullptr;
-  // The cluster's defaults may combine what a topic's own settings may not.
+  // The cluster's defaults may combine what a topic's own settings may not. What references stand for goes in any case.
   const TopicSettings& settings = place->topic->settings;
-  const bool uploads = settings.is_tiered() && !settings.remote_copy_disabled && !settings.compacts() &&
-                       settings.durability != Durability::memory;
+  const bool uploads =
+      logs_.at(partition).has_references || (settings.is_tiered() && !settings.remote_copy_disabled &&
+                                             !settings.compacts() && settings.durability != Durability::memory);
   return uploads && archive_.keeper->has_described(store_of(*place->topic), place->topic->id, place->index)
              ? place->topic
              : nullptr;
 }
 
 std::uint64_t Tier::object_bytes() const {
-  return std::min(archive_.settings.object_bytes,
-                  services.budget.largest_request_bytes() / services.loops / kUploadsAtOnce);
+  return std::min({archive_.settings.object_bytes, kLargestObjectBytes - 4 * kGatheredInTurnBytes,
+                   services.budget.largest_request_bytes() / services.loops / kUploadsAtOnce});
 }
 
-bool Tier::is_small(const Extent& extent) const {
-  return extent.bytes < std::min(kSmallObjectBytes, object_bytes());
+/// What was written ahead is read best while it is still in memory, so all of it counts.
+std::uint64_t Tier::ripe_bytes(const Log& log) const {
+  return log.has_references ? 1 : object_bytes() / kRipeSections;
 }
 
 /// An object never changes. What becomes of an open transaction is not known yet, and the offsets of what was written
@@ -59,9 +68,10 @@ Offset Tier::uploadable_end(PartitionId partition, const Log& log) const {
 void Tier::note_appended(PartitionId partition, std::size_t bytes) {
   Log* log = find_log(partition);
   if (!log) return;
-  const bool has_filled_one = log->waiting_bytes / object_bytes() < (log->waiting_bytes + bytes) / object_bytes();
+  const std::uint64_t step = ripe_bytes(*log);
+  const bool has_made_step = log->waiting_bytes / step < (log->waiting_bytes + bytes) / step;
   log->waiting_bytes += bytes;
-  if (has_filled_one) enter([&] { consider_upload(partition, *log); });
+  if (has_made_step && !log->is_uploading) enter([&] { consider_upload(partition, *log), start_uploads(); });
 }
 
 void Tier::consider_upload(PartitionId partition, Log& log) {
@@ -82,144 +92,174 @@ void Tier::consider_upload(PartitionId partition, Log& log) {
       log.waiting_bytes =
           std::max(log.waiting_bytes, static_cast<std::uint64_t>(static_cast<double>(local.bytes) * share));
   }
-  const bool is_due = log.waiting_bytes >= object_bytes() || from < log.flush_to ||
-                      loop().now_ms() - log.waiting_since_ms >= archive_.settings.upload_interval_ms;
-  const TopicRef topic = is_due && from < uploadable_end(partition, log) ? topic_to_upload(partition) : nullptr;
+  const TopicRef topic = from < uploadable_end(partition, log) ? topic_to_upload(partition) : nullptr;
   if (!topic) return;
-  log.is_uploading = true;
-  lines_[store_of(*topic)].due.push_back(partition);
-  start_uploads(store_of(*topic));
+  Line& line = lines_[store_of(*topic)];
+  line.waiting.insert(partition);
+  if (from < log.flush_to) line.due.insert(partition);
+  if (loop().now_ms() - log.waiting_since_ms >= archive_.settings.upload_interval_ms) line.is_overdue = true;
+  if (log.waiting_bytes < ripe_bytes(log) || (log.waiting_bytes < object_bytes() && !may_pack())) return;
+  line.ripe_bytes += log.waiting_bytes - std::exchange(line.ripe[partition], log.waiting_bytes);
 }
 
-void Tier::start_uploads(const std::string& store) {
-  Line& line = lines_[store];
-  while (line.uploads < kUploadsAtOnce && !line.due.empty()) {
-    const PartitionId partition = line.due.front();
-    line.due.pop_front();
-    Log& log = logs_.at(partition);
-    const TopicRef topic = topic_to_upload(partition);
-    const Offset from = uploaded_end(partition, log);
-    log.is_uploading = topic && store_of(*topic) == store && from < uploadable_end(partition, log);
-    if (!log.is_uploading) continue;
-    const auto upload = std::make_shared<Upload>(Upload{partition, topic->name});
-    Extent& extent = upload->extent;
-    extent.folder = *folder_;
-    extent.store = store;
-    extent.topic = topic->id;
-    extent.partition = services.directory.find_partition(partition)->index;
-    extent.first = upload->new_from = from;
-    upload->limit = uploadable_end(partition, log);
-    upload->committed_end = services.log_of(log.shard).committed_end(partition);
-    upload->waiting_bytes = log.waiting_bytes;
-    if (const auto next = log.extents.behind(from); next != log.extents.all().end())
-      upload->limit = std::min(upload->limit, next->first);  // it fills a hole
-    else if (!log.extents.empty())
-      if (const Extent& last = log.extents.all().back();
-          last.end == from && is_small(last) && last.first >= std::max(log.start, local_start(partition, log)))
-        extent.first = last.first;
-    extent.end = extent.first;
+void Tier::leave_lines(PartitionId partition) {
+  for (auto& [store, line] : lines_) {
+    line.due.erase(partition);
+    line.waiting.erase(partition);
+    if (const auto ripe = line.ripe.extract(partition)) line.ripe_bytes -= ripe.mapped();
+  }
+}
+
+void Tier::start_uploads() {
+  for (auto& [store, line] : lines_) {
+    if (line.is_gathering || line.uploads == kUploadsAtOnce) continue;
+    if (line.due.empty() && line.ripe_bytes < object_bytes()) continue;
+    line.is_gathering = true;
     ++line.uploads;
-    later(0, [this, upload] { gather(upload); });
+    later(0, [this, upload = std::make_shared<Upload>(Upload{{store}})] { gather(upload); });
   }
 }
 
 void Tier::gather(const UploadRef& upload) {
-  const Offset from = upload->extent.end;
-  const bool is_full = upload->writer.bytes() >= object_bytes() && from > upload->new_from;
-  if (from >= upload->limit || is_full) return announce(upload);
-  ShardLog& local = services.log_of(logs_.at(upload->partition).shard);
-  const auto forgettings = [&local, partition = upload->partition] {
-    const TransactionIndex* transactions = local.transactions(partition);
-    return transactions ? transactions->forgettings() : 0;
-  };
-  local.read({.partition = upload->partition,
-              .from = from,
-              .limit = upload->limit,
-              .max_bytes = static_cast<std::uint32_t>(std::min(kGatheredInTurnBytes, object_bytes()))},
-             guard([this, upload, forgettings, before = forgettings()](const ReadResult& read) {
+  const auto go_on = [this, upload] { later(0, [this, upload] { gather(upload); }); };
+  const bool is_full = upload->bytes >= object_bytes();
+  if (!upload->open) {
+    const Line& line = lines_[upload->errand.store];
+    if (is_full || upload->sections.size() >= (may_pack() ? kMostSections : 1) ||
+        (line.due.empty() && line.ripe.empty()))
+      return finish_object(upload);
+    if (!open_section(*upload)) return go_on();
+  }
+  const PartitionId partition = upload->listings.back().partition;
+  const Offset from = upload->listings.back().extent.end, limit = upload->sections.back().limit;
+  if (from >= limit || is_full) return close_section(*upload, false), go_on();
+  read_local({partition, from, limit, static_cast<std::uint32_t>(std::min(kGatheredInTurnBytes, object_bytes()))},
+             [this, upload, partition, go_on, before = forgettings(partition)](const ReadResult& read) {
                // Else it is not known which of these batches were aborted, and they are read again.
-               if (before == forgettings() && !take_read(*upload, read)) return end_upload(*upload, false);
-               later(0, [this, upload] { gather(upload); });
-             }));
+               if (before == forgettings(partition) && !take_read(*upload, read)) close_section(*upload, true);
+               go_on();
+             });
+}
+
+bool Tier::open_section(Upload& upload) {
+  Line& line = lines_[upload.errand.store];
+  const auto due = line.due.upper_bound(line.last_uploaded);
+  const auto ripe = line.ripe.upper_bound(line.last_uploaded);
+  const PartitionId partition = !line.due.empty() ? *(due == line.due.end() ? line.due.begin() : due)
+                                                  : (ripe == line.ripe.end() ? line.ripe.begin() : ripe)->first;
+  line.last_uploaded = partition;
+  leave_lines(partition);
+  Log& log = logs_.at(partition);
+  const TopicRef topic = topic_to_upload(partition);
+  if (!topic || store_of(*topic) != upload.errand.store) return false;
+  const Offset from = uploaded_end(partition, log);
+  Offset limit = uploadable_end(partition, log);
+  if (const auto next = log.extents.behind(from); next != log.extents.all().end())
+    limit = std::min(limit, next->first);  // it fills a hole
+  if (from >= limit) return false;
+  log.is_uploading = true;
+  const objects::ObjectName name{
+      *folder_, topic->id, services.directory.find_partition(partition)->index, from, from, {}, loop().wall_clock()};
+  upload.listings.push_back({{partition, log.shard, {name, upload.errand.store}}});
+  upload.sections.push_back({limit, services.log_of(log.shard).committed_end(partition), log.waiting_bytes});
+  upload.open.emplace();
+  return true;
 }
 
 bool Tier::take_read(Upload& upload, const ReadResult& read) {
-  ShardLog& local = services.log_of(logs_.at(upload.partition).shard);
-  Offset& end = upload.extent.end;
-  if (!local.knows(upload.partition) || local.state(upload.partition).log_start > end) return false;
-  if (read.error == Errc::damaged && read.readable_from > end) {
-    // Lost for all who read, and reported by the journal. A small object that has it all is not replaced.
-    if (end < upload.new_from) return local.set_log_start(upload.partition, upload.new_from, nullptr), false;
-    end = std::min(read.readable_from, upload.limit);
-    return true;
-  }
+  Listing& listing = upload.listings.back();
+  ShardLog& local = services.log_of(listing.shard);
+  const Offset limit = upload.sections.back().limit;
+  Offset& end = listing.extent.end;
+  if (!local.knows(listing.partition) || local.state(listing.partition).log_start > end) return false;
+  // Lost for all who read, and reported by the journal.
+  if (read.error == Errc::damaged && read.readable_from > end) return end = std::min(read.readable_from, limit), true;
   if (read.error != Errc::none) return false;
-  if (read.batches.empty()) end = upload.limit;
-  const TransactionIndex* transactions = local.transactions(upload.partition);
-  const std::uint64_t before = upload.writer.bytes();
+  if (read.batches.empty()) end = limit;
+  const TransactionIndex* transactions = local.transactions(listing.partition);
+  const std::uint64_t before = upload.open->bytes();
   for (const Bytes& bytes : read.batches)
     for (BatchSequence each(bytes); each.next();) {
-      upload.writer.add(each.header(), each.batch());
+      upload.open->add(each.header(), each.batch());
       if (const auto aborted = transactions ? transactions->find_aborted(each.header()) : std::nullopt)
-        upload.writer.note_aborted(*aborted);
+        upload.open->note_aborted(*aborted);
       end = each.header().next_offset();
-      if (end > upload.new_from) upload.new_bytes += each.batch().size();
     }
-  buffers_.set(buffers_.bytes() + upload.writer.bytes() - before);
-  return read.batches.empty() || upload.writer.bytes() > before;
+  upload.bytes += upload.open->bytes() - before;
+  buffers_.set(buffers_.bytes() + upload.open->bytes() - before);
+  return read.batches.empty() || upload.open->bytes() > before;
 }
 
-void Tier::announce(const UploadRef& upload) {
-  Extent& extent = upload->extent;
-  extent.uploaded = loop().wall_clock();
-  extent.chance = static_cast<std::uint32_t>(loop().random());
-  upload->parts = std::make_shared<const std::vector<Bytes>>(upload->writer.finish(extent));
-  extent.bytes = upload->writer.bytes() + extent.index_bytes;
-  const StateChange loose = object_record(upload->partition, extent, ObjectState::loose);
-  change(logs_.at(upload->partition).shard, {loose}, [this, upload, record = loose.key.str()] {
-    loose_.at(record).stays_until_ms = INT64_MAX;
-    send_object(upload);
-  });
+void Tier::close_section(Upload& upload, bool has_failed) {
+  const Listing& listing = upload.listings.back();
+  if (listing.extent.end > listing.extent.first) {
+    upload.sections.back().bytes = upload.open->bytes();
+    upload.sections.back().has_failed = has_failed;
+    upload.errand.shares[topic_name(listing.extent.topic)] += upload.open->bytes();
+    upload.pack.add(listing.extent, std::move(*upload.open));
+  } else {
+    logs_.at(listing.partition).is_uploading = false;
+    upload.listings.pop_back();
+    upload.sections.pop_back();
+  }
+  upload.open.reset();
+}
+
+void Tier::finish_object(const UploadRef& upload) {
+  lines_[upload->errand.store].is_gathering = false;
+  if (upload->listings.empty()) return end_upload(*upload, false);
+  auto object = upload->pack.finish(*folder_, loop().wall_clock(), static_cast<std::uint32_t>(loop().random()));
+  for (std::size_t i = 0; i < object.extents.size(); ++i) upload->listings[i].extent = std::move(object.extents[i]);
+  upload->parts = std::make_shared<const std::vector<Bytes>>(std::move(object.parts));
+  announce(upload->listings.front(), [this, upload] { send_object(upload); });
+  start_uploads();
 }
 
 void Tier::send_object(const UploadRef& upload) {
-  const Extent& extent = upload->extent;
-  if (const TopicRef topic = topic_to_upload(upload->partition); !topic || store_of(*topic) != extent.store) {
-    const std::string record = object_record(upload->partition, extent, ObjectState::loose).key.str();
-    loose_.at(record).stays_until_ms = after_late_requests_ms();
-    return end_upload(*upload, false);
-  }
-  const auto put = [&stores = archive_.stores, errand = Errand{extent.store, upload->topic}, key = key_of(extent),
+  const auto put = [&stores = archive_.stores, errand = upload->errand,
+                    key = upload->listings.front().extent.object_key(),
                     parts = upload->parts] { return stores.put(errand, key, *parts, true).has_value(); };
   aside(Archive::Work::upload, put, [this, upload](bool has_worked) {
-    if (has_worked) return enlist(upload);
+    if (has_worked) return enlist_from(upload, 0);
+    const auto is_still_for_here = [this](const Listing& listing) {
+      const TopicRef topic = topic_to_upload(listing.partition);
+      return topic && store_of(*topic) == listing.extent.store;
+    };
+    if (!std::ranges::all_of(upload->listings, is_still_for_here))
+      return abandon(upload->listings.front()), end_upload(*upload, false);
     later(upload->backoff.failed(loop().now_ms(), loop().random()), [this, upload] { send_object(upload); });
   });
 }
 
-void Tier::enlist(const UploadRef& upload) {
-  const Log& log = logs_.at(upload->partition);
-  const Extent& extent = upload->extent;
-  std::vector changes{object_record(upload->partition, extent, ObjectState::live)};
-  for (auto at = log.extents.behind(extent.first); at != log.extents.all().end() && at->end <= extent.end; ++at)
-    if (at->first >= extent.first) changes.push_back(object_record(upload->partition, *at, ObjectState::loose));
-  change(log.shard, std::move(changes), [this, upload] {
-    Log& enlisted = logs_.at(upload->partition);
-    const bool has_all = upload->extent.end >= upload->limit && upload->limit == upload->committed_end;
-    enlisted.waiting_bytes -= std::min(enlisted.waiting_bytes, has_all ? upload->waiting_bytes : upload->new_bytes);
-    if (has_all || upload->waiting_bytes >= object_bytes()) enlisted.waiting_since_ms = -1;
-    trim_disk(upload->partition);
-    end_upload(*upload, upload->extent.end < upload->limit || has_all);
+void Tier::enlist_from(const UploadRef& upload, std::size_t first) {
+  const std::size_t count = std::min(kChangesAtOnce, upload->listings.size() - first);
+  enlist(std::span(upload->listings).subspan(first, count), [this, upload, first, count] {
+    for (std::size_t i = first; i < first + count; ++i) end_section(*upload, i);
+    if (first + count < upload->listings.size()) return enlist_from(upload, first + count);
+    archive_.inventory.note_writing(upload->listings.front().extent, false);
+    end_upload(*upload, true);
   });
 }
 
-void Tier::end_upload(const Upload& upload, bool goes_on) {
-  buffers_.set(buffers_.bytes() - upload.writer.bytes());
-  --lines_[upload.extent.store].uploads;
-  Log& log = logs_.at(upload.partition);
+void Tier::end_section(const Upload& upload, std::size_t place) {
+  const Upload::Section& section = upload.sections[place];
+  const Listing& listing = upload.listings[place];
+  Log& log = logs_.at(listing.partition);
+  const bool is_whole = listing.extent.end >= section.limit,
+             has_all = is_whole && section.limit == section.committed_end;
+  log.waiting_bytes -= std::min(log.waiting_bytes, has_all ? section.waiting_bytes : section.bytes);
+  if (is_whole || section.bytes >= object_bytes() / kRipeSections) log.waiting_since_ms = -1;
   log.is_uploading = false;
-  if (goes_on) consider_upload(upload.partition, log);
-  start_uploads(upload.extent.store);
+  trim_disk(listing.partition);
+  if (!section.has_failed) consider_upload(listing.partition, log);
+}
+
+void Tier::end_upload(const Upload& upload, bool has_worked) {
+  if (!has_worked)
+    for (const Listing& listing : upload.listings) logs_.at(listing.partition).is_uploading = false;
+  buffers_.set(buffers_.bytes() - upload.bytes);
+  --lines_[upload.errand.store].uploads;
+  start_uploads();
 }
 
 }  // namespace braid::tier

@@ -10,6 +10,10 @@ namespace braid::cluster {
 
 /// Settings of tiered topics and their manifests; topics of extensions' state; amendments in the state of queues.
 inline constexpr std::uint16_t version_of_stores = 5, version_of_extensions = 5, version_of_amendments = 5;
+/// Objects of many partitions, and references in the place of batches (actors/tier/).
+inline constexpr std::uint16_t version_of_packs = 6;
+/// Settings of topics that ask for schemas.
+inline constexpr std::uint16_t version_of_schema_checks = 6;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

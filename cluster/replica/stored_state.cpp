@@ -3,6 +3,8 @@
 // SQLite is never ahead of the log on the disk: at a start its applied index says which entries are committed.
 #include "cluster/replica/stored_state.hpp"
 
+#include "cluster/nodes/common_version.hpp"
+
 namespace braid::cluster {
 
 StoredState::StoredState(ReplicaContext& context, const Recovered& found)
@@ -106,6 +108,7 @@ bool StoredState::apply_committed(const std::vector<raft::Entry>& entries) {
   };
   std::vector<Awaited> awaited;
   std::vector<Bytes> commands(entries.size());  // an empty one moves the index
+  std::vector<bool> beside_version_4(entries.size());
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     bytes += entries[i].size_bytes();
@@ -114,14 +117,15 @@ bool StoredState::apply_committed(const std::vector<raft::Entry>& entries) {
     if (!proposal) return false;
     auto effect = roster_.apply(*proposal);
     commands[i] = std::move(effect.command);
+    beside_version_4[i] = roster_.version() < version_of_stores;
     if (!effect.counts || !is_own(proposal->origin, proposal->ticket)) continue;
     context_.requests.proposal_committed(proposal->ticket.number);
     awaited.push_back({i, proposal->ticket.number, std::move(effect.refusal)});
   }
   unapplied_bytes_ += bytes;
   context_.catalog_worker.run(
-      [files = context_.files, commands = std::move(commands), last = entries.back().position.index] {
-        return files->catalog().apply(commands, last);
+      [files = context_.files, commands = std::move(commands), last = entries.back().position.index, beside_version_4] {
+        return files->catalog().apply(commands, last, beside_version_4);
       },
       [this, bytes, awaited = std::move(awaited)](CatalogFile::Applied applied) {
         unapplied_bytes_ -= bytes;

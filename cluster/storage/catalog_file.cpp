@@ -50,10 +50,11 @@ Outcome<IoError> CatalogFile::initialize(const Charter& charter) {
   return ok;
 }
 
-IoResult<CatalogFile::Applied> CatalogFile::apply(const std::vector<Bytes>& commands, RaftIndex last) {
+IoResult<CatalogFile::Applied> CatalogFile::apply(const std::vector<Bytes>& commands, RaftIndex last,
+                                                  const std::vector<bool>& beside_version_4) {
   assert(state().applied_index + commands.size() == last.value && "each entry once, and in order");
   const bool was_published = state().applied_index == published_index_;
-  auto applied = store_->apply(commands);
+  auto applied = store_->apply(commands, beside_version_4);
   if (!applied) {
     is_suspect_ = true;
     return storage_error(applied.error().what);

@@ -37,8 +37,9 @@ class CatalogFile {
   void close() { store_.reset(); }
   Outcome<IoError> discard();
 
-  /// The commands of the entries up to `last`.
-  IoResult<Applied> apply(const std::vector<Bytes>& commands, RaftIndex last);
+  /// The commands of the entries up to `last`; the rest as in CatalogStore.
+  IoResult<Applied> apply(const std::vector<Bytes>& commands, RaftIndex last,
+                          const std::vector<bool>& beside_version_4 = {});
   /// What the directories lack after `open_within` or `restore`.
   IoResult<Applied> catch_up();
   /// Nothing while the file is behind the directories.

@@ -175,7 +175,9 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
   const std::string name(GetStringView(wanted.name()));
   if (const auto problem = topic_name_problem(name); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_topic_name, std::string(problem));
-  if (!wanted.internal() && (is_hidden_topic_name(name) || name == kAuditTopic || name == kTransactionsTopic))
+  const bool is_free = is_beside_version_4 && (name == kTierTopic || name.starts_with(kExtensionTopics));
+  if (!wanted.internal() && !is_free &&
+      (is_hidden_topic_name(name) || name == kAuditTopic || name == kTransactionsTopic))
     return refused(std::move(outcome), Errc::invalid_topic_name, "the name \"" + name + "\" belongs to the broker");
   if (const auto other = topics_.find_folded(name)) {
     if (other->name == name) return refused(std::move(outcome), Errc::topic_exists, "topic \"" + name + "\" exists");

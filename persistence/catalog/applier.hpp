@@ -52,6 +52,8 @@ class Applier {
   /// `command` has been verified. Failures of SQLite are left in the database.
   Verdict apply(const catalog_wire::Command& command, ApplyResult& result);
 
+  bool is_beside_version_4 = false;  ///< see CatalogStore::apply
+
  private:
   Verdict apply(const catalog_wire::CreateTopics& command, ApplyResult& result);
   Verdict apply(const catalog_wire::DeleteTopics& command, ApplyResult& result);

@@ -211,7 +211,8 @@ bool CatalogStore::apply_one(const Bytes& command, ApplyResult& result) {
   return !database_.failed();
 }
 
-Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes> commands) {
+Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes> commands,
+                                                          const std::vector<bool>& beside_version_4) {
   AppliedCommands applied;
   NetChange change;
   const CatalogState state_before = state_;
@@ -220,6 +221,8 @@ Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes>
   const ResourceConfigsRef resources_before = resources_;
   begin_.run();
   for (const auto& command : commands) {
+    const std::size_t place = applied.results.size();
+    applier_.is_beside_version_4 = place < beside_version_4.size() && beside_version_4[place];
     if (!apply_one(command, applied.results.emplace_back())) break;
     change.add(applied.results.back());
   }

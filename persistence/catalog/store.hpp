@@ -39,8 +39,10 @@ class CatalogStore {
   /// Applies commands in order, all in one transaction and one sync, and moves the applied index by one for each. A
   /// command takes effect as a whole or not at all. An empty command does nothing but move the index (an entry of the
   /// log that holds no command). After an error none of the commands has taken effect, except that after
-  /// unknown_outcome a restart may find that they have.
-  Result<AppliedCommands, CatalogError> apply(std::span<const Bytes> commands);
+  /// unknown_outcome a restart may find that they have. `beside_version_4`, by command: a node of that version applies
+  /// it too, which lets clients take the names that the broker has claimed since.
+  Result<AppliedCommands, CatalogError> apply(std::span<const Bytes> commands,
+                                              const std::vector<bool>& beside_version_4 = {});
 
   /// Every topic, in the order of creation, each checked against its checksum, and all of them against the digest.
   Result<std::vector<TopicRef>, CatalogError> load_topics();

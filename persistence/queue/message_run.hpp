@@ -40,6 +40,11 @@ class RunWalker {
     record.headers = HeaderReader(raw.header_bytes, raw.header_count);
     return true;
   }
+  /// As if `next` had yielded only so many.
+  void rewind(std::uint32_t walked) {
+    cursor_ = RecordCursor(run_.records.view());
+    for (RecordView record; walked > 0 && next(record);) --walked;
+  }
   /// What lies behind the `walked` messages that `next` has yielded.
   MessageRun rest(std::uint32_t walked) const {
     MessageRun behind = run_;

@@ -23,6 +23,7 @@ std::string_view loss_of(std::string_view topic) {
   if (topic == kSchemasTopic) return "schemas may be missing, and the ids of the newest be given to others";
   if (topic == kRetainedTopic) return "retained messages may be older than they were, or missing";
   if (topic == kQueuesTopic) return "acknowledged messages of queues may come again, and queues may be missing";
+  if (topic == kTierTopic) return "what object stores have may be unknown until `braid storage check --mend`";
   if (topic == kSessionsTopic)
     return "MQTT sessions may lack subscriptions or be missing, with what waits in them, and QoS 2 messages may come "
            "twice";

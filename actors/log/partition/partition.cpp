@@ -6,7 +6,6 @@
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/log/cold_logs.hpp"
-#include "actors/log/partition/batch_check.hpp"
 #include "cluster/shards/lane.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -52,10 +51,8 @@ Partition::behavior_type Partition::make_behavior() {
       [this](const DrainPartitions&) {
         Promise<PartitionsDrained> promise(this);
         auto later = promise.later();
-        if (pending_.empty())
-          promise.deliver(PartitionsDrained{});
-        else
-          drained_.push_back(std::move(promise));
+        drained_.push_back(std::move(promise));
+        tell_if_drained();
         return later;
       },
       [this](const TopicRemoved&) { removed(); },
@@ -80,20 +77,9 @@ Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
 
 caf::result<Appended> Partition::append(const AppendBatch& request) {
   ++uses_;
-  const LogState log = log_.state(placement_.id);
-  Appended refused;
-  refused.log_start = log_start_from(log.log_start);
-  // Before any verdict: told of a gap behind a batch that was refused, librdkafka begins a new epoch in all partitions,
-  // and sends again what had an unknown outcome there.
-  if (services_.is_replicated() && !services_.lane->serves()) {
-    refused.error = Errc::not_leader;
-    return refused;
-  }
-  if (waits_for_store() && !services_.cold) {
-    refused.error = Errc::storage_failed;
-    refused.reason = "the topic's storage is object, and tier.stores names no object store";
-    return refused;
-  }
+  Promise<Appended> promise(this);
+  auto later = promise.later();
+  if (has_lost_lead()) return refuse(promise, Errc::not_leader, {}), later;
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
       check_batch(request, {.topic = topic_->settings,
@@ -101,105 +87,105 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
                             .max_inflated_bytes = max_inflated_bytes(topic_->settings, services_.budget),
                             .check_compressed = services_.settings.kafka_protocol.check_compressed_batches});
   if (checked.error != Errc::none) {
-    refused.error = checked.error;
-    refused.reason = std::move(checked.reason);
-    refused.faults = std::move(checked.faults);
-    return refused;
+    promise.deliver(
+        {checked.error, Offset{-1}, Timestamp{-1}, log_start(), std::move(checked.reason), std::move(checked.faults)});
+  } else if (waits_for_store() || !staged_.empty()) {
+    stamp_time(request.batch, checked, now);
+    stage(request, checked.header, promise);
+  } else if (!answer_unless_new(request, checked.header, promise)) {
+    stamp_time(request.batch, checked, now);
+    append_to_log(request, checked.header, promise, now, nullptr);
   }
-  BatchHeader& header = checked.header;
+  return later;
+}
 
-  Pending pending;
-  if (header.producer_id.value >= 0) {
+void Partition::refuse(Promise<Appended>& promise, Errc error, std::string_view reason) {
+  promise.deliver({error, Offset{-1}, Timestamp{-1}, log_start(), std::string(reason), {}});
+}
+
+/// Asked before any verdict: told of a gap behind a batch that was refused, librdkafka begins a new epoch in all
+/// partitions, and sends again what had an unknown outcome there.
+bool Partition::has_lost_lead() const {
+  return services_.is_replicated() && !services_.lane->serves();
+}
+
+bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise) {
+  if (header.has_producer()) {
     const auto verdict = judge(header, request);
-    if (verdict.error != Errc::none) {
-      refused.error = verdict.error;
-      refused.reason = to_string(verdict.error);
-      return refused;
-    }
-    if (verdict.duplicate) {
-      if (verdict.original.last_offset < high_watermark_) {
-        Promise<Appended> promise(this);
-        auto later = promise.later();
-        answer_retry(request, header.is_transactional(), promise,
-                     {Errc::none, verdict.original.base_offset, append_time_of(verdict.original), log_start(), {}, {}});
-        return later;
-      }
-      // It was given up with a shard's term, and stays in the log for the next leader to decide on.
-      if (pending_.empty()) {
-        refused.error = Errc::unknown_outcome;
-        refused.reason = to_string(refused.error);
-        return refused;
-      }
-      // The first try is still on its way to the disk: its retry is acknowledged behind it.
-      pending.base_offset = verdict.original.base_offset;
-      pending.last_offset = verdict.original.last_offset;
-      pending.log_append_time = append_time_of(verdict.original);
-      pending.duplicate_of_pending = true;
-      pending.transactional = header.is_transactional();
-      pending.published = request;
-      pending.promise = Promise<Appended>(this);
-      auto later = pending.promise.later();
-      pending_.push_back(std::move(pending));
-      return later;
-    }
-    pending.transactional = header.is_transactional();
-    pending.is_marker = header.is_control();
-    if (const char* why =
-            pending.transactional || first_unstable_ ? transaction_refuses(header, refused.error) : nullptr) {
-      refused.reason = why;
-      return refused;
-    }
+    if (!put_off_.empty() && !verdict.duplicate && would_overtake(header))
+      return refuse(promise, Errc::unknown_outcome, "the object store has not taken the batch before it"), true;
+    if (verdict.error != Errc::none) return refuse(promise, verdict.error, to_string(verdict.error)), true;
+    if (verdict.duplicate) return answer_duplicate(request, header, verdict.original, promise), true;
+    Errc error = Errc::none;
+    if (const char* why = header.is_transactional() || first_unstable_ ? transaction_refuses(header, error) : nullptr)
+      return refuse(promise, error, why), true;
   }
+  if (!request.once.again || !is_stored(request)) return false;
+  route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
+  return true;
+}
 
-  if (request.once.again && is_stored(request)) {
-    Promise<Appended> promise(this);
-    auto later = promise.later();
-    route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
-    return later;
-  }
-
-  // Not before: a promise that is dropped because the answer is given at once would answer with an error.
-  pending.promise = Promise<Appended>(this);
+void Partition::answer_duplicate(const AppendBatch& request, const BatchHeader& header, const ProducerBatch& original,
+                                 Promise<Appended>& promise) {
+  if (original.last_offset < high_watermark_)
+    return answer_retry(request, header.is_transactional(), promise,
+                        {Errc::none, original.base_offset, append_time_of(original), log_start(), {}, {}});
+  // It was given up with a shard's term, and stays in the log for the next leader to decide on.
+  if (pending_.empty()) return refuse(promise, Errc::unknown_outcome, to_string(Errc::unknown_outcome));
+  // The first try is still on its way to the disk: its retry is acknowledged behind it.
+  Pending& pending = pending_.emplace_back();
+  pending.base_offset = original.base_offset;
+  pending.last_offset = original.last_offset;
+  pending.log_append_time = append_time_of(original);
+  pending.duplicate_of_pending = true;
+  pending.transactional = header.is_transactional();
   pending.published = request;
-  pending.arrived_us = turn_began_us;
-  Bytes& batch = pending.published.batch;
-  pending.log_append_time = Timestamp{-1};
+  pending.promise = std::move(promise);
+}
+
+void Partition::stamp_time(Bytes batch, CheckedBatch& checked, Timestamp now) const {
   if (topic_->settings.timestamp_type == TimestampType::log_append_time) {
-    pending.log_append_time = now;
-    rewrite_to_log_append_time(batch, pending.log_append_time);
-    header.max_timestamp = pending.log_append_time;
+    rewrite_to_log_append_time(batch, now);
+    checked.header.max_timestamp = now;
   } else if (checked.max_timestamp) {
     rewrite_max_timestamp(batch, *checked.max_timestamp);
-    header.max_timestamp = *checked.max_timestamp;
+    checked.header.max_timestamp = *checked.max_timestamp;
   }
-  pending.base_offset = log.end;
+}
+
+void Partition::append_to_log(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise,
+                              Timestamp now, const Bytes* entry) {
+  Pending pending;
+  pending.published = request;
+  pending.arrived_us = turn_began_us;
+  pending.transactional = header.is_transactional();
+  pending.is_marker = header.has_producer() && header.is_control();
+  pending.log_append_time =
+      topic_->settings.timestamp_type == TimestampType::log_append_time ? header.max_timestamp : Timestamp{-1};
+  pending.base_offset = log_.state(placement_.id).end;
   pending.last_offset = Offset{pending.base_offset.value + header.last_offset_delta};
-  stamp_batch(batch, pending.base_offset, epoch_);
+  Bytes& batch = pending.published.batch;
+  if (!entry) stamp_batch(batch, pending.base_offset, epoch_);
 
   note_names(request.once, pending.base_offset);
   // Offsets that a store has heard of must not be given out again after a loss of power.
-  const Durability durability = waits_for_store() ? Durability::sync : topic_->settings.durability;
+  const Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
   const Errc taken = log_.append({.partition = placement_.id,
-                                  .batch = batch,
+                                  .batch = entry ? *entry : batch,
                                   .base_offset = pending.base_offset,
                                   .last_offset = pending.last_offset,
                                   .max_timestamp = header.max_timestamp,
                                   .arrived = services_.expiry_clock.at(now),
-                                  .durability = request.durability.value_or(durability)},
+                                  .durability = durability},
                                  guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
   if (taken != Errc::none) {
     note_names(request.once, std::nullopt);
-    refused.error = taken;
-    refused.reason = to_string(taken);
-    auto later = pending.promise.later();
-    pending.promise.deliver(refused);
-    return later;
+    return refuse(promise, taken, to_string(taken));
   }
   pending.number = ++appends_;
-  if (header.producer_id.value >= 0) note_producer(header, batch, pending.base_offset);
-  auto later = pending.promise.later();
+  pending.promise = std::move(promise);
+  if (header.has_producer()) note_producer(header, batch, pending.base_offset);
   pending_.push_back(std::move(pending));
-  return later;
 }
 
 ProducerStates::Verdict Partition::judge(const BatchHeader& header, const AppendBatch& request) {
@@ -233,7 +219,11 @@ void Partition::completed(std::uint64_t number, Errc result) {
   finish_front(result);
   while (!pending_.empty() && pending_.front().duplicate_of_pending) finish_front(result);
   if (result == Errc::none) wake_readers();
-  if (pending_.empty())
+  tell_if_drained();
+}
+
+void Partition::tell_if_drained() {
+  if (pending_.empty() && staged_.empty())
     for (auto& promise : std::exchange(drained_, {})) promise.deliver(PartitionsDrained{});
 }
 
@@ -251,11 +241,11 @@ void Partition::finish_front(Errc result) {
   if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
   answer.base_offset = Offset{-1};
   answer.reason = to_string(result);
-  acknowledge(pending.promise, answer);
+  pending.promise.deliver(answer);
 }
 
 void Partition::publish(Pending& pending, const Appended& answer) {
-  if (topic_->internal || pending.is_marker) return acknowledge(pending.promise, answer);
+  if (topic_->internal || pending.is_marker) return pending.promise.deliver(answer);
   if (services_.cold && topic_->settings.is_tiered())
     services_.cold->note_appended(placement_.id, pending.published.batch.size());
   LoopMetrics& metrics = services_.metrics;
@@ -270,7 +260,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
                                   static_cast<std::int32_t>(own - all.begin()), pending.published.batch, 0,
                                   pending.arrived_us);
   }
-  if (pending.transactional) return acknowledge(pending.promise, answer);  // until PublishCommitted
+  if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 
@@ -280,14 +270,14 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
                       const Appended& answer) {
   const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
   const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_);
-  if (!through_keeper && loops.empty()) return acknowledge(promise, answer);
+  if (!through_keeper && loops.empty()) return promise.deliver(answer);
   PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
                        arrived_us, {},           stored.once};
   if (services_.waits_for_sessions()) {
     message.stored = {next_token_++, this};
     storing_.emplace(message.stored.token, Storing{std::move(promise), answer});
   } else {
-    acknowledge(promise, answer);
+    promise.deliver(answer);
   }
   if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
   loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
@@ -296,10 +286,10 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
 
 void Partition::answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
                              const Appended& answer) {
-  if (is_transactional || !services_.waits_for_sessions()) return acknowledge(promise, answer);
+  if (is_transactional || !services_.waits_for_sessions()) return promise.deliver(answer);
   for (auto& [_, storing] : storing_)
     if (storing.answer.base_offset == answer.base_offset) return storing.retries.push_back(std::move(promise));
-  if (answer.base_offset >= routed_from_) return acknowledge(promise, answer);
+  if (answer.base_offset >= routed_from_) return promise.deliver(answer);
   // The broker may have ended between its commit and theirs. Rather twice than never.
   AppendBatch again = retry;
   stamp_batch(again.batch, answer.base_offset, epoch_);
@@ -351,8 +341,8 @@ void Partition::answer_stored(std::uint64_t token) {
   if (!at->second.routed || at->second.missing != 0) return;
   Storing stored = std::move(at->second);
   storing_.erase(at);
-  acknowledge(stored.promise, stored.answer);
-  for (Promise<Appended>& retry : stored.retries) acknowledge(retry, stored.answer);
+  stored.promise.deliver(stored.answer);
+  for (Promise<Appended>& retry : stored.retries) retry.deliver(stored.answer);
 }
 
 bool Partition::is_stored(const AppendBatch& request) const {
@@ -378,6 +368,7 @@ void Partition::removed() {
   gone.error = Errc::unknown_partition;
   for (auto& pending : pending_) pending.promise.deliver(gone);
   pending_.clear();
+  refuse_staged(gone.error, {});
   // Woken readers ask again and learn that the topic is gone.
   for (auto& [id, parked] : parked_) send(parked.target, Wake{parked.token});
   parked_.clear();
@@ -390,7 +381,7 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_)
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  if (!pending_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty()) {
+  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty()) {
     idle_timer_ = after(5, [this] { rest(); });
     return;
   }
@@ -402,7 +393,7 @@ void Partition::watch_idleness() {
   uses_at_last_look_ = uses_;
   idle_timer_ = after(guest_of_ ? kGuestIdleMs : services_.settings.storage.idle_partition_timeout_ms, [this] {
     const bool idle = uses_ == uses_at_last_look_ && pending_.empty() && (parked_.empty() || guest_of_) &&
-                      reading_ == 0 && storing_.empty();
+                      reading_ == 0 && storing_.empty() && staged_.empty();
     if (idle)
       send(host_, PartitionIdle{placement_.id});
     else

@@ -11,9 +11,11 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <unordered_map>
 
+#include "actors/log/partition/batch_check.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/services.hpp"
@@ -55,7 +57,27 @@ class Partition : public Pinned<PartitionActor::base> {
     std::vector<Promise<Appended>> retries{};
   };
 
+  /// A batch that waits for an object store, before it is judged.
+  struct Staged {
+    AppendBatch request;
+    BatchHeader header;
+    Promise<Appended> promise;
+    std::int64_t since_ms = 0;
+    Offset planned{-1};  ///< in the round under way; -1: its bytes are not in that
+  };
+
   caf::result<Appended> append(const AppendBatch& request);
+  void refuse(Promise<Appended>& promise, Errc error, std::string_view reason);
+  bool has_lost_lead() const;
+  /// True when it is refused, or is in the log already.
+  bool answer_unless_new(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise);
+  void answer_duplicate(const AppendBatch& request, const BatchHeader& header, const ProducerBatch& original,
+                        Promise<Appended>& promise);
+  void stamp_time(Bytes batch, CheckedBatch& checked, Timestamp now) const;
+  /// `entry`: what the journal gets in its place.
+  void append_to_log(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise, Timestamp now,
+                     const Bytes* entry);
+  void tell_if_drained();
   Timestamp append_time_of(const ProducerBatch& batch) const;
   ProducerStates::Verdict judge(const BatchHeader& header, const AppendBatch& request);
   void note_producer(const BatchHeader& header, const Bytes& batch, Offset base_offset);
@@ -95,16 +117,22 @@ class Partition : public Pinned<PartitionActor::base> {
   Offset local_start() const { return std::min(log_.state(placement_.id).log_start, high_watermark_); }
   bool is_cold(Offset offset) const;
   void read_cold(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
+  bool is_read_by_tier(Offset offset) const;
   /// These two: wherever it is.
-  void read_first_batch(Offset from, std::function<void(ReadResult)> reply);
+  void read_anywhere(const ReadRequest& request, std::function<void(ReadResult)> reply);
   void find_batch_by_time(Offset from, Timestamp at, std::function<void(Errc, std::optional<Offset>)> reply);
   OffsetFound find_tier_border(std::int64_t which) const;
+
+  // partition_staged.cpp
   bool waits_for_store() const { return topic_->settings.storage == TopicStorage::object && !topic_->internal; }
-  void answer_when_uploaded(Promise<Appended>& promise, const Appended& answer);
-  /// Of a batch that is committed.
-  void acknowledge(Promise<Appended>& promise, const Appended& answer) {
-    waits_for_store() && answer.error == Errc::none ? answer_when_uploaded(promise, answer) : promise.deliver(answer);
-  }
+  void stage(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise);
+  void ask_for_round();
+  void take_staged(std::size_t room, std::vector<Bytes>& to);
+  bool looks_new(const Staged& staged, const BatchHeader* before);
+  void end_round(std::span<const Bytes> entries);
+  bool would_overtake(const BatchHeader& header);
+  void unstage_front();
+  void refuse_staged(Errc error, std::string_view reason);
 
   caf::result<BatchesRead> read(const ReadBatches& request);
   void read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
@@ -145,6 +173,9 @@ class Partition : public Pinned<PartitionActor::base> {
   Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it
   std::deque<Pending> pending_;
+  std::list<Staged> staged_;
+  std::unordered_map<ProducerId, BatchHeader> put_off_;     ///< each one's next batch, which a store has not taken
+  std::size_t staged_room_ = 0, in_round_ = 0;              ///< AheadWriter::room; how many of them, from the front
   std::uint64_t appends_ = 0;                               ///< given to the journal so far
   std::vector<Promise<PartitionsDrained>> drained_;         ///< want to know when nothing is pending
   std::unordered_map<std::uint64_t, ParkedReader> parked_;  ///< by the target's actor id

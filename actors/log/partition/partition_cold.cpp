@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What object stores mean to a partition (cold_logs.hpp): reads from before its local start, and answers that wait for
-// a store.
+// What object stores mean to a partition (cold_logs.hpp): reads from before its local start, or of references.
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/partition.hpp"
 
@@ -20,6 +19,10 @@ Offset Partition::log_start_from(Offset local) const {
 
 bool Partition::is_cold(Offset offset) const {
   return services_.cold && offset < local_start() && services_.cold->has(placement_.id);
+}
+
+bool Partition::is_read_by_tier(Offset offset) const {
+  return services_.cold && (is_cold(offset) || services_.cold->has_references(placement_.id));
 }
 
 void Partition::read_cold(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
@@ -57,11 +60,10 @@ void Partition::read_cold(const ReadBatches& request, std::shared_ptr<Promise<Ba
   if (!*is_answered) loop().after(is_patient ? kFailColdReadMs : kParkColdReadMs, guard(put_off));
 }
 
-void Partition::read_first_batch(Offset from, std::function<void(ReadResult)> reply) {
-  const ReadRequest request{.partition = placement_.id, .from = from, .limit = high_watermark_, .max_bytes = 1};
-  if (!is_cold(from)) return log_.read(request, std::move(reply));
-  services_.cold->read(request, guard([this, reply](ColdBatches got) {
-                         if (got.go_on_from) return read_first_batch(*got.go_on_from, reply);
+void Partition::read_anywhere(const ReadRequest& request, std::function<void(ReadResult)> reply) {
+  if (!is_read_by_tier(request.from)) return log_.read(request, std::move(reply));
+  services_.cold->read(request, guard([this, asked = request, reply](ColdBatches got) mutable {
+                         if (got.go_on_from) return asked.from = *got.go_on_from, read_anywhere(asked, reply);
                          ReadResult result;
                          result.error = got.error;
                          if (!got.batches.empty()) result.batches.push_back(std::move(got.batches));
@@ -83,18 +85,6 @@ OffsetFound Partition::find_tier_border(std::int64_t which) const {
   const auto end = services_.cold && !topic_->internal ? services_.cold->tiered_end(placement_.id) : std::nullopt;
   if (end) found.offset = which == kLatestTieredTimestamp ? Offset(end->value - 1) : std::max(*end, log_start());
   return found;
-}
-
-void Partition::answer_when_uploaded(Promise<Appended>& promise, const Appended& answer) {
-  if (!services_.cold) return promise.deliver({.error = Errc::unknown_outcome, .reason = {}, .faults = {}});
-  const auto waiting = std::make_shared<Promise<Appended>>(std::move(promise));
-  ++reading_;
-  services_.cold->when_stored(placement_.id, high_watermark_, guard([this, waiting, told = answer](Errc error) mutable {
-                                --reading_;
-                                told.error = error;
-                                if (error != Errc::none) told.reason = "the object store does not have it yet";
-                                waiting->deliver(std::move(told));
-                              }));
 }
 
 }  // namespace braid

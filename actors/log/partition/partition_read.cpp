@@ -60,7 +60,7 @@ void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<Promise
 }
 
 void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
-  if (is_cold(request.from)) return read_cold(request, std::move(promise));
+  if (is_read_by_tier(request.from)) return read_cold(request, std::move(promise));
   ++reading_;
   log_.read(
       {.partition = placement_.id,
@@ -178,30 +178,30 @@ void Partition::find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offs
 void Partition::find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Offset base, std::int64_t at) {
   ++reading_;
   // The log may begin inside the batch. What is before that cannot be read, and the batch comes whole all the same.
-  const Offset from = std::max(base, log_start());
-  read_first_batch(from, guard([this, promise, at](ReadResult result) {
-                     if (result.error != Errc::none || result.batches.empty()) {
-                       --reading_;
-                       OffsetFound none;
-                       none.error = result.error;
-                       return promise->deliver(none);
-                     }
-                     const auto answer = [this, promise, at](const TimeFound& searched) {
-                       --reading_;
-                       if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
-                       OffsetFound found = searched.found;
-                       found.last_stable = last_stable();
-                       promise->deliver(found);
-                     };
-                     const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
-                     Bytes batch = std::move(result.batches.front());
-                     const auto header = read_batch_header(batch);
-                     if (batch.size() <= inflated_here_bytes && header && header->compression() == Compression::none)
-                       return answer(search_by_time(batch, search));
-                     const auto searched = std::make_shared<TimeFound>();
-                     loop().offload([searched, batch, search] { *searched = search_by_time(batch, search); },
-                                    guard([searched, answer] { answer(*searched); }));
-                   }));
+  const ReadRequest first{placement_.id, std::max(base, log_start()), high_watermark_, 1};
+  read_anywhere(first, guard([this, promise, at](ReadResult result) {
+                  if (result.error != Errc::none || result.batches.empty()) {
+                    --reading_;
+                    OffsetFound none;
+                    none.error = result.error;
+                    return promise->deliver(none);
+                  }
+                  const auto answer = [this, promise, at](const TimeFound& searched) {
+                    --reading_;
+                    if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
+                    OffsetFound found = searched.found;
+                    found.last_stable = last_stable();
+                    promise->deliver(found);
+                  };
+                  const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
+                  Bytes batch = std::move(result.batches.front());
+                  const auto header = read_batch_header(batch);
+                  if (batch.size() <= inflated_here_bytes && header && header->compression() == Compression::none)
+                    return answer(search_by_time(batch, search));
+                  const auto searched = std::make_shared<TimeFound>();
+                  loop().offload([searched, batch, search] { *searched = search_by_time(batch, search); },
+                                 guard([searched, answer] { answer(*searched); }));
+                }));
 }
 
 /// The first record's epoch goes with its offset, so that a consumer that begins there knows what it has read.

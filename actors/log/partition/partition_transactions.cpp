@@ -78,11 +78,11 @@ caf::result<Appended> Partition::publish_committed(const PublishCommitted& reque
   auto promise = std::make_shared<Promise<Appended>>(this);
   auto later = promise->later();
   ++reading_;
-  log_.read({.partition = placement_.id, .from = from, .limit = end, .max_bytes = kPublishedAtOnceBytes},
-            guard([this, promise, producer = request.producer, end](const ReadResult& read) {
-              --reading_;
-              route_committed(producer, end, read, *promise);
-            }));
+  read_anywhere({.partition = placement_.id, .from = from, .limit = end, .max_bytes = kPublishedAtOnceBytes},
+                guard([this, promise, producer = request.producer, end](const ReadResult& read) {
+                  --reading_;
+                  route_committed(producer, end, read, *promise);
+                }));
   return later;
 }
 

@@ -2,6 +2,7 @@
 #
 # What the tests of tiering share: nodes with a store behind a proxy, small objects, and records that say where they belong.
 import contextlib
+import json
 import os
 import re
 import socket
@@ -119,8 +120,38 @@ class TierCase(ShardsCase):
         eventually(lambda: self.offset(topic, -4, partition) == self.offset(topic, -1, partition), lambda: self.nodes[0].text()[-3000:])
 
     def objects(self):
-        """Of partitions, in the order of their offsets."""
-        return [key for key in self.store.keys(self.prefix) if re.search(r"/[0-9a-f]{32}/\d+-[\d-]+$", key)]
+        """Of partitions, in the order of their offsets; then the packs."""
+        return [key for key in self.store.keys(self.prefix) if re.search(r"/([0-9a-f]{32}|packs)/\d+-[\d-]+$", key)]
+
+    def keys_with(self, folder):
+        return [key for key in self.store.keys(self.prefix) if f"/{folder}/" in key]
+
+    def tried(self, question):
+        try:
+            return question()
+        except Exception:  # each client has its own for what has just gone
+            return None
+
+    def problems_found(self, node):
+        return sorted(each["problem"] for each in json.loads(node.tries("storage", "check", "-o", "json").stdout)["findings"])
+
+    def spread(self, records):
+        """Lists by topic and partition, all at once."""
+        producer, failures = self.kafka(confluent_kafka.Producer, enable_idempotence=True, batch_size=20000), []
+        for (topic, partition), some in records.items():
+            for value in some:
+                producer.produce(topic, value, partition=partition, on_delivery=lambda error, _: error and failures.append(error))
+        self.assertEqual((producer.flush(PATIENCE_S), failures), (0, []))
+
+    def assertHas(self, records):
+        consumer, read, ended = self.consumer(next(iter(records))[0]), {place: [] for place in records}, set()
+        consumer.assign([TopicPartition(*place, confluent_kafka.OFFSET_BEGINNING) for place in records])
+        while len(ended) < len(records):
+            message, = eventually(lambda: [it for it in [consumer.poll(1)] if it is not None], lambda: f"the ends of {set(records) - ended}")
+            place = message.topic(), message.partition()
+            ended.add(place) if message.error() else read[place].append(message.value())
+        consumer.close()
+        self.assertEqual([place for place in records if read[place] != records[place]], [])
 
     def is_tidy(self, node):
         return node.tells("storage", "status")["loose_objects"] == 0 and node.tries("storage", "check").returncode == 0

@@ -1,17 +1,18 @@
 # Braid, Apache-2.0.
 #
 # What a cluster has to mind when logs begin later than their producers, and while a node knows nothing of stores.
+import itertools
 import socket
 
 import confluent_kafka
 from kafka.record import MemoryRecordsBuilder
-from proton import Delivery, Message, symbol
+from proton import Delivery, Message, symbol, ulong
 
 from broker import HOST, eventually
 from cluster_clients import amqp_channel
 from extension_case import loading
 from kafka_requests import ask, found
-from proton_client import ProtonClients, drained
+from proton_client import ProtonClients, drained, filtered
 from tier_case import HASTY, TIERED, TierCase, values
 from tls_case import PATIENCE_S
 
@@ -55,11 +56,36 @@ class Copies(TierCase):
                 self.whole(*self.nodes)
             eventually(lambda: leader.tries("partition", "transfer", new.id, "--yes").returncode == 0)
             self.serving(new)
+            eventually(lambda: self.write(new, "tiered", 0)[0] != 6, "it has left off saying NOT_LEADER_OR_FOLLOWER")
             for topic, start in starts.items():
                 self.assertEqual(self.offset(topic, -4), start or 14)
                 self.assertEqual([self.write(new, topic, sequence) for sequence in (0, 2)], [(0, 0), (0, 2)], topic)
         self.assertEqual([self.write(new, topic, 4) for topic in starts], [(0, 14), (0, 4), (0, 4)])
         self.assertReads("tiered", [b"a", b"b"] * 2 + values(0, 10) + [b"a", b"b"])
+
+
+class AnyNode(TierCase, ProtonClients):
+    def test_clients_of_each_node_read_cold_records_whichever_leads(self):
+        self.nodes = self.formed(self.stores, *HASTY)
+        records = values(0, 600)
+        self.create("t")
+        self.produce("t", records)
+        self.wait_until_cold("t")
+        for leader in self.nodes:
+            eventually(lambda: leader.tries("partition", "transfer", leader.id, "--yes") and leader.leads())
+            self.whole(*self.nodes)
+            entrance = self.nodes[self.nodes.index(leader) - 1]
+            self.assertReads("t", records, bootstrap_servers=f"{entrance.host}:{entrance.ports['kafka']}")
+            channel = amqp_channel(entrance)
+            channel.basic_qos(prefetch_count=600)
+            stream = channel.consume("t", arguments={"x-stream-offset": "first"}, inactivity_timeout=PATIENCE_S)
+            self.assertTrue([body for _, _, body in itertools.islice(stream, 600)] == records)
+            channel.connection.close()
+            connection = self.proton(f"amqp://{HOST}:{entrance.ports['amqp']}")
+            receiver = connection.create_receiver("/queues/t", 400, options=filtered(offset=ulong(200)))
+            self.assertTrue([bytes(receiver.receive(PATIENCE_S).body) for _ in range(400)] == records[200:])
+            connection.close()
+            self.assertGreater(self.figure(leader, 'tier_got_bytes_total{topic="t"}'), 600000)
 
 
 class Upgrade(TierCase, ProtonClients):
@@ -106,9 +132,28 @@ class Upgrade(TierCase, ProtonClients):
         three.binary = own
         three.settings += new_settings
         self.start(three)
-        eventually(lambda: one.tells("cluster", "status")["version"] == 5)
+        eventually(lambda: one.tells("cluster", "status")["version"] == 6)
         one.braid("restore", "--store", "cold", "--yes")
         self.assertReads("lost", [b"x"])
         self.configure("plain", TIERED)
         self.assertEqual(self.annotations_that_stay(one, "after"), ["x-opt-why"])
         eventually(lambda: "counts" in three.topics())  # which a shard of the extension makes
+
+    def test_version_5_is_given_neither_packs_nor_references(self):
+        one, _, three = self.nodes = self.seeds(self.stores, *HASTY, "node.loops=1")
+        own, three.binary = three.binary, three.binary_of("02 to 05")
+        self.whole(*self.start(*self.nodes))
+        eventually(lambda: one.tries("partition", "transfer", one.id, "--yes") and one.leads())
+        self.create("t", {"storage": "object"}, 3)
+        in_journal = lambda text: any(text in (self.tried(file.read_bytes) or b"") for file in (one.data / "journal").rglob("*"))
+        self.spread({("t", partition): [b"before the upgrade"] for partition in range(3)})
+        for partition in range(3):
+            self.wait_until_cold("t", partition)
+        self.assertEqual((len(self.objects()), self.keys_with("packs"), in_journal(b"before the upgrade")), (3, [], True))
+        self.assertEqual(three.stop(), 0)
+        three.binary = own
+        self.start(three)
+        eventually(lambda: one.tells("cluster", "status")["version"] == 6)
+        self.spread({("t", partition): [b"after the upgrade"] for partition in range(3)})
+        self.assertFalse(in_journal(b"after the upgrade"))
+        self.assertHas({("t", partition): [b"before the upgrade", b"after the upgrade"] for partition in range(3)})

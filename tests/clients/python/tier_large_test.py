@@ -1,10 +1,10 @@
 # Braid, Apache-2.0.
 #
 # Tiering at full size, with the default objects: the figures of docs/benchmarks.md.
-import concurrent.futures
 import os
 import statistics
 import subprocess
+import sys
 import threading
 import time
 
@@ -54,36 +54,87 @@ class TwentyGigabytes(LargeCase):
         self.assertLess(max(sizes), 1e9)
 
 
+class ObjectSizes(LargeCase):
+    def test_many_slow_partitions_make_objects_of_16_to_128_mib(self):
+        node, = self.nodes = self.start(self.node(1, self.stores, "storage.retention_check_interval=200ms", "tier.upload_interval=1s", "tier.timeout=2s"))
+        self.create("t", {"remote.storage.enable": "true", "local.retention.ms": "0", "durability": "os"}, 500)
+        records = {("t", partition): [] for partition in range(500)}
+        for _ in range(20):
+            more = {place: [os.urandom(20_000)] for place in records}
+            self.spread(more)
+            for place in records:
+                records[place] += more[place]
+            time.sleep(0.5)
+        for place in records:
+            self.wait_until_cold(*place)
+        sizes = lambda: self.tried(lambda: sorted((self.store.root / key).stat().st_size / 2**20 for key in self.objects())) or [0] * 8
+        is_merged = lambda small: len(small) < 8 and sum(small) < 16
+        eventually(lambda: is_merged([size for size in sizes() if size < 16]) and self.is_tidy(node), sizes)
+        print(f"\n200 MB of 500 partitions, none of which may wait over a second, in objects of MiB: {[round(size, 1) for size in sizes()]}")
+        self.assertLessEqual(max(sizes()), 128)
+        self.assertHas(records)
+
+
+def tail(address):
+    """Writes a record and reads it, again and again, and prints when that began and how long it took."""
+    producer = confluent_kafka.Producer({"bootstrap.servers": address, "linger.ms": 0})
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": address, "group.id": "tail", "enable.auto.commit": False})
+    consumer.assign([confluent_kafka.TopicPartition("hot", 0, 0)])
+    while True:
+        began = time.monotonic()
+        producer.produce("hot", b"x" * 100)
+        assert not consumer.poll(300).error()
+        print(began, 1000 * (time.monotonic() - began), flush=True)
+        producer.poll(0)
+        time.sleep(0.002)
+
+
 class ColdReads(LargeCase):
-    def tail_p99_ms(self, goes_on):
-        producer, consumer, times = self.kafka(confluent_kafka.Producer, linger_ms=0), self.consumer("hot", self.offset("hot", -1), enable_partition_eof=False), []
-        while goes_on():
-            began = time.monotonic()
-            producer.produce("hot", b"x" * 100)
-            self.assertIsNone(consumer.poll(300).error())
-            times.append(1000 * (time.monotonic() - began))
-            time.sleep(0.004)
-        consumer.close()
-        return f"{statistics.median(times[10:]):.1f} ms, p99 {statistics.quantiles(times[10:], n=100)[-1]:.1f} ms"
+    ROUNDS, RECORDS = 4, 600
 
-    def test_they_get_what_the_network_gives(self):
-        node, = self.nodes = self.start(self.node(1, self.stores, "storage.retention_check_interval=500ms"))
-        self.create("t", SMALL_DISK)
+    def test_they_get_what_the_network_gives_and_leave_the_tail_alone(self):
+        """By turns nothing, curl past the broker, and a reader: so all three have the same machine. One loop has both topics."""
+        node, = self.nodes = self.start(self.node(1, self.stores, "node.loops=1", "storage.retention_check_interval=200ms", "tier.upload_interval=2s"))
+        address, topics = f"{node.host}:{node.ports['kafka']}", [f"t{number}" for number in range(self.ROUNDS)]
         self.create("hot", {"durability": "os"})
-        self.fill(node, "t", 2400)
-        count = eventually(lambda: (start := self.offset("t", -4)) >= 1500 and start)
-        self.proxy.bytes_per_s = 100e6
+        for topic in topics:
+            self.create(topic, SMALL_DISK | {"local.retention.ms": "0"})
+            self.fill(node, topic, self.RECORDS)
+        for topic in topics:
+            self.wait_until_cold(topic)
+        os.sync()
+        self.proxy.bytes_per_s, self.proxy.first_byte_s = 100e6, 0.02
         url_of = lambda key: self.store.client.generate_presigned_url("get_object", {"Bucket": "old", "Key": key})
-        fetches = [word for key in self.objects()[:24] for word in ("-o", os.devnull, url_of(key).replace(f":{self.store.port}/", f":{self.proxy.port}/"))]
-        given, beside_curl = self.measure("curl", "-fZ", "--no-progress-meter", "--parallel-immediate", "-w", "%{size_download} ", *fetches)
-        read, beside_reader = self.measure("kcat", "-C", "-q", "-b", f"{node.host}:{node.ports['kafka']}", "-t", "t", "-c", str(count), "-f", "%S ")
-        print(f"\ncurl gets {given / 1e6:.0f} MB/s, the tail beside it {beside_curl}; kcat {read / 1e6:.0f} MB/s, the tail beside it {beside_reader}")
-        self.assertGreater(read, given / 2)
+        is_full = lambda key: self.tried(lambda: self.store.client.head_object(Bucket="old", Key=key)["ContentLength"] >= 32 << 20)
+        fetches = [word for key in list(filter(is_full, self.objects()))[:9]
+                   for word in ("-o", os.devnull, url_of(key).replace(f":{self.store.port}/", f":{self.proxy.port}/"))]
+        with open(node.directory / "tail", "w") as file:
+            tailing = subprocess.Popen([sys.executable, __file__, address], stdout=file)
+        self.addCleanup(tailing.wait)
+        self.addCleanup(tailing.kill)
+        eventually((node.directory / "tail").read_text)
+        # Store, network and reader stand for other machines: they are not to take the cores from the broker and its tail.
+        for thread in (thread for process in (os.getpid(), self.store.process.pid) for thread in os.listdir(f"/proc/{process}/task")):
+            self.tried(lambda: os.setpriority(os.PRIO_PROCESS, int(thread), 10))
+        turns = {"nothing": [], "curl": [], "reader": []}
+        for topic in topics:
+            turns["nothing"].append(self.timed("sleep", "3"))
+            turns["curl"].append(self.timed("curl", "-fZ", "--no-progress-meter", "--parallel-immediate", "-w", "%{size_download} ", *fetches))
+            turns["reader"].append(self.timed("kcat", "-C", "-q", "-b", address, "-t", topic, "-o", "0", "-c", str(self.RECORDS), "-f", "%S "))
+        samples, rates, p99 = [tuple(map(float, line.split())) for line in (node.directory / "tail").read_text().splitlines()[:-1]], {}, {}
+        for name, its in turns.items():
+            times = [[ms for at, ms in samples if began <= at < ended] for began, ended, _ in its]
+            rates[name] = statistics.median(size / (ended - began) for began, ended, size in its)
+            p99[name] = statistics.median(statistics.quantiles(some, n=100)[-1] for some in times)
+            print(f"\n{name}: {rates[name] / 1e6:.0f} MB/s; the tail beside it: median {statistics.median(sum(times, [])):.2f} ms, p99 {p99[name]:.2f} ms", end="")
+        self.assertGreater(rates["reader"], 0.8 * rates["curl"])
+        self.assertLess(p99["reader"], 1.5 * max(p99["nothing"], p99["curl"]) + 0.5)
 
-    def measure(self, *command):
-        """The bytes a second of a command that prints sizes, and the times of a client at the tail meanwhile."""
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            began = time.monotonic()
-            running = pool.submit(lambda: sum(map(int, subprocess.check_output(command, timeout=300).split())) / (time.monotonic() - began))
-            tail = self.tail_p99_ms(lambda: not running.done())
-        return running.result(), tail
+    def timed(self, *command):
+        """When it began and ended, and the sum of the sizes that it printed."""
+        began, sizes = time.monotonic(), subprocess.check_output(command, timeout=300)
+        return began, time.monotonic(), sum(map(int, sizes.split()))
+
+
+if __name__ == "__main__":
+    tail(sys.argv[1])

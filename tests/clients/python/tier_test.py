@@ -1,12 +1,13 @@
 # Braid, Apache-2.0.
 #
 # Old records go to an object store and come back (docs/storage.md). BRAID_STORE says which store it is.
+import concurrent.futures
 import itertools
 import json
 import os
 import random
+import re
 import signal
-import socket
 import socket
 import subprocess
 import threading
@@ -16,13 +17,13 @@ import urllib.request
 import confluent_kafka
 import confluent_kafka.admin
 from confluent_kafka import TopicPartition
+from kafka.record import MemoryRecordsBuilder
 
 import launch
 import object_stores
 from authority import Authority
 from broker import HOST, eventually
 from cluster_clients import amqp_channel
-from kafka_requests import ask, found
 from kafka_requests import ask, found
 from tier_case import HASTY, TIERED, TierCase, bytes_below, values
 from tls_case import PATIENCE_S, content_of
@@ -146,25 +147,14 @@ class Tidiness(TierCase):
             each.result()
         eventually(lambda: not self.store.keys(self.prefix), lambda: self.store.keys(self.prefix))
 
-    def test_a_slow_partition_keeps_one_growing_object(self):
-        self.alone()
-        self.create("t", {"remote.storage.enable": "true"})
-        for number in range(4):
-            self.produce("t", values(number, number + 1))
-            eventually(lambda: self.offset("t", -5) == number)
-        eventually(lambda: len(self.objects()) == 1, self.objects)
-        self.assertEqual(self.offset("t", -4), 0)
-        self.configure("t", {"local.retention.ms": "0"})
-        self.wait_until_cold("t")
-        self.assertReads("t", values(0, 4))
-
     def test_a_check_finds_and_mends_and_damage_is_never_served(self):
         node = self.alone("tier.cache_bytes=0")
         self.create("t")
         self.produce("t", values(0, 2000))
         self.wait_until_cold("t")
         eventually(lambda: self.is_tidy(node) and len(self.objects()) == self.figure(node, 'tier_objects{topic="t"}'))
-        first, second, *_ = self.objects()
+        records_in = lambda key: int(key.rpartition("/")[2].split("-")[2]) - int(key.rpartition("/")[2].split("-")[1])
+        first, second, *_ = [key for key in self.objects() if records_in(key) >= 262]  # too large to be merged
         content, stray, foreign = self.store.read(second), first.rpartition("-")[0] + "-1", self.prefix + "/notes.txt"
         self.store.write(stray, self.store.read(first))
         self.store.write(foreign, b"not Braid's")
@@ -187,6 +177,157 @@ class Tidiness(TierCase):
         self.assertEqual([each["problem"] for each in findings()], ["unlisted"])
         node.braid("storage", "check", "--mend", "--yes")
         self.assertReads("t", values(0, 2000))
+
+
+class Packing(TierCase):
+    def test_slow_partitions_share_objects_which_are_merged_and_keep_nothing_that_is_deleted(self):
+        node = self.alone("node.loops=1")
+        records = {(topic, partition): [] for topic in ("kept", "gone", "old") for partition in range(20)}
+        for topic in ("kept", "gone", "old"):
+            self.create(topic, partitions=20)
+        for round in range(9):
+            more = {place: [f"of-{place[0]}-{place[1]}-{round}".encode()] for place in records}
+            self.spread(more)
+            for place in records:
+                records[place] += more[place]
+            self.wait_until_cold("old", 19)
+        for place in records:
+            self.wait_until_cold(*place)
+        puts = sum(map(int, re.findall(r"^braid_tier_puts_total\S* (\d+)$", node.metrics(), re.M)))
+        self.assertLess(puts, 60, "one for each partition would be 540")
+        eventually(lambda: len(self.objects()) < 8 and self.is_tidy(node), self.objects)
+        self.assertHas(records)
+
+        # The heir has packs of another's, and counts their sections from the store alone.
+        node.empty()
+        node = self.alone("node.loops=3")
+        node.braid("restore", "--store", "cold", "--yes")
+        self.assertHas(records)
+        lacks = lambda text: self.tried(lambda: all(text not in self.store.read(key) for key in self.objects()))
+        self.admin().delete_topics(["gone"])["gone"].result()
+        node.restart(by_force=True)
+        eventually(lambda: lacks(b"of-gone") and self.is_tidy(node), self.objects)
+        node.empty()
+        node = self.alone()
+        node.braid("restore", "--store", "cold", "--yes")
+        self.assertHas({place: some for place, some in records.items() if place[0] != "gone"})
+        self.configure("old", {"retention.ms": "1"})
+        eventually(lambda: lacks(b"of-old"), self.objects)
+        self.assertHas({place: some for place, some in records.items() if place[0] == "kept"})
+        self.configure("kept", {"retention.ms": "1"})
+        eventually(lambda: not self.objects(), self.objects)
+
+    def test_a_pack_that_was_given_up_is_put_back(self):
+        node = self.alone("node.loops=1", "tier.upload_interval=1h")
+        self.create("t", {"remote.storage.enable": "true", "remote.log.copy.disable": "true", "local.retention.ms": "0"}, 4)
+        records = {("t", partition): values(0, 70) for partition in range(4)}
+        self.spread(records)
+        self.configure("t", {"remote.log.copy.disable": "false"})
+        key, = eventually(lambda: self.keys_with("packs") == self.objects() and self.objects())
+        eventually(lambda: all(self.offset("t", -4, partition) > 0 for partition in range(4)))
+        content = self.store.read(key)
+        self.store.delete(key)
+        self.assertEqual(self.problems_found(node), ["missing"] * 4)
+        node.braid("storage", "check", "--mend", "--yes")
+        self.store.write(key, content[:-1] + bytes([content[-1] ^ 1]))
+        self.assertEqual([each["problem"] for each in node.braid("storage", "check", "--mend", "--yes")["findings"]], ["unreadable"])
+        self.assertEqual(self.objects(), [key])
+        self.store.write(key, content)
+        self.assertEqual(self.problems_found(node), ["unlisted"] * 4)
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertEqual((self.problems_found(node), self.objects()), ([], [key]))
+        self.assertHas(records)
+
+
+class WithoutDisks(TierCase):
+    def on_disks(self, text):
+        files = (file for node in self.nodes for file in (node.data / "journal").rglob("*"))
+        return any(text in (self.tried(file.read_bytes) or b"") for file in files)
+
+    def write(self, node, sequence):
+        batch = MemoryRecordsBuilder(2, 0, 1024, producer_id=4242, producer_epoch=0, base_sequence=sequence)
+        batch.append(None, None, b"number %d" % sequence)
+        batch.close()
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            answer = ask(connection, "Produce", 7, name="t", index=0, records=bytes(batch.buffer()), acks=-1,
+                         timeout_ms=1000 * PATIENCE_S, transactional_id=None)
+        return found(answer, "error_code")[0], found(answer, "base_offset")[0]
+
+    def test_no_journal_has_the_records_and_every_node_serves_them(self):
+        self.nodes = self.formed(self.stores, *HASTY, "tier.upload_interval=1h", "tier.gather_interval=200ms", "node.loops=1")
+        records = {(topic, partition): [b"in the store only %d" % n for n in range(50)] for topic in "abc" for partition in range(10)}
+        for topic in "abc":
+            self.create(topic, {"storage": "object"}, 10)
+        self.create("plain", {})
+        self.spread(records | {("plain", 0): [b"on the disks"]})
+        self.assertLess(len(self.keys_with("ahead")), 15, "30 partitions share requests")
+        self.assertEqual((self.on_disks(b"in the store only"), self.on_disks(b"on the disks")), (False, True))
+        self.assertHas(records)
+        self.killed(self.nodes)
+        self.assertHas(records)
+        eventually(lambda: not self.keys_with("ahead"), "its successor uploads them for good")
+        self.assertHas(records)
+        self.assertFalse(self.on_disks(b"in the store only"))
+
+    def test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore(self):
+        node = self.alone("tier.upload_interval=1h", "tier.gather_interval=100ms")
+        self.create("t", {"storage": "object"})
+        producer = self.kafka(confluent_kafka.Producer, transactional_id="a", compression_type="gzip")
+        producer.init_transactions(PATIENCE_S)
+        began = int(time.time() * 1000) + 600000  # later than the markers
+        for number, end in enumerate([producer.abort_transaction, producer.commit_transaction]):
+            producer.begin_transaction()
+            producer.produce("t", values(number, number + 1)[0], timestamp=began + number)
+            producer.flush(PATIENCE_S)
+            end(PATIENCE_S)
+        eventually(lambda: self.offset("t", -1) == 4)
+        self.assertEqual(self.offset("t", began + 1), 2)
+
+        self.assertEqual(self.write(node, 0), (0, 4))
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            self.assertEqual(list(pool.map(self.write, [node] * 5, [1, 1, 7, 0, 1])), [(0, 5), (0, 5), (45, -1), (0, 4), (0, 5)])
+        for _ in range(2):
+            self.assertReads("t", values(1, 2) + [b"number 0", b"number 1"])
+            self.assertReads("t", values(0, 2) + [b"number 0", b"number 1"], isolation_level="read_uncommitted")
+            node.empty()
+            node = self.alone()
+            node.braid("restore", "--store", "cold", "--yes")
+
+    def test_nothing_overtakes_a_batch_that_the_store_has_not_taken(self):
+        node = self.alone("tier.timeout=1s")
+        self.create("t", {"storage": "object"})
+        self.set_mood("failing")
+        self.assertEqual(self.write(node, 0), (7, -1))
+        self.set_mood("well")
+        self.assertEqual(self.write(node, 1), (7, -1))
+        for sequence in range(2):
+            eventually(lambda: self.write(node, sequence) == (0, sequence))
+
+    def test_a_topic_goes_back_to_the_disks(self):
+        node = self.alone("tier.upload_interval=1h")
+        self.create("t", {"storage": "object"})
+        self.produce("t", [b"in the store"])
+        self.configure("t", {"storage": "disk"})
+        self.produce("t", [b"on the disks"])
+        eventually(lambda: self.offset("t", -4) > 0)
+        node.restart(by_force=True)
+        eventually(lambda: not self.keys_with("ahead"))
+        self.assertReads("t", [b"in the store", b"on the disks"])
+        self.assertEqual((self.on_disks(b"in the store"), self.on_disks(b"on the disks")), (False, True))
+
+    def test_records_of_a_lost_object_are_waited_for_until_they_are_given_up(self):
+        node = self.alone("tier.upload_interval=1h")
+        self.create("t", {"storage": "object"})
+        self.produce("t", [b"lost"])
+        self.produce("t", [b"kept"])
+        node.kill()
+        self.store.delete(self.keys_with("ahead")[0])
+        self.start(node)
+        eventually(lambda: "has lost records" in self.problems(node), lambda: self.problems(node))
+        self.assertEqual((self.problems_found(node), self.offset("t", -2)), (["missing"], 0))
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertReads("t", [b"kept"])
+        eventually(lambda: not self.keys_with("ahead"))
 
 
 class Restoring(TierCase):
@@ -229,17 +370,8 @@ class Restoring(TierCase):
         self.assertReads("t", values(10, end) + [b"new"], partition=1)
         self.assertReads("quick", values(0, 100))
 
-    def tried(self, question):
-        try:
-            return question()
-        except Exception:  # each client has its own for what has just gone
-            return None
-
 
 class Mishaps(TierCase):
-    def problems_found(self, node):
-        return sorted(each["problem"] for each in json.loads(node.tries("storage", "check", "-o", "json").stdout)["findings"])
-
     def test_one_place_under_two_names_loses_nothing(self):
         if self.proxy:
             self.skipTest("a directory is easy to disguise")
@@ -272,31 +404,84 @@ class Mishaps(TierCase):
         node.braid("storage", "check", "--mend", "--yes")
         self.assertReads("t", [b"old", b"new"])
 
-    def test_an_object_of_after_the_backup_does_not_stand_for_new_records(self):
+    def test_a_copy_from_a_backup_changes_nothing_until_it_takes_over(self):
         node = self.alone()
         self.create("t", {"remote.storage.enable": "true"})
-        self.produce("t", [b"before"])
+        self.create("cold")
+        self.spread({("t", 0): [b"before"], ("cold", 0): [b"old"]})
         eventually(lambda: self.offset("t", -5) == 0)
+        self.wait_until_cold("cold")
         node.braid("backup", node.directory / "backup")
         for _ in range(3):
             node.restart(by_force=False)
         self.produce("t", [b"behind", b"the backup"])
-        eventually(lambda: self.offset("t", -5) == 2 and len(self.objects()) == 1)
+        eventually(lambda: self.offset("t", -5) == 2)
         node.empty()
+        there = self.store.keys(self.prefix)
         self.assertEqual(node.on_data("restore", node.directory / "backup").returncode, 0)
         self.start(node)
-        self.configure("t", {"local.retention.ms": "0"})
-        self.wait_until_cold("t")
-        node.braid("storage", "check", "--mend", "--yes")
-        self.create("later")
+        eventually(lambda: not (node.data / "from-backup").exists())
+        node.restart(by_force=True)
+        self.assertReads("cold", [b"old"])
+        self.admin().delete_topics(["cold"])["cold"].result()
         self.produce("t", [b"new"])
-        self.wait_until_cold("t")
-        self.assertReads("t", [b"before", b"new"])
-        eventually(lambda: self.is_tidy(node), lambda: self.problems_found(node))
+        eventually(lambda: "started from a backup" in self.problems(node) and node.tells("storage", "status")["loose_objects"])
+        time.sleep(1)  # ten sweeps, and three times what an upload waits
+        self.assertIn("copy_of_a_cluster", self.problems_found(node))
+        self.assertEqual(self.store.keys(self.prefix), there)
+
+        node.braid("storage", "check", "--mend", "--yes")
+        self.configure("t", {"local.retention.ms": "0"})
+        self.create("later")
         self.produce("later", [b"x"])
-        self.wait_until_cold("later")
+        for topic in ("t", "later"):
+            self.wait_until_cold(topic)
+        self.assertReads("t", [b"before", b"new"])
+        eventually(lambda: self.is_tidy(node) and not self.problems(node), lambda: self.problems_found(node))
         node.empty()
-        self.assertEqual(len(self.alone().braid("restore", "--store", "cold", "--dry-run")["topics"]), 2)
+        self.assertEqual(len(self.alone().braid("restore", "--store", "cold", "--yes")["topics"]), 2)
+        self.assertReads("t", [b"before", b"new"])
+
+    def test_readers_wait_before_what_a_damaged_manifest_has_lost(self):
+        node = self.alone("storage.file_bytes=64MiB")
+        self.create("t")
+        for number in range(3):
+            self.produce("t", values(number, number + 1))
+            self.wait_until_cold("t")
+        lost = self.objects()[1].removeprefix(self.prefix + "/").encode()
+        self.assertEqual(node.stop(), 0)
+        for file in (node.data / "journal").rglob("*"):
+            if file.is_file() and lost in (content := file.read_bytes()):
+                file.write_bytes(content.replace(lost, lost.upper()))
+        self.start(node)
+        eventually(lambda: "a manifest is damaged" in self.problems(node), lambda: self.problems(node))
+        reader = self.consumer("t")
+        self.assertEqual(eventually(lambda: reader.poll(1)).value(), values(0, 1)[0])
+        self.assertIsNone(reader.poll(1))
+        self.assertEqual(self.problems_found(node), ["damaged_manifest", "unlisted"])
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertEqual(self.to_end(reader), values(1, 3))
+        eventually(lambda: not self.problems(node), lambda: self.problems(node))
+        node.restart(by_force=False)
+        self.assertEqual(self.problems_found(node), [])
+        self.assertReads("t", values(0, 3))
+
+    def test_a_directory_that_hangs_is_named_and_does_not_hold_the_node(self):
+        if self.proxy:
+            self.skipTest("the others hang in Trouble")
+        node = self.alone("tier.timeout=1s")
+        self.create("t")
+        self.produce("t", [b"x"])
+        self.wait_until_cold("t")
+        key, = self.objects()
+        content = self.store.read(key)
+        self.store.delete(key)
+        os.mkfifo(self.store.root / key)  # who opens it waits for a writer
+        reader = self.consumer("t")
+        eventually(lambda: "cannot be read" in self.problems(node) and "does not answer" in self.problems(node), lambda: self.problems(node))
+        self.store.delete(key)
+        self.store.write(key, content)
+        self.assertEqual((self.to_end(reader), node.stop()), ([b"x"], 0))
 
     def test_offsets_that_only_memory_had_are_not_taken_for_uploaded(self):
         node = self.alone()
@@ -381,13 +566,16 @@ class Trouble(TierCase):
 
     def test_every_acknowledged_record_is_read_once_whatever_nodes_and_store_do(self):
         self.nodes = self.formed(self.stores, *HASTY)
-        self.create("t", partitions=2)
-        self.create("quick", {"storage": "object"})
-        places, seed = [("t", 0), ("t", 1), ("quick", 0)], int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
+        self.create("t", partitions=4)
+        self.create("quick", {"storage": "object"}, 3)
+        places = [("t", partition) for partition in range(4)] + [("quick", partition) for partition in range(3)]
+        seed = int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
         print(f"BRAID_TEST_SEED={seed}")
         chance, sent, acknowledged, failures, ends = random.Random(seed), [0], [0], [], threading.Event()
+        epochs = []
         producer = self.kafka(confluent_kafka.Producer, enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000,
-                              socket_connection_setup_timeout_ms=3000, topic_metadata_refresh_interval_ms=500)
+                              socket_connection_setup_timeout_ms=3000, topic_metadata_refresh_interval_ms=500,
+                              statistics_interval_ms=500, stats_cb=lambda text: epochs.append(json.loads(text)["eos"]["producer_epoch"]))
 
         def delivered(error, message):
             failures.extend([error] if error else [])
@@ -431,7 +619,10 @@ class Trouble(TierCase):
         writer.join()
         self.assertEqual((producer.flush(120), failures), (0, []))
         self.assertTrue(not self.proxy or self.proxy.troubled)
-        for place in places[:2]:
+        producer.poll(0)
+        told = len(epochs)
+        eventually(lambda: producer.poll(0.1) >= 0 and len(epochs) > told)
+        for place in places:
             self.wait_until_cold(*place)
 
         # A node that comes anew copies none of what is in the store, and serves all of it.
@@ -453,6 +644,13 @@ class Trouble(TierCase):
         if self.proxy and "Hadoop" not in type(self.store).__name__:  # its data nodes are not behind the proxy
             eventually(lambda: "does not match its checksum" in new.text())
         self.set_mood("well")
-        for reader, more in zip(readers, [values(0, 8000), [], []]):
-            self.assertTrue(self.to_end(reader) == values(0, sent[0]) + more)
+        jumps = lambda numbers: [pair for pair in zip([-1] + numbers, numbers + [None]) if pair[1] != pair[0] + 1]
+        wanted = [values(0, sent[0]) + values(0, 8000)] + [values(0, sent[0])] * 6
+        read = [self.to_end(reader) for reader in readers]
+        if max(epochs) > 0:
+            # When the lead changes, one thread of librdkafka may send a batch before another has put back the one in front of it.
+            # Told of that gap it begins a new epoch, and what it sends again is new to any broker.
+            print("the producer has begun a new epoch: its own repetitions are not counted")
+            read = [list(dict.fromkeys(each[:len(each) - more])) + each[len(each) - more:] for each, more in zip(read, [8000] + [0] * 6)]
+        self.assertTrue(read == wanted, f"{sent[0]} were sent: {[jumps(list(map(int, each))) for each in read]}")
         eventually(lambda: self.is_tidy(new), lambda: new.tries("storage", "check").stdout)
