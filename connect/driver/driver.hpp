@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// What a family of connectors has to bring: a way to write a batch to its target, or to fetch one from it. Positions,
+// batching, order, retries, dead letters, pausing and metrics are the runtime's, and the same for all.
+//
+// A driver lives on a thread of its own, and blocks there. It reports trouble by throwing.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace braid::connect {
+
+/// A message on its way out of the broker, or into it.
+struct Item {
+  std::string topic;  ///< where it was read; from a source its name over there, for the template of `topic`
+  std::optional<std::string> key = {}, value = {};  ///< the key of what came over MQTT is its name
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  std::int64_t time_ms = -1;  ///< since 1970
+  /// With `topic` its identity, the same at each try: a target that has keys takes it once.
+  std::int32_t partition = -1;
+  std::int64_t offset = -1;
+};
+
+/// The target is away, or refuses everything, as with a wrong password. The driver is destroyed, and after a pause
+/// another one gets the same items. So is any other exception.
+struct Unavailable : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+/// Nothing of the batch was written, because of an item that will never be taken. The runtime finds it by halving.
+struct Refused : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+/// An item that will never be taken, and becomes a dead letter.
+struct Rejection {
+  std::size_t index;  ///< in the batch
+  std::string reason;
+};
+
+/// A line of a family's schema.
+struct Option {
+  enum class Kind : std::uint8_t {
+    text,
+    secret,   ///< never shown
+    pattern,  ///< a text with placeholders: pattern.hpp
+    choice,   ///< one of `choices`
+    flag,
+    integer,   ///< these three from `least` to `most`
+    duration,  ///< read as milliseconds
+    size,      ///< read as bytes
+  };
+  std::string_view name;  ///< ending with ".*" it stands for any number, such as headers.Accept
+  Kind kind;
+  const char* usual;  ///< as a user would write it; null: it has to be given
+  std::string_view about;
+  std::string_view choices = {};  ///< with blanks between them
+  std::int64_t least = 0, most = INT64_MAX;
+};
+
+/// The settings of one connector: checked by its schema, with what is usual filled in, and references resolved.
+class Options {
+ public:
+  /// Flags, durations and sizes are decimal numbers here.
+  using Values = std::map<std::string, std::string, std::less<>>;
+  explicit Options(Values values) : values_(std::move(values)) {}
+
+  /// The name has to be in the schema. All have `name`, and `timeout`, within which a call that hears nothing ends.
+  const std::string& text(std::string_view name) const;
+  std::int64_t number(std::string_view name) const;
+  bool flag(std::string_view name) const { return number(name) != 0; }
+  /// Those of "prefix.*", without the prefix.
+  std::vector<std::pair<std::string, std::string>> below(std::string_view prefix) const;
+
+ private:
+  Values values_;
+};
+
+/// What a driver is opened with. It outlives the driver.
+struct Task {
+  Options options;
+  std::size_t index = 0, count = 1;     ///< among the connector's tasks. A partition is of one task
+  std::atomic<bool> is_ending = false;  ///< who waits for long looks at it
+};
+
+class Sink {
+ public:
+  virtual ~Sink() = default;
+  /// Returns when the target has, as durably as it can, all but what it has rejected. One item at least, all of one
+  /// partition, in its order. After a crash a batch begins where it began before, and may be longer or shorter.
+  virtual std::vector<Rejection> write(std::span<const Item> items) = 0;
+};
+
+class Source {
+ public:
+  struct Fetched {
+    std::vector<Item> items;
+    /// Where to go on behind them, in the driver's own words. It is committed with them, so a source that can go back
+    /// to it delivers once. Empty: as it was.
+    std::string position = {};
+  };
+  virtual ~Source() = default;
+  /// What has come, about within these limits. Waits for the first item a fraction of a second, at most.
+  virtual Fetched fetch(std::size_t most_items, std::size_t most_bytes) = 0;
+  /// All that was fetched is durable here, and the other side may forget it. When that fails the driver is destroyed.
+  virtual void acknowledge() {}
+};
+
+/// What was posted to /in/connect/NAME of the admin port, by somebody who has logged in if the broker asks for that.
+struct Call {
+  std::string path;                                   ///< behind the name: empty, or "/..."
+  std::map<std::string, std::string> query, headers;  ///< names of headers in small letters
+  std::string body;
+};
+/// The call does not prove what the connector asks of it, such as a signature: 401.
+struct Unproven : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// One direction of a family.
+struct Driver {
+  std::string_view family, about;
+  std::span<const Option> options;
+  /// One of the two. They connect and log in, and change nothing over there: `probe` is this and no more.
+  std::unique_ptr<Sink> (*open_sink)(const Task& task) = nullptr;
+  std::unique_ptr<Source> (*open_source)(const Task& task, std::string_view position) = nullptr;
+  /// What a schema cannot say: the name of an option and what is wrong with it, or nothing. Asks nobody.
+  std::optional<std::pair<std::string, std::string>> (*check)(const Options& options) = nullptr;
+  /// In the place of the two above, for a source that is called. It is answered when the items are durable, or with 400
+  /// when this throws Refused.
+  std::vector<Item> (*take_call)(const Task& task, const Call& call) = nullptr;
+};
+
+/// A name that people search for: a driver with other usual settings.
+struct Preset {
+  enum class Tried : std::uint8_t { itself, stand_in };
+  std::string_view name, about;
+  const Driver* driver;
+  /// May be of the runtime's options too, such as `batch.count`. In "{{option}}" they name one of `more`.
+  std::vector<std::pair<std::string_view, std::string_view>> usual;
+  std::vector<Option> more;
+  Tried tried;
+  std::string_view tried_with;  ///< the server that its example's test runs
+};
+
+}  // namespace braid::connect

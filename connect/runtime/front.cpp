@@ -1,0 +1,170 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/front.hpp"
+
+#include <algorithm>
+
+#include "connect/built_in.hpp"
+#include "connect/files/presets.hpp"
+#include "connect/runtime/kafka_connect.hpp"
+#include "connect/runtime/keeper.hpp"
+
+namespace braid::connect {
+namespace {
+
+constexpr std::size_t kAskedAtOnce = 8, kMostProbing = 16;
+
+Json connectors_json(Json::Array all) {
+  return Json::Object{{"connectors", std::move(all)}};
+}
+
+ext::Response plugins_answer(std::span<const std::string> path) {
+  if (path.size() == 2) {
+    const Preset* const preset = find_preset(path[1]);
+    return preset ? json_answer(preset_json(*preset, true))
+                  : problem(404, "unknown_type", "there is no type '" + path[1] + "'");
+  }
+  Json::Array all;
+  for (const Preset& each : presets()) all.push_back(preset_json(each, false));
+  return json_answer(Json::Object{{"plugins", std::move(all)}});
+}
+
+}  // namespace
+
+void define_connect(ext::Definition& it) {
+  it.describe("Connectors: from topics into other systems, and out of those");
+  const auto shards =
+      it.integer("shards", 8, 1, 256, "Over how many the connectors are spread. The first start fixes it.");
+  const auto memory =
+      it.size_bytes("memory", 0, 0, INT64_MAX, "What all tasks of a node may hold. 0: an eighth of the budget.");
+  set_files_root(it.text("files", "", "The folder below which connectors may read and write files. Empty: none."));
+  set_secrets_folder(it.text("secrets", "/run/secrets", "The folder below which ${file:PATH} may read. Empty: none."));
+  it.go_on_when_slow();
+  it.take_requests_of_all();
+  const auto node = std::make_shared<NodeShare>(static_cast<std::uint64_t>(memory));
+  it.at_each_shard(static_cast<std::size_t>(shards), [node](ext::Shard& shard) { shard.keep<Keeper>(shard, node); });
+  it.on_each_node([name = std::string(it.name())](ext::Host& host) { host.keep<Front>(host, name); });
+}
+
+Front::Front(ext::Host& host, std::string extension) : host_(host), extension_(std::move(extension)) {
+  host.on_request([this](const ext::Request& request, const Respond& respond) { answer(request, respond); });
+}
+
+void Front::answer(const ext::Request& request, const Respond& respond) {
+  const std::vector<std::string> path = parts_of(request.path);
+  if (request.is_of_anybody) return pass_on(path.empty() ? "" : path.front(), request, respond);
+  if (path.size() > 1 && path.front() == "v1") return answer_ours(request, std::span(path).subspan(1), respond);
+  answer_as_kafka_connect(*this, request, path, respond);
+}
+
+void Front::answer_ours(const ext::Request& request, std::span<const std::string> path, const Respond& respond) {
+  if (path.size() > 1 && path.front() == "connectors") return pass_on(path[1], request, respond);
+  if (request.method == "GET" && path.size() <= 2 && path.front() == "plugins")
+    return compute([copy = std::vector(path.begin(), path.end())] { return plugins_answer(copy); }, respond);
+  const std::string what = path.size() == 1 ? request.method + ' ' + path.front() : "";
+  if (what == "GET connectors") return list(connectors_json, respond);
+  if (what == "POST apply")
+    return with_plans(request.body, respond, [this, respond](const auto& plans) { apply(plans, respond); });
+  if (what == "POST probe")
+    return with_plans(request.body, respond, [this, respond](const auto& plans) { probe_all(plans, respond); });
+  if (what != "POST validate")
+    return respond(problem(404, "not_found", "there is no such path, or not for this method"));
+  with_plans(request.body, respond, [respond](const std::vector<PlanRef>& plans) {
+    Json::Array all;
+    for (const PlanRef& each : plans) all.push_back(Json::Object{{"name", each->name}, {"result", "valid"}});
+    respond(json_answer(connectors_json(std::move(all))));
+  });
+}
+
+void Front::pass_on(const std::string& name, ext::Request request, Respond respond) {
+  host_.broker().ask(
+      extension_, shard_of(name, host_.broker().shards()), std::move(request), [respond](ext::Response answer) {
+        respond(answer.is_json ? std::move(answer)
+                               : problem(answer.status, "unavailable", "the connectors are starting; try again"));
+      });
+}
+
+void Front::ask(const std::string& name, std::string method, const std::string& rest, std::string body, Respond respond,
+                std::map<std::string, std::string> query) {
+  pass_on(name, {std::move(method), "/v1/connectors/" + name + rest, std::move(query), std::move(body), {}},
+          std::move(respond));
+}
+
+void Front::compute(std::function<ext::Response()> work, Respond respond) {
+  const auto answer = std::make_shared<ext::Response>();
+  host_.offload([answer, work = std::move(work)] { *answer = work(); },
+                [answer, respond] { respond(std::move(*answer)); });
+}
+
+void Front::list(std::function<Json(Json::Array)> shape, const Respond& respond) {
+  const auto answers = std::make_shared<std::vector<ext::Response>>(std::max<std::size_t>(host_.broker().shards(), 1));
+  const auto step = [this, answers](std::size_t i, const std::function<void()>& next) {
+    host_.broker().ask(extension_, i, {"GET", "/v1/connectors", {}, {}, {}}, [answers, i, next](ext::Response answer) {
+      (*answers)[i] = std::move(answer);
+      next();
+    });
+  };
+  const auto merge = [answers, shape] {
+    Json::Array all;
+    for (const ext::Response& each : *answers) {
+      if (each.status != 200) return problem(503, "unavailable", "the connectors are starting; try again");
+      const Json said = parse_json(each.body).value_or({});
+      for (const Json& connector : said.items("connectors")) all.push_back(connector);
+    }
+    std::ranges::sort(all, {}, [](const Json& each) { return each.text("name"); });
+    return json_answer(shape(std::move(all)));
+  };
+  for_each_step(answers->size(), kAskedAtOnce, step, [this, merge, respond] { compute(merge, respond); });
+}
+
+void Front::with_plans(const std::string& file, const Respond& respond,
+                       std::function<void(const std::vector<PlanRef>&)> then) {
+  const auto plans = std::make_shared<std::vector<PlanRef>>();
+  const auto read = [file, plans] {
+    // Who can only send JSON sends {"text": FILE}.
+    const Json wrapped = parse_json(file).value_or({});
+    const auto found = read_plans(wrapped.find("text") && !wrapped.find("type") ? wrapped.text("text") : file);
+    if (found) *plans = *found;
+    return found ? ext::Response() : refusal_of(found.error());
+  };
+  compute(read,
+          [plans, respond, then](const ext::Response& refusal) { plans->empty() ? respond(refusal) : then(*plans); });
+}
+
+/// Each is a transaction of its own; what has failed of a file can be applied again.
+void Front::apply(const std::vector<PlanRef>& plans, const Respond& respond) {
+  const auto answers = std::make_shared<std::vector<ext::Response>>(plans.size());
+  const auto step = [this, plans, answers](std::size_t i, const std::function<void()>& next) {
+    ask(plans[i]->name, "PUT", "", to_json(settings_json(plans[i]->given)), [answers, i, next](ext::Response answer) {
+      (*answers)[i] = std::move(answer);
+      next();
+    });
+  };
+  for_each_step(plans.size(), kAskedAtOnce, step, [plans, answers, respond] {
+    Json::Array all;
+    for (const ext::Response& each : *answers) {
+      Json said = parse_json(each.body).value_or({});
+      if (each.status >= 400)
+        return respond(problem(each.status, said.text("code"), plans[all.size()]->name + ": " + said.text("detail")));
+      all.push_back(std::move(said));
+    }
+    respond(json_answer(connectors_json(std::move(all))));
+  });
+}
+
+void Front::probe_all(const std::vector<PlanRef>& plans, const Respond& respond) {
+  if (probing_ >= kMostProbing) return respond(problem(503, "overloaded", "too many probes are under way"));
+  ++probing_;
+  const auto all = std::make_shared<Json::Array>(plans.size());
+  const auto step = [this, plans, all](std::size_t i, const std::function<void()>& next) {
+    probe(host_, plans[i], [all, i, name = plans[i]->name, next](const std::string& error) {
+      (*all)[i] = Json::Object{{"name", name}, {"error", error}};
+      next();
+    });
+  };
+  for_each_step(plans.size(), kAskedAtOnce, step, [this, all, respond] {
+    --probing_;
+    respond(json_answer(connectors_json(*all)));
+  });
+}
+
+}  // namespace braid::connect

@@ -1,0 +1,85 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/ground.hpp"
+
+#include "config/units.hpp"
+
+namespace braid::connect {
+namespace {
+
+constexpr std::size_t kKeptLines = 100, kLeastBytesOfTask = 1 << 20;
+
+std::string place_of(std::string_view kind, const Input& input) {
+  return std::string(kind) + input.topic.name + '/' + std::to_string(input.partition);
+}
+
+}  // namespace
+
+Turn NodeShare::take_turn(const std::string& connector) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(turns_, [](auto& each) {
+    return std::all_of(each.second.begin(), each.second.end(), [](const auto& turn) { return turn.expired(); });
+  });
+  auto& turns = turns_[connector];
+  std::erase_if(turns, [](const auto& turn) { return turn.expired(); });
+  Turn turn{std::make_shared<bool>(), turns};
+  turns.push_back(turn.own);
+  return turn;
+}
+
+std::size_t NodeShare::bytes_of_task(const ext::Broker& broker) const {
+  const std::uint64_t all = memory_bytes_ != 0 ? memory_bytes_ : broker.memory_budget_bytes() / 8;
+  return std::max<std::size_t>(all / std::max<std::size_t>(tasks, 1), kLeastBytesOfTask);
+}
+
+Ground::Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name)
+    : shard(its_shard),
+      broker(shard.broker()),
+      node(its_node),
+      name(std::move(its_name)),
+      messages(broker.counter("messages", "Messages that were delivered and committed.", {{"connector", name}})),
+      bytes(broker.counter("bytes", "Their keys and values.", {{"connector", name}})),
+      filtered(broker.counter("filtered", "Messages that were passed over.", {{"connector", name}})),
+      dead_letters(broker.counter("dead_letters", "Messages that became dead letters.", {{"connector", name}})),
+      failures(broker.counter("failures", "Attempts that were made again.", {{"connector", name}})),
+      missed(broker.counter("missed", "Offsets that were deleted before they were read.", {{"connector", name}})),
+      lag(broker.gauge("lag", "Offsets behind the committed positions of a sink.", {{"connector", name}})),
+      failing(broker.gauge("failing", "Tasks whose last attempt has failed.", {{"connector", name}})) {}
+
+std::optional<std::string> Ground::stored(std::string_view what) const {
+  const auto found = shard.state().find(key(what));
+  return found == shard.state().end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<std::string> Ground::keys(std::string_view start) const {
+  const std::string prefix = key(start);
+  std::vector<std::string> found;
+  const ext::Shard::State& state = shard.state();
+  for (auto each = state.lower_bound(prefix); each != state.end() && each->first.starts_with(prefix); ++each)
+    found.push_back(each->first);
+  return found;
+}
+
+std::optional<std::int64_t> Ground::offset(std::string_view kind, const Input& input) const {
+  const auto text = stored(place_of(kind, input));
+  if (!text || !text->starts_with(input.topic.id)) return std::nullopt;
+  return parse_integer(std::string_view(*text).substr(input.topic.id.size() + 1));
+}
+
+void Ground::put_offset(ext::Transaction& transaction, std::string_view kind, const Input& input,
+                        std::int64_t offset) const {
+  transaction.put(key(place_of(kind, input)),
+                  offset < 0 ? std::nullopt : std::optional(input.topic.id + ' ' + std::to_string(offset)));
+}
+
+void Ground::forget() {
+  for (const auto& each : {messages, bytes, filtered, dead_letters, failures, missed, lag}) *each = 0;
+  lines_.clear();
+}
+
+void Ground::say(std::string text, bool is_warning) {
+  is_warning ? shard.warn(name + ": " + text) : shard.log(name + ": " + text);
+  lines_.push_back({lines_.empty() ? 1 : lines_.back().number + 1, shard.time_ms(), is_warning, std::move(text)});
+  if (lines_.size() > kKeptLines) lines_.pop_front();
+}
+
+}  // namespace braid::connect

@@ -1,0 +1,339 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/plan.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <set>
+
+#include "codecs/mqtt/topic.hpp"
+#include "config/suggest.hpp"
+#include "config/units.hpp"
+#include "connect/driver/inbox.hpp"
+#include "model/names.hpp"
+
+namespace braid::connect {
+namespace {
+
+constexpr std::size_t kMostSettings = 500, kMostSettingsBytes = 64 << 10, kMostSecretBytes = 1 << 20;
+
+bool is_reference(std::string_view text) {
+  return (text.starts_with("${env:") || text.starts_with("${file:")) && text.find('}') == text.size() - 1;
+}
+
+std::string secrets_folder;
+
+/// As for the broker's settings, but not its own secrets: whoever writes a connector says where they are sent.
+std::string read_reference(const std::string& reference) {
+  const std::size_t begin = reference.find(':') + 1;
+  const std::string name = reference.substr(begin, reference.size() - begin - 1);
+  if (reference.starts_with("${env:")) {
+    if (name.starts_with("BRAID_")) throw Unavailable("variables that begin with BRAID_ are the broker's own");
+    const char* const value = std::getenv(name.c_str());
+    if (!value) throw Unavailable("the broker's environment has no variable '" + name + "'");
+    return value;
+  }
+  if (secrets_folder.empty() || !name.starts_with(secrets_folder) || name.find("/../") != std::string::npos)
+    throw Unavailable("'" + name + "' is not below the folder that the setting extensions.connect.secrets names");
+  std::string content(kMostSecretBytes, '\0');
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(name.c_str(), "re"), std::fclose);
+  content.resize(file ? std::fread(content.data(), 1, content.size(), file.get()) : 0);
+  if (!file || std::ferror(file.get())) throw Unavailable("cannot read '" + name + "': " + std::strerror(errno));
+  if (content.size() == kMostSecretBytes) throw Unavailable("'" + name + "' is too long for a secret");
+  content.erase(content.find_last_not_of("\r\n") + 1);
+  return content;
+}
+
+/// A pattern that yields this text.
+std::string as_literal(std::string text) {
+  for (std::size_t at = 0; (at = text.find("${", at)) != std::string::npos; at += 5) text.replace(at, 1, "${$}");
+  return text;
+}
+
+std::vector<std::string> split_list(std::string_view list, char between = ',') {
+  std::vector<std::string> parts;
+  for (std::size_t at = 0; at < list.size();) {
+    const std::size_t end = std::min(list.find(between, at), list.size());
+    std::string part(list.substr(at, end - at));
+    part.erase(part.find_last_not_of(' ') + 1).erase(0, part.find_first_not_of(' '));
+    if (!part.empty()) parts.push_back(std::move(part));
+    at = end + 1;
+  }
+  return parts;
+}
+
+std::string suggestion(std::string_view said, const std::vector<std::string_view>& known) {
+  const std::string near(nearest_name(said, known));
+  return near.empty() ? "" : ", did you mean '" + near + "'?";
+}
+
+/// Where "user:password@" stands behind "://": the password.
+std::string_view password_in(std::string_view url) {
+  const std::size_t scheme = url.find("://");
+  if (scheme == std::string_view::npos) return {};
+  url.remove_prefix(scheme + 3);
+  url = url.substr(0, url.find_first_of("/ "));
+  const std::size_t at = url.rfind('@'), colon = url.find(':');
+  return at != std::string_view::npos && colon < at ? url.substr(colon + 1, at - colon - 1) : std::string_view();
+}
+
+bool sounds_secret(std::string name) {
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
+  for (const char* word : {"auth", "cookie", "credential", "key", "pass", "secret", "sig", "token"})
+    if (name.find(word) != std::string::npos) return true;
+  return false;
+}
+
+/// Headers and properties are whatever a user calls them, such as headers.Authorization.
+bool is_secret(const Option* option, const std::string& name) {
+  return !option || option->kind == Option::Kind::secret ||
+         ((name.starts_with("headers.") || name.starts_with("properties.")) && sounds_secret(name));
+}
+
+/// Of any other text, in their order: the passwords of URLs, and values in queries such as "?token=...".
+std::vector<std::string_view> secrets_in(std::string_view text) {
+  std::vector<std::string_view> found;
+  for (std::size_t at = 0; (at = text.find_first_of(":?&", at)) != std::string_view::npos; ++at) {
+    std::string_view secret;
+    if (text.substr(at).starts_with("://")) secret = password_in(text.substr(at));
+    if (text[at] != ':') {
+      const std::string_view pair = text.substr(at + 1, text.find_first_of("?& \"", at + 1) - at - 1);
+      const std::size_t is = pair.find('=');
+      if (is != std::string_view::npos && sounds_secret(std::string(pair.substr(0, is)))) secret = pair.substr(is + 1);
+    }
+    if (secret.empty() || secret.starts_with("${")) continue;
+    found.push_back(secret);
+    at = static_cast<std::size_t>(secret.data() - text.data()) + secret.size() - 1;
+  }
+  return found;
+}
+
+/// Makes Options of settings.
+class Filling {
+ public:
+  /// With `secrets` references are read; without, what rests on one is taken on trust.
+  Filling(const Preset& preset, const Settings& given, std::vector<std::string>* secrets)
+      : preset_(preset), schema_(schema_of(preset)), secrets_(secrets) {
+    for (const auto& [name, text] : given) take_given(name, text);
+    for (const Option& each : schema_)
+      if (!each.name.ends_with('*') && !given.contains(each.name)) take_usual(each);
+    for (const auto& [name, text] : preset.usual)
+      if (!given.contains(name)) values.insert_or_assign(std::string(name), with_others(name, text));
+    for (auto& [name, text] : values) convert(name, text);
+    if (mistakes.empty() && preset.driver->check) ask_driver();
+  }
+
+  Settings values;
+  std::vector<Mistake> mistakes;
+
+ private:
+  void take_given(const std::string& name, std::string text) {
+    const Option* const option = find_option(schema_, name);
+    if (!option) {
+      std::vector<std::string_view> known;
+      for (const Option& each : schema_) known.push_back(each.name);
+      return mistakes.push_back({name, std::string(preset_.name) + " has no such option" + suggestion(name, known)});
+    }
+    const bool refers = is_reference(text);
+    if (refers && (option->kind > Option::Kind::pattern || find_option(runtime_options(is_sink(preset_)), name)))
+      return mistakes.push_back({name, "this option cannot be given by a reference"});
+    if (refers && !secrets_) unread_.insert(name);
+    if (refers && secrets_) text = read_reference(text);
+    // It would turn off what it was given for, such as the check of a signature.
+    if (refers && text.empty() && option->kind == Option::Kind::secret)
+      return mistakes.push_back({name, "what it refers to is empty"});
+    if (secrets_ && (refers || is_secret(option, name))) secrets_->push_back(text);
+    if (secrets_)
+      for (const std::string_view each : secrets_in(text)) secrets_->emplace_back(each);
+    values[name] = refers && option->kind == Option::Kind::pattern ? as_literal(text) : text;
+  }
+
+  void take_usual(const Option& option) {
+    if (const auto usual = usual_of(preset_, option))
+      values.emplace(option.name, *usual);
+    else
+      mistakes.push_back({std::string(option.name), "it has to be given. " + std::string(option.about)});
+  }
+
+  /// Puts other options in the place of their "{{name}}".
+  std::string with_others(std::string_view name, std::string_view usual) {
+    const Option* const option = find_option(schema_, name);
+    std::string text(usual);
+    for (std::size_t at = 0; option && (at = text.find("{{", at)) != std::string::npos;) {
+      const std::size_t end = text.find("}}", at);
+      const auto other = values.find(text.substr(at + 2, end - at - 2));
+      if (end == std::string::npos || other == values.end()) {
+        ++at;
+        continue;
+      }
+      if (unread_.contains(other->first)) unread_.emplace(name);
+      const bool is_literal =
+          option->kind == Option::Kind::pattern && find_option(schema_, other->first)->kind != Option::Kind::pattern;
+      const std::string part = is_literal ? as_literal(other->second) : other->second;
+      text.replace(at, end + 2 - at, part);
+      at += part.size();
+    }
+    return text;
+  }
+
+  void convert(const std::string& name, std::string& text) {
+    using Is = Option::Kind;
+    const Option* const option = find_option(schema_, name);
+    if (!option) return mistakes.push_back({name, "its preset sets it, and has no such option"});
+    std::optional<std::int64_t> number;
+    if (option->kind <= Is::secret) return;
+    if (option->kind == Is::pattern) return check_pattern(name, text);
+    if (option->kind == Is::choice && std::ranges::count(split_list(option->choices, ' '), text) != 0) return;
+    if (option->kind == Is::flag && (text == "true" || text == "false")) return void(text = text == "true" ? "1" : "0");
+    if (option->kind == Is::integer) number = parse_integer(text);
+    if (option->kind == Is::duration) number = parse_duration_ms(text);
+    if (option->kind == Is::size) number = parse_size_bytes(text);
+    if (number && *number >= option->least && *number <= option->most) return void(text = std::to_string(*number));
+    mistakes.push_back({name, "expected " + expectation_of(*option)});
+  }
+
+  void check_pattern(const std::string& name, const std::string& text) try {
+    if (!text.empty()) Pattern{text};
+  } catch (const std::invalid_argument& wrong) {
+    mistakes.push_back({name, wrong.what()});
+  }
+
+  void ask_driver() try {
+    const auto found = preset_.driver->check(Options(values));
+    if (found && !unread_.contains(found->first)) mistakes.push_back({found->first, found->second});
+  } catch (const std::exception& thrown) {
+    if (unread_.empty()) mistakes.push_back({"type", thrown.what()});
+  }
+
+  const Preset& preset_;
+  const std::vector<Option> schema_;
+  std::vector<std::string>* const secrets_;
+  std::set<std::string, std::less<>> unread_;
+};
+
+void check_topic(const char* option, const std::string& topic, std::vector<Mistake>& mistakes) {
+  if (const std::string problem(topic_name_problem(topic)); !problem.empty())
+    mistakes.push_back({option, "'" + topic + "' is no name of a topic: " + problem});
+}
+
+void plan_sink(Plan& plan, std::vector<Mistake>& mistakes) {
+  plan.topics = split_list(plan.options.text("from.topics"));
+  for (const std::string& each : plan.topics) check_topic("from.topics", each, mistakes);
+  if (std::ranges::count(plan.topics, plan.dead_letters) != 0)
+    mistakes.push_back({"from.topics", "it would read its own dead letters"});
+  if (plan.dead_letters == inbox_of(plan.name)) mistakes.push_back({"dead_letters", "that is its inbox"});
+  plan.names = split_list(plan.options.text("from.names"));
+  for (const std::string& each : plan.names)
+    if (!mqtt::valid_topic_filter(each) || !is_valid_topic_name(mqtt::first_level(each)))
+      mistakes.push_back(
+          {"from.names", "expected MQTT filters whose first level is written out, such as sensors/#; for '" + each +
+                             "' let a rule hand the messages to this connector"});
+  if (const std::string& text = plan.options.text("from.pattern"); !text.empty()) {
+    const auto pattern = NamePattern::compile(text);
+    pattern ? void(plan.topic_pattern = *pattern) : mistakes.push_back({"from.pattern", pattern.error()});
+  }
+}
+
+void plan_source(Plan& plan, std::vector<Mistake>& mistakes) {
+  const std::string &topic = plan.options.text("to.topic"), &name = plan.options.text("to.name");
+  // What is given comes before what the preset has.
+  plan.is_to_name =
+      !name.empty() && (topic.empty() || (plan.given.contains("to.name") && !plan.given.contains("to.topic")));
+  if ((topic.empty() && name.empty()) || (plan.given.contains("to.name") && plan.given.contains("to.topic")))
+    return mistakes.push_back({"to.topic", "expected either this or to.name"});
+  plan.to.emplace(plan.is_to_name ? name : topic);
+  if (plan.to->literals().size() > 1) return;
+  if (!plan.is_to_name) return check_topic("to.topic", topic, mistakes);
+  if (!mqtt::valid_topic_name(name)) mistakes.push_back({"to.name", "expected an MQTT name, without wildcards"});
+}
+
+void plan_common(Plan& plan, std::vector<Mistake>& mistakes) {
+  plan.name = plan.options.text("name");
+  if (!is_connector_name(plan.name))
+    return mistakes.push_back({"name", "expected 1 to 64 letters, digits, '-', '_' and '.'"});
+  plan.dead_letters = plan.options.text("dead_letters");
+  if (plan.dead_letters.empty()) plan.dead_letters = "connect-dead-" + plan.name;
+  check_topic("dead_letters", plan.dead_letters, mistakes);
+  if (const std::string& text = plan.options.text("transform"); !text.empty()) plan.transform.emplace(text);
+  try {
+    if (const std::string& text = plan.options.text("filter"); !text.empty()) plan.filter.emplace(text);
+  } catch (const std::invalid_argument& wrong) {
+    mistakes.push_back({"filter", wrong.what()});
+  }
+}
+
+std::optional<Mistake> check_whole(const Settings& given) {
+  std::size_t bytes = 0;
+  for (const auto& [name, text] : given) bytes += name.size() + text.size();
+  if (given.size() > kMostSettings || bytes > kMostSettingsBytes)
+    return Mistake{"", "a connector has 500 settings and 64KiB of them at most"};
+  const auto type = given.find("type");
+  if (type == given.end()) return Mistake{"type", "it has to be given: one of `braid connect plugins`"};
+  if (find_preset(type->second)) return std::nullopt;
+  std::vector<std::string_view> known;
+  for (const Preset& each : presets()) known.push_back(each.name);
+  return Mistake{"type", "'" + type->second + "' is none of `braid connect plugins`" + suggestion(type->second, known)};
+}
+
+}  // namespace
+
+Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given) {
+  if (const auto mistake = check_whole(given)) return Unexpected{std::vector{*mistake}};
+  const Preset& preset = *find_preset(given.find("type")->second);
+  Filling filled(preset, given, nullptr);
+  if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
+  const auto plan = std::make_shared<Plan>(Plan{given, &preset, Options(std::move(filled.values))});
+  plan_common(*plan, filled.mistakes);
+  is_sink(preset) ? plan_sink(*plan, filled.mistakes) : plan_source(*plan, filled.mistakes);
+  if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
+  return PlanRef(plan);
+}
+
+void set_secrets_folder(std::string folder) {
+  secrets_folder = folder.empty() || folder.ends_with('/') ? folder : folder + '/';
+}
+
+Options resolve_options(const Plan& plan, std::vector<std::string>& secrets) {
+  Filling filled(*plan.preset, plan.given, &secrets);
+  // One may be a part of another, whose rest would be left to be seen.
+  std::ranges::sort(secrets, std::greater(), [](const std::string& each) { return each.size(); });
+  if (!filled.mistakes.empty()) throw Unavailable(describe_mistakes(filled.mistakes));
+  return Options(std::move(filled.values));
+}
+
+Settings shown_settings(const Settings& given) {
+  const auto type = given.find("type");
+  const Preset* const preset = type == given.end() ? nullptr : find_preset(type->second);
+  const std::vector<Option> schema = preset ? schema_of(*preset) : runtime_options(true);
+  Settings shown = given;
+  for (auto& [name, text] : shown) {
+    if (text.empty() || is_reference(text)) continue;
+    if (is_secret(find_option(schema, name), name)) text = kHidden;
+    const std::string whole = text;
+    for (auto secrets = secrets_in(whole); !secrets.empty(); secrets.pop_back())
+      text.replace(static_cast<std::size_t>(secrets.back().data() - whole.data()), secrets.back().size(), kHidden);
+  }
+  return shown;
+}
+
+bool hides_secret(std::string_view text) {
+  return text == kHidden || std::ranges::count(secrets_in(text), kHidden) != 0;
+}
+
+Json settings_json(const Settings& settings) {
+  return Json::Object(settings.begin(), settings.end());
+}
+
+std::optional<Settings> settings_from(const Json& object) {
+  if (!object.get<Json::Object>()) return std::nullopt;
+  Settings settings;
+  for (const auto& [name, value] : *object.get<Json::Object>()) {
+    if (value.get<Json::Array>() || value.get<Json::Object>()) return std::nullopt;
+    if (!value.get<std::nullptr_t>())
+      settings[name] = value.get<std::string>() ? *value.get<std::string>() : to_json(value);
+  }
+  return settings;
+}
+
+}  // namespace braid::connect

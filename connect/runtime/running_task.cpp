@@ -1,0 +1,158 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/running_task.hpp"
+
+#include "config/units.hpp"
+
+namespace braid::connect {
+namespace {
+
+/// Around a record, and for the headers of a dead letter.
+constexpr std::size_t kRecordBytes = 100, kHeaderBytes = 10, kLetterBytes = 600;
+constexpr std::string_view kFirstDeadHeader = "dead-connector";
+
+}  // namespace
+
+Item item_of(const ext::Record& record) {
+  Item item{std::string(record.topic), {}, {}, {}, record.time_ms, record.partition, record.offset};
+  if (record.has_key()) item.key = record.key;
+  if (record.has_value()) item.value = record.value;
+  for (const ext::Header& each : record.headers) item.headers.emplace_back(each.name, each.value);
+  return item;
+}
+
+std::optional<Item> revived(const ext::Record& record, std::string_view connector) {
+  Item item = item_of(record);
+  // Ours are the last ones: it may have been another's dead letter before.
+  std::size_t first = item.headers.size();
+  while (first > 0 && item.headers[first - 1].first != kFirstDeadHeader) --first;
+  if (first == 0 || item.headers[--first].second != connector) return std::nullopt;
+  for (const auto& [name, value] : std::span(item.headers).subspan(first)) {
+    if (name == "dead-omitted") return std::nullopt;
+    if (name == "dead-topic") item.topic = value;
+    if (name == "dead-time") item.time_ms = parse_integer(value).value_or(-1);
+  }
+  item.headers.resize(first);
+  item.partition += kReplayPartition;
+  return item;
+}
+
+ext::Record record_of(const Item& item, std::string_view topic) {
+  ext::Record record{topic, {}, {}, {}, item.time_ms, item.partition};
+  if (item.key) record.key = *item.key;
+  if (item.value) record.value = *item.value;
+  for (const auto& [name, value] : item.headers) record.headers.push_back({name, value});
+  return record;
+}
+
+std::size_t size_of(const Item& item) {
+  std::size_t bytes = kRecordBytes + (item.key ? item.key->size() : 0) + (item.value ? item.value->size() : 0);
+  for (const auto& [name, value] : item.headers) bytes += kHeaderBytes + name.size() + value.size();
+  return bytes;
+}
+
+RunningTask::RunningTask(Ground& ground, const PlanRef& plan, std::size_t index, const Turn& turn)
+    : ground_(ground),
+      plan_(plan),
+      index_(index),
+      thread_(ground.broker.start_thread()),
+      worker_(Worker::start(*thread_, plan, index, turn)) {
+  ++ground_.node.tasks;
+}
+
+RunningTask::~RunningTask() {
+  worker_->task.is_ending = true;
+  --ground_.node.tasks;
+  if (!error_.empty()) --*ground_.failing;
+  count_memory(-held_bytes_);
+}
+
+void RunningTask::end(std::function<void()> ended) {
+  is_ending_ = true;
+  ended_ = std::move(ended);
+  // Not `is_ending` yet: a write or an acknowledgement may well succeed in a moment, and then nothing is repeated.
+  worker_->fetches_no_more = true;
+  pausing_ != 0 || !has_begun_ ? have_ended() : advance();
+}
+
+void RunningTask::have_ended() {
+  if (ended_) ground_.shard.after(0, std::exchange(ended_, nullptr));
+}
+
+void RunningTask::fail(std::string error, std::function<void()> again) {
+  if (is_ending_) return have_ended();
+  has_begun_ = true;
+  ++*ground_.failures;
+  if (error_.empty()) ++*ground_.failing;
+  if (error != error_) ground_.say("task " + std::to_string(index_) + " will try again: " + error, true);
+  error_ = std::move(error);
+  pause_ms_ =
+      std::min(std::max(2 * pause_ms_, plan_->options.number("retry.first")), plan_->options.number("retry.most"));
+  // Not all tasks come back to a server in the same moment.
+  const auto earlier_ms =
+      static_cast<std::int64_t>(ground_.shard.random() % static_cast<std::uint64_t>(pause_ms_ / 4 + 1));
+  ++pausing_;
+  ground_.shard.after(pause_ms_ - earlier_ms, alive([this, again] {
+                        --pausing_;
+                        if (!is_ending_) again();
+                      }));
+  ground_.stirred();
+}
+
+void RunningTask::succeed(bool has_progressed) {
+  has_begun_ = true;
+  if (has_progressed && pausing_ == 0) pause_ms_ = 0;
+  if (error_.empty() || pausing_ != 0) return;
+  error_.clear();
+  --*ground_.failing;
+  ground_.say("task " + std::to_string(index_) + " goes on");
+}
+
+void RunningTask::count_memory(std::int64_t more_bytes) {
+  held_bytes_ += more_bytes;
+  ground_.broker.count_memory(more_bytes);
+}
+
+void RunningTask::prepare_dead_letters(bool are_any, std::function<void()> then) {
+  if (!are_any) return then();
+  if (const auto topic = ground_.broker.find_topic(plan_->dead_letters)) {
+    most_letter_bytes_ = topic->max_message_bytes;
+    return then();
+  }
+  ground_.shard.create_topic(plan_->dead_letters, 1, alive([this, then](const ext::Status& status) {
+                               const auto again = [this, then] { prepare_dead_letters(true, then); };
+                               if (ground_.broker.find_topic(plan_->dead_letters)) return again();
+                               fail("the topic of its dead letters cannot be made: " + status.text, again);
+                             }));
+}
+
+bool RunningTask::is_kept_whole(const Item& item, std::string_view reason) const {
+  return std::cmp_less(size_of(item) + item.topic.size() + reason.size() + kLetterBytes, most_letter_bytes_);
+}
+
+void RunningTask::append_dead_letter(ext::Transaction& transaction, const DeadLetter& letter) {
+  const Item& item = letter.item;
+  const bool fits = is_kept_whole(item, letter.reason);
+  ext::Record record = fits ? record_of(item, plan_->dead_letters) : ext::Record{plan_->dead_letters, "", {}};
+  record.time_ms = -1;  // or retention might take it at once
+  const std::string partition = std::to_string(item.partition), offset = std::to_string(item.offset),
+                    time = std::to_string(item.time_ms);
+  record.headers.insert(record.headers.end(),
+                        {{kFirstDeadHeader, plan_->name},
+                         {"dead-reason", letter.reason},
+                         {"dead-topic", std::string_view(item.topic).substr(0, fits ? SIZE_MAX : 250)},
+                         {"dead-partition", partition},
+                         {"dead-offset", offset},
+                         {"dead-time", time}});
+  if (!fits) record.headers.push_back({"dead-omitted", "it is too large for this topic"});
+  transaction.append_record(record);
+}
+
+void RunningTask::count_dead_letters(std::span<const DeadLetter> letters) {
+  if (letters.empty()) return;
+  *ground_.dead_letters += std::ssize(letters);
+  ground_.say(
+      std::to_string(letters.size()) + " to " + plan_->dead_letters + ", the first because: " + letters.front().reason,
+      true);
+}
+
+}  // namespace braid::connect

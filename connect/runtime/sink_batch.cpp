@@ -1,0 +1,91 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/sink_batch.hpp"
+
+#include <algorithm>
+
+#include "codecs/mqtt/topic.hpp"
+
+namespace braid::connect {
+namespace {
+
+/// A record is published under its key, or, when that is no name that its topic stores, under the topic's own name.
+bool is_under_names(const Plan& plan, const ext::Record& record) {
+  const bool is_of_key = mqtt::first_level(record.key) == record.topic;
+  return std::ranges::any_of(plan.names, [&](const std::string& filter) {
+    return (!record.key.empty() && mqtt::matches(filter, record.key)) ||
+           (!is_of_key && mqtt::matches(filter, record.topic));
+  });
+}
+
+std::optional<Item> item_for(const SinkBatch& batch, const Plan& plan, const ext::Record& record) {
+  if (batch.input.is_replay) return revived(record, plan.name);
+  if (batch.input.is_by_names && !is_under_names(plan, record)) return std::nullopt;
+  return item_of(record);
+}
+
+void take_record(SinkBatch& batch, const Worker& worker, const ext::Record& record, const ext::Decoded& decoded) {
+  std::optional<Item> item = item_for(batch, *worker.plan, record);
+  try {
+    if (item && decoded.is == ext::Decoded::Is::failed) throw Refused(decoded.text);
+    if (item && decoded.is == ext::Decoded::Is::json) item->value = decoded.text;
+    if (!item || !worker.shape(*item)) return void(++batch.filtered);
+  } catch (const Refused& refusal) {
+    return batch.dead.push_back({*item_for(batch, *worker.plan, record), worker.harmless(refusal.what())});
+  }
+  // Dead letters are of any topic, and a driver gets those of one.
+  if (batch.items.empty() || batch.items.back().topic != item->topic)
+    batch.to_write.emplace_back(batch.items.size(), batch.items.size());
+  ++batch.to_write.back().second;
+  batch.items.push_back(std::move(*item));
+  batch.origins.push_back(&record);
+}
+
+/// Nothing when all of several were refused because of some.
+std::optional<std::vector<Rejection>> offer(Sink& sink, std::span<const Item> items) try {
+  return sink.write(items);
+} catch (const Refused& refusal) {
+  if (items.size() > 1) return std::nullopt;
+  return std::vector<Rejection>{{0, refusal.what()}};
+}
+
+}  // namespace
+
+void SinkBatch::write(Worker& worker) {
+  if (!has_items) {
+    std::size_t place = 0;
+    for (const Slice& slice : slices)
+      for (const ext::Record& record : slice.records) {
+        if (place++ < taken) continue;
+        take_record(*this, worker, record, decoded.empty() ? ext::Decoded() : decoded[taken]);
+        ++taken;
+      }
+    has_items = true;
+    decoded = std::vector<ext::Decoded>();
+    std::ranges::reverse(to_write);
+  }
+  while (!to_write.empty()) {
+    if (worker.task.is_ending) throw Unavailable("it ends");
+    const auto [first, end] = to_write.back();
+    const auto rejections = offer(*worker.sink, std::span(items).subspan(first, end - first));
+    to_write.pop_back();
+    if (!rejections) {
+      to_write.insert(to_write.end(), {{(first + end) / 2, end}, {first, (first + end) / 2}});
+      continue;
+    }
+    for (const Rejection& each : *rejections)
+      if (each.index < end - first && origins[first + each.index])
+        dead.push_back({*item_for(*this, *worker.plan, *std::exchange(origins[first + each.index], nullptr)),
+                        worker.harmless(each.reason)});
+  }
+  for (std::size_t i = 0; i < items.size(); ++i)
+    if (origins[i]) {
+      ++written;
+      written_bytes += std::ssize(origins[i]->key) + (items[i].value ? std::ssize(*items[i].value) : 0);
+    }
+  // Freeing them is work too.
+  items = std::vector<Item>();
+  origins = std::vector<const ext::Record*>();
+  slices.clear();
+}
+
+}  // namespace braid::connect

@@ -1,0 +1,40 @@
+// Braid, Apache-2.0.
+//
+// One batch of a sink: cut on the loop from what was fetched, written on the task's thread, committed on the loop.
+// Whichever of them has it, has it alone.
+#pragma once
+
+#include "connect/runtime/running_task.hpp"
+
+namespace braid::connect {
+
+struct SinkBatch {
+  struct Slice {
+    std::shared_ptr<const ext::Fetched> fetched;
+    std::span<const ext::Record> records;
+  };
+  Input input;
+  std::vector<Slice> slices = {};
+  std::int64_t next = 0;  ///< the position behind it
+  std::size_t bytes = 0;
+  /// With `from.decode`, for each record of the slices.
+  std::vector<ext::Decoded> decoded = {};
+  std::size_t decoded_bytes = 0;
+
+  /// On the thread. After an exception it may be called again, and goes on with what the target has not taken.
+  void write(Worker& worker);
+
+  std::string error = {};
+  std::vector<DeadLetter> dead = {};
+  std::size_t dead_committed = 0;
+  std::int64_t written = 0, written_bytes = 0, filtered = 0;
+
+  // What `write` keeps between its attempts.
+  std::size_t taken = 0;  ///< records that are items, dead or filtered
+  bool has_items = false;
+  std::vector<Item> items = {};
+  std::vector<const ext::Record*> origins = {};                    ///< of each
+  std::vector<std::pair<std::size_t, std::size_t>> to_write = {};  ///< ranges of them; the last comes first
+};
+
+}  // namespace braid::connect

@@ -1,0 +1,348 @@
+// Braid, Apache-2.0.
+//
+// A reader with committed positions. Each of its partitions is a lane, in which records are fetched while the batch
+// before them is written. A lane's next batch waits until the position behind the last is committed, so that after a
+// crash a batch begins where it began before; meanwhile other lanes have the thread.
+#include <algorithm>
+#include <list>
+
+#include "connect/runtime/sink_batch.hpp"
+#include "model/murmur2.hpp"
+
+namespace braid::connect {
+namespace {
+
+constexpr std::size_t kLeastFetchBytes = 16 << 10, kMostFetchBytes = 1 << 20, kMostDecodedBytes = 32 << 20;
+/// For one turn of the loop.
+constexpr std::size_t kFetchesAtOnce = 200, kLettersAtOnce = 1000, kLetterBytesAtOnce = 1 << 20;
+constexpr std::int64_t kDecodeUs = 2000;
+
+std::size_t payload_bytes(const ext::Record& record) {
+  return record.key.size() + record.value.size();
+}
+
+struct Lane {
+  struct Part {
+    std::shared_ptr<const ext::Fetched> fetched;
+    std::span<const ext::Record> records;  ///< that are in no batch yet
+    std::int64_t came_us;
+  };
+  Input input;
+  std::int64_t read_to;
+  std::deque<Part> parts = {};
+  std::size_t count = 0, bytes = 0;  ///< in these
+  std::uint64_t fetch = 0;           ///< that is under way
+  bool is_hungry = false;            ///< it waits for its turn to fetch
+  bool is_busy = false;              ///< a batch of it is not committed
+  bool is_gone = false;
+};
+using LaneRef = std::shared_ptr<Lane>;
+
+class SinkTask final : public RunningTask {
+ public:
+  using RunningTask::RunningTask;
+  ~SinkTask() override {
+    for (const auto& [key, lane] : lanes_) ground_.shard.cancel(lane->fetch);
+  }
+
+  void read_from(const std::vector<Input>& inputs) override {
+    auto before = std::exchange(lanes_, {});
+    for (const Input& each : inputs) {
+      if (!is_mine(each)) continue;
+      const LaneKey key{each.topic.id, each.partition, each.is_replay};
+      if (lanes_.insert(before.extract(key)).inserted) continue;
+      const std::int64_t position = ground_.offset(Ground::kind_of(each), each).value_or(0);
+      ask_for_more(lanes_[key] = std::make_shared<Lane>(Lane{each, position}));
+    }
+    for (const auto& [key, lane] : before) drop_lane(lane);
+    // A batch of nothing opens the driver: what is wrong is known before there is a message.
+    if (!std::exchange(has_opened_, true)) write({nullptr, std::make_shared<SinkBatch>()});
+    advance();
+  }
+
+ private:
+  using LaneKey = std::tuple<std::string, std::int32_t, bool>;
+  struct Job {
+    LaneRef lane;
+    std::shared_ptr<SinkBatch> batch;
+  };
+
+  bool is_mine(const Input& input) const {
+    const auto tasks = static_cast<std::int32_t>(worker_->task.count);
+    return std::cmp_equal((partition_for_key(input.topic.name, tasks).value + input.partition) % tasks, index_);
+  }
+
+  void drop_lane(const LaneRef& lane) {
+    lane->is_gone = true;
+    ground_.shard.cancel(lane->fetch);
+    for (const Lane::Part& part : std::exchange(lane->parts, {}))
+      count_memory(-static_cast<std::int64_t>(part.fetched->bytes));
+    filled_.remove(lane);
+  }
+
+  void advance() override {
+    if (is_ending()) return is_writing_ || is_committing_ ? void() : have_ended();
+    if (!is_writing_) write_next();
+    fetch_more();
+  }
+
+  void advance_in(std::int64_t delay_us) {
+    const std::int64_t due_us = ground_.shard.now_us() + delay_us;
+    if (timer_ != 0 && timer_due_us_ <= due_us) return;
+    ground_.shard.cancel(timer_);
+    timer_due_us_ = due_us;
+    timer_ = ground_.shard.after((delay_us + 999) / 1000, alive([this] {
+                                   timer_ = 0;
+                                   advance();
+                                 }));
+  }
+
+  std::size_t room_bytes() const { return ground_.node.bytes_of_task(ground_.broker); }
+  bool has_whole_batch(const Lane& lane) const { return lane.count >= most_count_ || lane.bytes >= most_bytes_; }
+
+  // -- reading --------------------------------------------------------------------------------------------------------
+
+  void ask_for_more(const LaneRef& lane) {
+    if (lane->fetch != 0 || lane->is_hungry || has_whole_batch(*lane) || lane->read_to >= lane->input.until) return;
+    lane->is_hungry = true;
+    hungry_.push_back(lane);
+  }
+
+  void fetch_more() {
+    const std::size_t room = room_bytes();
+    const std::size_t bytes = std::clamp(room / 4 / (lanes_.size() + 1), kLeastFetchBytes, kMostFetchBytes);
+    for (std::size_t begun = 0; !hungry_.empty() && held_bytes() < room; ++begun) {
+      if (begun == kFetchesAtOnce) return advance_in(0);
+      const LaneRef lane = std::move(hungry_.front());
+      hungry_.pop_front();
+      lane->is_hungry = false;
+      if (lane->is_gone) continue;
+      lane->fetch = ground_.broker.fetch(lane->input.topic.name, lane->input.partition, lane->read_to, bytes,
+                                         alive([this, lane](const auto& fetched) { have_fetched(lane, fetched); }));
+    }
+  }
+
+  void have_fetched(const LaneRef& lane, const std::shared_ptr<const ext::Fetched>& fetched) {
+    lane->fetch = 0;
+    if (!fetched->status) return read_again(lane, fetched->status);
+    if (std::exchange(cannot_read_, false) && !is_writing_ && !is_committing_) succeed();
+    // Lanes that waited for records may all get some at once: beyond twice the room they come again.
+    if (held_bytes() < 2 * room_bytes()) keep(lane, fetched);
+    ask_for_more(lane);
+    ground_.stirred();
+    advance();
+  }
+
+  void read_again(const LaneRef& lane, const ext::Status& status) {
+    const auto again = [this, lane] {
+      ask_for_more(lane);
+      advance();
+    };
+    // Of a topic that was deleted its connector will soon know.
+    if (status.code == ext::Status::Code::not_found) return void(ground_.shard.after(1000, alive(again)));
+    cannot_read_ = true;
+    fail("it cannot read " + lane->input.topic.name + ": " + status.text, again);
+  }
+
+  void report_jump(const Lane& lane, const ext::Fetched& fetched) {
+    if (lane.input.is_replay) return;  // dead letters are discarded on purpose
+    const std::string& topic = lane.input.topic.name;
+    if (fetched.next < lane.read_to)
+      ground_.say("its position lies behind the end of " + topic + ", which it reads from the beginning", true);
+    if (const std::int64_t gone = fetched.first - lane.read_to; gone > 0) {
+      *ground_.missed += gone;
+      ground_.say(std::to_string(gone) + " offsets of " + topic + " were deleted before it read them", true);
+    }
+  }
+
+  void keep(const LaneRef& lane, const std::shared_ptr<const ext::Fetched>& fetched) {
+    report_jump(*lane, *fetched);
+    std::span<const ext::Record> records = fetched->records;
+    while (!records.empty() && records.back().offset >= lane->input.until) records = records.first(records.size() - 1);
+    if (lane->parts.empty()) filled_.push_back(lane);
+    lane->parts.push_back({fetched, records, ground_.shard.now_us()});
+    lane->read_to = fetched->next;
+    lane->count += records.size();
+    for (const ext::Record& each : records) lane->bytes += payload_bytes(each);
+    count_memory(static_cast<std::int64_t>(fetched->bytes));
+  }
+
+  // -- writing --------------------------------------------------------------------------------------------------------
+
+  void write_next() {
+    const std::int64_t now_us = ground_.shard.now_us();
+    auto largest = filled_.end();
+    for (auto each = filled_.begin(); each != filled_.end(); ++each) {
+      const Lane& lane = **each;
+      if (lane.is_busy) continue;
+      const std::int64_t left_us = lane.parts.front().came_us + most_wait_us_ - now_us;
+      if (has_whole_batch(lane) || left_us <= 0 || lane.count == 0 || lane.read_to >= lane.input.until)
+        return decode_from(cut_batch(each), 0, 0);
+      advance_in(left_us);
+      if (largest == filled_.end() || lane.bytes > (*largest)->bytes) largest = each;
+    }
+    // Without room it would never become whole.
+    if (largest != filled_.end() && held_bytes() >= room_bytes() && !is_committing_)
+      decode_from(cut_batch(largest), 0, 0);
+  }
+
+  Job cut_batch(std::list<LaneRef>::iterator place) {
+    const LaneRef lane = *place;
+    filled_.erase(place);
+    const auto batch = std::make_shared<SinkBatch>(SinkBatch{lane->input});
+    std::size_t count = 0;
+    while (!lane->parts.empty()) {
+      Lane::Part& part = lane->parts.front();
+      std::size_t taken = 0;
+      for (; taken < part.records.size() && count < most_count_ && batch->bytes < most_bytes_; ++taken, ++count)
+        batch->bytes += payload_bytes(part.records[taken]);
+      batch->slices.push_back({part.fetched, part.records.first(taken)});
+      part.records = part.records.subspan(taken);
+      batch->next =
+          part.records.empty() ? std::min(part.fetched->next, lane->input.until) : part.records.front().offset;
+      if (!part.records.empty()) break;
+      count_memory(-static_cast<std::int64_t>(part.fetched->bytes));
+      lane->parts.pop_front();
+    }
+    lane->count -= count;
+    lane->bytes -= batch->bytes;
+    lane->is_busy = true;
+    // The records, and the items that are made of them.
+    batch->bytes = 2 * batch->bytes + count * (sizeof(Item) + sizeof(ext::Record));
+    count_memory(static_cast<std::int64_t>(batch->bytes));
+    if (!lane->parts.empty()) filled_.push_back(lane);
+    ask_for_more(lane);
+    return {lane, batch};
+  }
+
+  /// From that record of that slice on; then it is written.
+  void decode_from(const Job& job, std::size_t slice, std::size_t record) {
+    is_writing_ = true;
+    SinkBatch& batch = *job.batch;
+    const std::int64_t until_us = ground_.shard.now_us() + kDecodeUs;
+    for (; decodes_ && slice < batch.slices.size(); ++slice, record = 0)
+      while (record < batch.slices[slice].records.size()) {
+        if (ground_.shard.now_us() > until_us)
+          return void(ground_.shard.after(0, alive([=, this] { decode_from(job, slice, record); })));
+        const ext::Record& next = batch.slices[slice].records[record++];
+        const auto later = alive([=, this](const ext::Decoded& decoded) {
+          keep_decoded(*job.batch, decoded);
+          decode_from(job, slice, record);
+        });
+        const std::optional<Item> letter = batch.input.is_replay ? revived(next, plan_->name) : std::nullopt;
+        ext::Decoded decoded = ground_.broker.decode({letter ? letter->topic : next.topic, next.value}, later);
+        if (decoded.is == ext::Decoded::Is::later) return;
+        keep_decoded(batch, std::move(decoded));
+      }
+    write(job);
+  }
+
+  /// A few bytes of Avro may be megabytes of JSON.
+  void keep_decoded(SinkBatch& batch, ext::Decoded decoded) {
+    if (batch.decoded_bytes + decoded.text.size() > kMostDecodedBytes + 32 * most_bytes_)
+      decoded = {ext::Decoded::Is::failed, "decoded, its batch is too large"};
+    const std::size_t bytes = sizeof decoded + decoded.text.size();
+    batch.decoded_bytes += bytes;
+    batch.bytes += bytes;
+    count_memory(static_cast<std::int64_t>(bytes));
+    batch.decoded.push_back(std::move(decoded));
+  }
+
+  void write(const Job& job) {
+    is_writing_ = true;
+    thread_->run(
+        [worker = worker_, batch = job.batch] { batch->error = worker->attempt({}, [&] { batch->write(*worker); }); },
+        alive([this, job] { have_written(job); }));
+  }
+
+  void have_written(const Job& job) {
+    if (!job.batch->error.empty()) return fail(job.batch->error, [this, job] { write(job); });
+    is_writing_ = false;
+    if (!cannot_commit_ && !cannot_read_) succeed();
+    if (job.lane) written_.push_back(job);
+    if (!is_committing_) commit_written();
+    advance();
+  }
+
+  // -- committing -----------------------------------------------------------------------------------------------------
+
+  void commit_written() {
+    is_committing_ = !written_.empty();
+    if (!is_committing_) return;
+    // The positions of whole batches; of one with very many dead letters only some of these, for now.
+    std::size_t whole = 0, letters = 0, bytes = 0;
+    for (const Job& job : written_) {
+      std::size_t each = job.batch->dead_committed;
+      for (; each < job.batch->dead.size() && letters < kLettersAtOnce && bytes < kLetterBytesAtOnce; ++each, ++letters)
+        bytes += size_of(job.batch->dead[each].item);
+      if (each < job.batch->dead.size()) break;
+      ++whole;
+    }
+    prepare_dead_letters(letters != 0, [this, whole, letters] {
+      ground_.shard.commit(
+          alive([this, whole, letters](ext::Transaction& transaction) { fill(transaction, whole, letters); }),
+          alive([this, whole, letters](const ext::Status& status) { have_committed(status, whole, letters); }));
+    });
+  }
+
+  /// The next dead letters of a batch, of `left` that a transaction has.
+  static std::span<const DeadLetter> take_letters(const SinkBatch& batch, std::size_t& left) {
+    const std::size_t count = std::min(left, batch.dead.size() - batch.dead_committed);
+    left -= count;
+    return std::span(batch.dead).subspan(batch.dead_committed, count);
+  }
+
+  void fill(ext::Transaction& transaction, std::size_t whole, std::size_t letters) {
+    for (std::size_t i = 0; i < whole || letters != 0; ++i) {
+      const SinkBatch& batch = *written_[i].batch;
+      for (const DeadLetter& each : take_letters(batch, letters)) append_dead_letter(transaction, each);
+      if (i < whole && !written_[i].lane->is_gone)
+        ground_.put_offset(transaction, Ground::kind_of(batch.input), batch.input, batch.next);
+    }
+  }
+
+  void have_committed(const ext::Status& status, std::size_t whole, std::size_t letters) {
+    if (!status) {
+      cannot_commit_ = true;
+      return fail("it cannot commit: " + status.text, [this] { commit_written(); });
+    }
+    if (std::exchange(cannot_commit_, false)) succeed();
+    for (std::size_t i = 0; letters != 0; ++i) {
+      const auto some = take_letters(*written_[i].batch, letters);
+      count_dead_letters(some);
+      written_[i].batch->dead_committed += some.size();
+    }
+    for (; whole != 0; --whole, written_.pop_front()) {
+      const auto& [lane, batch] = written_.front();
+      lane->is_busy = false;
+      *ground_.messages += batch->written;
+      *ground_.bytes += batch->written_bytes;
+      *ground_.filtered += batch->filtered;
+      count_memory(-static_cast<std::int64_t>(batch->bytes));
+    }
+    ground_.stirred();
+    commit_written();
+    advance();
+  }
+
+  const std::size_t most_count_ = static_cast<std::size_t>(plan_->options.number("batch.count")),
+                    most_bytes_ = static_cast<std::size_t>(plan_->options.number("batch.bytes"));
+  const bool decodes_ = plan_->options.flag("from.decode");
+  const std::int64_t most_wait_us_ = 1000 * plan_->options.number("batch.time");
+
+  std::map<LaneKey, LaneRef> lanes_;
+  std::deque<LaneRef> hungry_;
+  std::list<LaneRef> filled_;  ///< those with parts, which take turns
+  std::deque<Job> written_;    ///< and not committed
+  bool has_opened_ = false, is_writing_ = false, is_committing_ = false, cannot_read_ = false, cannot_commit_ = false;
+  std::uint64_t timer_ = 0;
+  std::int64_t timer_due_us_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<RunningTask> make_sink_task(Ground& ground, const PlanRef& plan, std::size_t index, const Turn& turn) {
+  return std::make_unique<SinkTask>(ground, plan, index, turn);
+}
+
+}  // namespace braid::connect

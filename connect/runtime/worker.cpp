@@ -1,0 +1,94 @@
+// Braid, Apache-2.0.
+#include "connect/runtime/worker.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+namespace braid::connect {
+namespace {
+
+constexpr std::size_t kMostReasonBytes = 1000;
+/// What is shorter would be found in any sentence, and hiding it there would tell what it is.
+constexpr std::size_t kLeastSecretBytes = 4;
+constexpr std::int64_t kLookForTurnMs = 5;
+
+}  // namespace
+
+std::shared_ptr<Worker> Worker::start(ext::Thread& thread, PlanRef plan, std::size_t index, Turn turn) {
+  const auto worker = std::make_shared<Worker>(std::move(plan), index, std::move(turn));
+  thread.hold(std::shared_ptr<void>(nullptr, [worker](void*) {
+    worker->close();
+    worker->turn_ = {};
+  }));
+  return worker;
+}
+
+Worker::Worker(PlanRef its_plan, std::size_t index, Turn turn)
+    : plan(std::move(its_plan)),
+      task{plan->options, index, static_cast<std::size_t>(plan->options.number("tasks"))},
+      turn_(std::move(turn)) {}
+
+void Worker::open(std::string_view position) {
+  for (std::int64_t left_ms = plan->options.number("timeout"); left_ms > 0; left_ms -= kLookForTurnMs) {
+    std::erase_if(turn_.before, [](const auto& each) { return each.expired(); });
+    if (turn_.before.empty()) break;
+    if (task.is_ending) throw Unavailable("it ends");
+    std::this_thread::sleep_for(std::chrono::milliseconds(kLookForTurnMs));
+  }
+  turn_.before.clear();
+  secrets_.clear();
+  task.options = resolve_options(*plan, secrets_);
+  const Driver& driver = *plan->preset->driver;
+  if (driver.open_sink) sink = driver.open_sink(task);
+  if (driver.open_source) source = driver.open_source(task, position);
+  is_open_ = true;
+}
+
+void Worker::close() {
+  is_open_ = false;
+  sink.reset();
+  source.reset();
+}
+
+std::string Worker::attempt(std::string_view position, const std::function<void()>& work) {
+  std::string error = "its driver has failed";
+  try {
+    if (!is_open_) open(position);
+    work();
+    return {};
+  } catch (const std::exception& thrown) {
+    if (*thrown.what() != '\0') error = harmless(thrown.what());
+  } catch (...) {
+  }
+  close();
+  return error;
+}
+
+std::string Worker::harmless(std::string text) const {
+  for (const std::string& secret : secrets_)
+    for (std::size_t at = 0; secret.size() >= kLeastSecretBytes && (at = text.find(secret, at)) != std::string::npos;
+         at += kHidden.size())
+      text.replace(at, secret.size(), kHidden);
+  text.resize(std::min(text.size(), kMostReasonBytes));
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' '; }, ' ');
+  return text.erase(text.find_last_not_of(' ') + 1);
+}
+
+bool Worker::shape(Item& item) const {
+  if (!plan->filter && !plan->transform) return true;
+  const ItemView view(item);
+  if (plan->filter && !plan->filter->is_true(view)) return false;
+  if (plan->transform && item.value) item.value = plan->transform->text(view);
+  return true;
+}
+
+void probe(ext::Host& host, const PlanRef& plan, std::function<void(std::string)> done) {
+  const auto thread = host.broker().start_thread();
+  const auto worker = Worker::start(*thread, plan, 0, {});
+  const auto error = std::make_shared<std::string>();
+  thread->run([worker, error] { *error = worker->attempt({}, [] {}); }, [thread, error, done] { done(*error); });
+}
+
+}  // namespace braid::connect

@@ -1,0 +1,50 @@
+// Braid, Apache-2.0.
+//
+// The part of a task that lives on its thread: the driver, and the secrets that it was opened with.
+#pragma once
+
+#include <braid/extension.hpp>
+
+#include "connect/runtime/plan.hpp"
+
+namespace braid::connect {
+
+/// Two drivers of one task must not work at once: what the earlier one still writes would overtake, and a file or a
+/// replication slot has one user. So all workers of a start keep `own`, and wait until those `before` have gone.
+struct Turn {
+  std::shared_ptr<void> own = {};
+  std::vector<std::weak_ptr<void>> before = {};
+};
+
+class Worker {
+ public:
+  /// Its driver is destroyed on `thread`.
+  static std::shared_ptr<Worker> start(ext::Thread& thread, PlanRef plan, std::size_t index, Turn turn);
+  Worker(PlanRef its_plan, std::size_t index, Turn turn);
+
+  /// Opens the driver unless it is open, and runs `work`. Returns what was thrown, and then the driver is destroyed.
+  std::string attempt(std::string_view position, const std::function<void()>& work);
+  /// Fit to be shown: short, and without secrets.
+  std::string harmless(std::string text) const;
+  /// Applies `filter` and `transform`. False: it is passed over. Throws Refused.
+  bool shape(Item& item) const;
+
+  const PlanRef plan;
+  Task task;                                  ///< its `is_ending` is for the loop too
+  std::atomic<bool> fetches_no_more = false;  ///< so is this. What was fetched can still be acknowledged
+  std::unique_ptr<Sink> sink;
+  std::unique_ptr<Source> source;
+
+ private:
+  void open(std::string_view position);
+  void close();
+
+  Turn turn_;
+  bool is_open_ = false;
+  std::vector<std::string> secrets_;
+};
+
+/// Opens a driver and no more. `done` gets what is wrong, or an empty text.
+void probe(ext::Host& host, const PlanRef& plan, std::function<void(std::string)> done);
+
+}  // namespace braid::connect
