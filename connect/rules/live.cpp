@@ -1,0 +1,97 @@
+// Braid, Apache-2.0.
+#include "connect/rules/live.hpp"
+
+#include "rules/functions/function.hpp"
+
+namespace braid::connect::ruling {
+
+using rules::Field;
+using rules::Value;
+
+std::string name_of_routing_key(std::string_view exchange, std::string_view key) {
+  if (exchange != "amq.topic") return std::string(key);
+  std::string name;
+  for (; !key.empty(); key.remove_prefix(1)) {
+    const char escaped = key.starts_with("%2E") ? '.' : key.starts_with("%2A") ? '*' : key.starts_with("%25") ? '%' : 0;
+    name += escaped != 0 ? escaped : key.front() == '.' ? '/' : key.front();
+    if (escaped != 0) key.remove_prefix(2);
+  }
+  return name;
+}
+
+std::string_view name_of_event(ext::Event::Kind kind) {
+  using Kind = ext::Event::Kind;
+  return kind == Kind::connected      ? "client.connected"
+         : kind == Kind::disconnected ? "client.disconnected"
+         : kind == Kind::subscribed   ? "session.subscribed"
+         : kind == Kind::unsubscribed ? "session.unsubscribed"
+                                      : "";
+}
+
+Value LiveSubject::field(Field field, rules::Evaluation& evaluation) const {
+  switch (field) {
+    case Field::event:
+      return Value::of_text(event_ ? name_of_event(event_->kind) : kPublishEvent);
+    case Field::timestamp:
+      return Value::of_integer(message_ ? message_->time_ms() : host_.time_ms());
+    case Field::clientid:
+      return Value::of_text(client_.id());
+    case Field::username:
+      return Value::of_text(client_.user());
+    case Field::peerhost:
+      return Value::of_text(client_.address());
+    case Field::protocol:
+      return Value::of_text(client_.protocol());
+    case Field::node:
+      return Value::of_integer(host_.node());
+    default:
+      if (message_) return field_of_message(field, evaluation);
+      return field == Field::topic && !event_->name.empty() ? Value::of_text(event_->name) : Value();
+  }
+}
+
+Value LiveSubject::field_of_message(Field field, rules::Evaluation& evaluation) const {
+  const ext::Message& it = *message_;
+  switch (field) {
+    case Field::payload:
+      return Value::of_text(it.value());
+    case Field::topic:
+      return it.exchange().empty() ? Value::of_text(it.topic())
+                                   : evaluation.copy(name_of_routing_key(it.exchange(), it.topic()));
+    case Field::key:
+      return it.key().empty() ? Value() : Value::of_text(it.key());
+    case Field::headers:
+      return evaluation.map_of(it.headers());
+    case Field::qos:
+      return Value::of_integer(it.qos());
+    case Field::retain:
+      return Value::of_boolean(it.is_retained());
+    case Field::exchange:
+      return client_.protocol() == "amqp" ? Value::of_text(it.exchange()) : Value();
+    case Field::queue: {
+      const std::vector<std::string> all = it.queues();
+      return all.empty() ? Value() : evaluation.copy(all.front());
+    }
+    case Field::id: {
+      const std::uint64_t halves[] = {host_.random(), host_.random()};
+      return rules::as_hexadecimal({reinterpret_cast<const char*>(halves), sizeof halves}, true, evaluation);
+    }
+    default:
+      return {};
+  }
+}
+
+Written LiveSubject::written() const {
+  rules::Evaluation evaluation(*this, {UINT64_MAX, SIZE_MAX});
+  Json::Object fields{{"payload", ""}};
+  std::uint32_t done = 1U << static_cast<int>(Field::payload);
+  for (const rules::NamedField& each : rules::named_fields()) {
+    if (static_cast<std::size_t>(each.number) >= rules::field_count || (done >> each.number & 1) != 0) continue;
+    done |= 1U << each.number;
+    if (const Value value = evaluation.field(static_cast<Field>(each.number)); !value.is_missing())
+      fields.emplace_back(each.name, rules::to_tree(value, evaluation));
+  }
+  return {rules::WrittenMessage(std::move(fields)), std::string(tenant()), stored_in(), queues()};
+}
+
+}  // namespace braid::connect::ruling

@@ -1,0 +1,148 @@
+// Braid, Apache-2.0.
+#include "connect/rules/plan.hpp"
+
+#include "codecs/mqtt/topic.hpp"
+#include "model/names.hpp"
+#include "model/tenant.hpp"
+#include "rules/json_text.hpp"
+#include "rules/operations.hpp"
+
+namespace braid::connect::ruling {
+namespace {
+
+/// Of handing a message to the broker.
+constexpr std::uint64_t kStepsOfSending = 1500;
+
+/// Here, so that the rule does nothing at all, and a test bench shows it.
+void check_target(Action::Kind kind, std::string_view name) {
+  if (kind == Action::Kind::publish && mqtt::check_topic_name(name, UINT32_MAX) != mqtt::TopicFault::none)
+    rules::fail("its name is empty, too long or no UTF-8, or has a '+' or '#'");
+  if (kind == Action::Kind::append && !is_valid_topic_name(name))
+    rules::fail("its topic is empty or too long, or has other than letters, digits, '.', '_' and '-'");
+}
+
+/// Throws a Problem.
+Deed deed_of(const Action& action, rules::Value row, rules::Evaluation& evaluation, Allowance& allowance) {
+  std::size_t bytes = 0;
+  const auto text_of = [&](const rules::Pattern& pattern) {
+    auto text = pattern.text(evaluation, row);
+    if (!text) throw text.error();
+    bytes += text->size();
+    return std::move(*text);
+  };
+  evaluation.spend(kStepsOfSending);
+  Deed deed{&action};
+  if (action.target)
+    deed.outgoing = {.topic = text_of(*action.target), .value = text_of(*action.payload), .retain = action.retain};
+  check_target(action.kind, deed.outgoing.topic);
+  if (std::string key = action.key ? text_of(*action.key) : ""; !key.empty()) deed.outgoing.key = std::move(key);
+  for (const auto& [name, pattern] : action.headers)
+    deed.outgoing.headers.emplace_back(name, pattern ? text_of(*pattern) : "");
+  if (allowance.messages == 0 || allowance.bytes < bytes)
+    rules::fail("the message leads to too many actions, or too large ones");
+  --allowance.messages;
+  allowance.bytes -= bytes;
+  return deed;
+}
+
+void note_outcome(Plan& plan, const Entry* entry, Outcome outcome) {
+  plan.is_over_budget |= outcome.is_over_budget;
+  if (outcome.rows > 0 || !outcome.failure.empty()) plan.outcomes.emplace_back(entry, std::move(outcome));
+}
+
+}  // namespace
+
+/// What is JSON as it stands is spared the look for a schema.
+std::optional<rules::Value> Subject::decoded_payload(rules::Evaluation& evaluation) const {
+  const std::string_view payload = evaluation.field(rules::Field::payload).text();
+  if (payload.starts_with('{') || payload.starts_with('['))
+    if (const rules::Value read = rules::read_json(payload, evaluation); !read.is_missing()) return read;
+  const std::string topic = stored_in();
+  return topic.empty() ? std::nullopt : circumstances.decode_payload(whole_name(tenant(), topic), evaluation);
+}
+
+std::optional<rules::Index::Found> Subject::candidates(const rules::Index& index, rules::Evaluation& evaluation,
+                                                       bool by_where) const {
+  using Kind = rules::Origin::Kind;
+  rules::Index::Found found;
+  const auto find = [&](Kind kind, std::string_view name) {
+    return index.find(kind, name, by_where ? &evaluation : nullptr, found);
+  };
+  bool is_known = true;
+  try {
+    if (const std::string_view event = evaluation.field(rules::Field::event).text(); event != kPublishEvent) {
+      is_known = find(Kind::event, event);
+    } else {
+      is_known = find(Kind::filter, evaluation.field(rules::Field::topic).text());
+      if (index.has(Kind::topic)) is_known = is_known && find(Kind::topic, stored_in());
+      if (index.has(Kind::queue))
+        for (const std::string& each : queues()) is_known = is_known && find(Kind::queue, each);
+    }
+  } catch (const rules::Problem&) {
+    is_known = false;
+  }
+  if (!is_known) return std::nullopt;
+  rules::Index::put_in_order(found);
+  return found;
+}
+
+Outcome apply_rule(const Rule& rule, rules::Evaluation& evaluation, Allowance& allowance, Details* details) {
+  const auto rows = rule.statement.rows(evaluation, details ? &details->refusals : nullptr);
+  if (!rows && details) details->failed_at = rows.error().place;
+  if (!rows)
+    return {.failure = "SQL " + rules::describe(rows.error(), rule.statement.source()),
+            .is_over_budget = rows.error().is_over_budget};
+  Outcome outcome{rows->size()};
+  const Allowance half{(allowance.messages + 1) / 2, allowance.bytes / 2};
+  Allowance left = half;
+  std::size_t number = 0;
+  try {
+    for (const rules::Value row : *rows) {
+      if (number = 0; details) details->rows.push_back(rules::to_tree(row, evaluation));
+      for (const Action& action : rule.actions)
+        ++number, outcome.deeds.push_back(deed_of(action, row, evaluation, left));
+    }
+  } catch (const rules::Problem& problem) {
+    return {.failure = (number == 0 ? "" : "action " + std::to_string(number) + ": ") + problem.text,
+            .is_over_budget = problem.is_over_budget};
+  }
+  allowance.messages -= half.messages - left.messages;
+  allowance.bytes -= half.bytes - left.bytes;
+  return outcome;
+}
+
+Plan try_plan(const Book::Chapter& chapter, const Subject& subject) {
+  rules::Evaluation evaluation(subject, {}, &subject.circumstances);
+  const auto found = subject.candidates(chapter.index, evaluation, true);
+  Plan plan{.is_over_budget = !found};
+  Allowance allowance;
+  for (std::size_t i = 0; !plan.is_over_budget && i < found->size(); ++i) {
+    const Entry* const entry = chapter.entries[(*found)[i]];
+    note_outcome(plan, entry, apply_rule(*entry->rule, evaluation, allowance));
+  }
+  return plan;
+}
+
+Plan make_plan(const Book::Chapter& chapter, const Subject& subject, rules::Budget budget, int budgets) {
+  std::optional<rules::Evaluation> evaluation(std::in_place, subject, budget, &subject.circumstances);
+  const auto renew = [&]() -> rules::Evaluation& {
+    return evaluation.emplace(subject, budget, &subject.circumstances);
+  };
+  auto found = subject.candidates(chapter.index, *evaluation, true);
+  if (!found) found = subject.candidates(chapter.index, renew(), false);
+  Plan plan;
+  Allowance allowance;
+  bool is_fresh = true;
+  for (std::size_t i = 0; found && i < found->size();) {
+    const Entry* const entry = chapter.entries[(*found)[i]];
+    Outcome outcome = apply_rule(*entry->rule, *evaluation, allowance);
+    const bool renews = outcome.is_over_budget && --budgets > 0;
+    if (renews) renew();
+    if (!std::exchange(is_fresh, renews) && renews) continue;  // those before it may have spent it
+    note_outcome(plan, entry, std::move(outcome));
+    ++i;
+  }
+  return plan;
+}
+
+}  // namespace braid::connect::ruling

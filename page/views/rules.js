@@ -1,0 +1,167 @@
+// Braid, Apache-2.0.
+//
+// Rules: their list, and an editor with a test bench beside it.
+import { go, link } from '../lib/address.js';
+import { get, path, post, remove } from '../lib/api.js';
+import { ask, askToDestroy, field, form, pairsIn } from '../lib/dialog.js';
+import { fill, h } from '../lib/dom.js';
+import { list } from '../lib/list.js';
+import { live, problem } from '../lib/live.js';
+import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, state } from '../lib/parts.js';
+import { session } from '../lib/session.js';
+import { number } from '../lib/words.js';
+
+const API = 'ext/rules/v1';
+const pathOf = (name) => path`ext/rules/v1/rules/${name}`;
+const TONES = { enabled: 'good', broken: 'bad', passed: 'good', failed: 'bad' };
+const stateOf = (word) => state(word, TONES[word]);
+
+const FIRST = `name: hot
+sql: |
+  SELECT payload.t AS t, clientid
+  FROM "sensors/#"
+  WHERE payload.t > 30
+actions:
+  - publish: {name: "alarms/\${clientid}"}
+`;
+
+const asLines = (all) => h('pre', { tabindex: 0 }, all.map((each) => JSON.stringify(each)).join('\n'));
+
+const trial = ({ rule, outcome, why, rows, actions, reasons }) => [
+  h('p', stateOf(outcome), ` ${rule}: ${why}`),
+  reasons.map(({ item, values, excerpt }) => h('pre', item > 0 && `item ${item}: ${values}\n`, excerpt)),
+  rows.length > 0 && [h('h3', 'Rows'), asLines(rows)],
+  actions.length > 0 && [h('h3', 'Actions'), asLines(actions)],
+];
+
+const testOf = ({ line, passed, why }) => h('p', stateOf(passed ? 'passed' : 'failed'), ` Test in line ${line} ${why}`);
+
+function editor(text) {
+  const source = field('Rule, in YAML', 'text', { rows: 22, value: text, readonly: !session.administers });
+  const area = source.querySelector('textarea');
+  const shown = h('div.field', { role: 'status' });
+
+  /** A mistake in the rule is shown, and its line is selected. */
+  async function tryOut({ topic, payload, clientid, headers }) {
+    fill(shown);
+    const message = { topic, payload, clientid, headers: Object.fromEntries(pairsIn(headers)) };
+    try {
+      const { results } = await post(`${API}/test`, { text: area.value, message });
+      const { tests } = await post(`${API}/test`, { text: area.value });
+      fill(shown, results.map(trial), tests.map(testOf));
+    } catch (error) {
+      const { line, excerpt } = error.said;
+      fill(shown, problem(error), excerpt && h('pre', excerpt));
+      if (!line) return;
+      const endOf = (count) => area.value.split('\n', count).join('\n').length;
+      area.focus();
+      area.setSelectionRange(line > 1 ? endOf(line - 1) + 1 : 0, endOf(line));
+    }
+  }
+  const apply = () =>
+    ask({
+      title: 'Put it in force?',
+      text: 'It takes the place of a rule of the same name. Its tests have to pass.',
+      verb: 'Apply',
+      async run() {
+        const [{ name, change }] = (await post(`${API}/apply`, { text: area.value })).rules;
+        go('rules', { name });
+        return `The rule ${name} is ${change}.`;
+      },
+    });
+  const bench = form(
+    tryOut,
+    h(
+      'div.row',
+      field('Topic', 'topic', { required: true, value: 'sensors/7' }),
+      field('Client', 'clientid', { value: 'pump-7' }),
+    ),
+    field('Payload', 'payload', { rows: 3, value: '{"t": 35}' }),
+    field('Headers', 'headers', { rows: 1, placeholder: 'unit=C' }),
+    h('div.actions', h('button', 'Test')),
+    shown,
+  );
+  return columns(
+    panel('Editor', adminAction('Apply', apply, 'primary'), source),
+    session.administers && panel('Test bench', 'nothing is sent', bench),
+  );
+}
+
+const turn = (name, verb) =>
+  ask({
+    title: `${verb} ${name}?`,
+    verb,
+    run: async () => `The rule ${name} is ${(await post(`${pathOf(name)}/${verb.toLowerCase()}`)).state}.`,
+  });
+
+const destroy = (name) =>
+  askToDestroy('Delete', name, 'What it has sent stays.', async () => {
+    await remove(pathOf(name));
+    go('rules');
+    return `Deleted ${name}.`;
+  });
+
+const describe = (rule) => [
+  facts({
+    State: stateOf(rule.state),
+    Passed: number(rule.passed),
+    Failed: number(rule.failed),
+    Sent: number(rule.sent),
+    'Last failure': rule.last_failure || null,
+  }),
+  h(
+    'div.actions',
+    rule.state === 'disabled'
+      ? adminAction('Enable', () => turn(rule.name, 'Enable'))
+      : adminAction('Disable', () => turn(rule.name, 'Disable')),
+  ),
+];
+
+/** What `promise` yields, when it is there. */
+function later(promise, otherwise = problem) {
+  const place = h('div', { 'aria-busy': 'true' });
+  promise.catch(otherwise).then((content) => place.replaceWith(...[content].flat()));
+  return place;
+}
+
+const oneRule = (name) => [
+  headingOf(
+    'rules',
+    name,
+    adminAction('Delete', () => destroy(name)),
+  ),
+  panel(
+    'On this node',
+    null,
+    live(() => get(pathOf(name)), describe),
+  ),
+  later(get(pathOf(name)).then(({ text }) => editor(text))),
+];
+
+const allRules = () => [
+  heading(
+    'Rules',
+    'SQL on what is published: select, reshape, pass on, drop.',
+    session.administers && buttonTo('New rule', 'rules', { view: 'new' }),
+  ),
+  later(
+    get(`${API}/rules`, { limit: 1 }).then(() =>
+      list({
+        things: 'rules',
+        load: (query) => get(`${API}/rules`, query),
+        shape: [
+          ['Name', ({ name }) => link(name, 'rules', { name })],
+          ['From', ({ from }) => from.join(', '), 'minor'],
+          ['State', (rule) => stateOf(rule.state), 'narrow'],
+          ['Passed', ({ passed }) => number(passed), 'figure'],
+          ['Failed', ({ failed }) => number(failed), 'figure minor'],
+        ],
+        whenEmpty: 'There are no rules.',
+      }),
+    ),
+    (error) => (error.status === 404 ? note('Rules run with the setting extensions: [rules].') : problem(error)),
+  ),
+];
+
+export const rules = ({ name, view }) =>
+  name ? oneRule(name) : view === 'new' ? [headingOf('rules', 'New rule'), editor(FIRST)] : allRules();
