@@ -28,7 +28,7 @@ template <class Response, class Request>
 Response ask_kafka(Socket& socket, const Request& request, std::int16_t version) {
   const auto frame = kafka::encode_request(request, version, 0, "braid");
   if (!frame) fail(kafka::to_string(frame.error()));
-  for (const Bytes& part : *frame) socket.send(part.view());
+  for (const Bytes& part : *frame) socket.outbox().raw(part);
   while (socket.received().size() < 4) socket.receive_more();
   const std::size_t size = ByteReader(Bytes::literal(socket.received())).u32();
   if (size > largest_kafka_answer_bytes) fail("what answers there does not speak Kafka's protocol");
@@ -76,11 +76,10 @@ KafkaClient::KafkaClient(Endpoint endpoint) : endpoint_(std::move(endpoint)), fi
 
 std::unique_ptr<Socket> KafkaClient::log_in(const Endpoint& endpoint) {
   auto socket = std::make_unique<Socket>(endpoint);
-  if (endpoint.place.user.empty()) return socket;
+  if (endpoint.user.empty()) return socket;
   check_kafka(ask_kafka<kafka::SaslHandshakeResponse>(*socket, kafka::SaslHandshakeRequest{"PLAIN"}, 1).error_code,
               "log-in");
-  const kafka::SaslAuthenticateRequest request{
-      Bytes::copy('\0' + endpoint.place.user + '\0' + from_environment("BRAID_PASSWORD"))};
+  const kafka::SaslAuthenticateRequest request{Bytes::copy('\0' + endpoint.user + '\0' + endpoint.password)};
   const auto answer = ask_kafka<kafka::SaslAuthenticateResponse>(*socket, request, 1);
   check_kafka(answer.error_code, "log-in", answer.error_message);
   return socket;
@@ -89,7 +88,7 @@ std::unique_ptr<Socket> KafkaClient::log_in(const Endpoint& endpoint) {
 Socket& KafkaClient::connection_to(std::int32_t node) {
   // The only one is the one that was dialled, whatever it advertises.
   if (cluster_.advertised.size() == 1) return *first_;
-  if (!others_[node]) others_[node] = log_in({cluster_.advertised[node], endpoint_.is_encrypted, endpoint_.place});
+  if (!others_[node]) others_[node] = log_in(endpoint_.at(cluster_.advertised[node]));
   return *others_[node];
 }
 
@@ -151,7 +150,8 @@ void KafkaClient::produce(const Records& records, Compression compression) {
     for (auto& [partition, batch] : batches)
       by_leader[leaders_.at(partition)].push_back({partition, kafka::Records(batch.finish(compression))});
     for (auto& [leader, partitions] : by_leader) {
-      const kafka::ProduceRequest request{{}, -1, Socket::patience_ms, {{topic_, {}, std::move(partitions)}}};
+      const kafka::ProduceRequest request{
+          {}, -1, static_cast<std::int32_t>(endpoint_.patience_ms), {{topic_, {}, std::move(partitions)}}};
       for (const auto& topic : ask_kafka<kafka::ProduceResponse>(connection_to(leader), request, 9).responses)
         for (const auto& each : topic.partition_responses)
           check_kafka(each.error_code, "topic '" + topic_ + "'", each.error_message);

@@ -3,8 +3,8 @@
 // As much of a Kafka client as the commands need: quotas, one topic, no group, no transaction of its own.
 #pragma once
 
+#include "apps/braid/protocols/endpoint.hpp"
 #include "apps/braid/protocols/record.hpp"
-#include "apps/braid/protocols/socket.hpp"
 #include "model/types.hpp"
 
 namespace braid::cli {

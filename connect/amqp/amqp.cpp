@@ -1,0 +1,186 @@
+// Braid, Apache-2.0.
+//
+// Two protocols of one name. In both a sink waits for the other broker's word on each message, and a source gives its
+// own only for what is durable here.
+#include "clients/amqp10_link.hpp"
+#include "clients/amqp_client.hpp"
+#include "connect/amqp/presets.hpp"
+#include "connect/peer/peer.hpp"
+
+namespace braid::connect {
+namespace over_amqp {
+namespace {
+
+using clients::Amqp10Link;
+using clients::AmqpClient;
+using clients::Endpoint;
+using enum Option::Kind;
+
+constexpr std::uint16_t kHeartbeatS = 60;
+
+constexpr Option kOfSinks[] = {
+    {"unroutable", choice, "dead_letter", "What becomes of a message that no queue gets.", "dead_letter drop"},
+    peer::kMaxSize};
+constexpr Option kOfSources[] = {
+    {"prefetch", integer, "2000", "Messages that wait for their acknowledgement, at most.", {}, 1, 65535},
+    peer::kMaxSize};
+
+// -- 0-9-1 ------------------------------------------------------------------------------------------------------------
+
+constexpr Option kVhost{"vhost", text, "/", "The virtual host."};
+constexpr Option kOfPublisher[] = {kVhost,
+                                   {"exchange", text, "", "It has to be there. Empty: the routing key names a queue."},
+                                   {"routing_key", pattern, "${topic}", "Of each message."}};
+constexpr Option kOfConsumer[] = {
+    kVhost,
+    {"queue", text, nullptr, "The queue to take from. Several tasks share it, and then keep no order."},
+    {"exchange", text, "",
+     "With it the queue is declared, durable, and bound there. Empty: the queue has to be there."},
+    {"binding_keys", text, "#", "The keys of those bindings."}};
+
+class Publisher final : public peer::RecordSink {
+ public:
+  explicit Publisher(const Task& task) : RecordSink(task), routing_key_(task.options.text("routing_key")) {
+    drops_unroutable_ = task.options.text("unroutable") == "drop";
+    reopen();
+  }
+
+ private:
+  void open(const Endpoint& endpoint) override { client_.emplace(endpoint, task_.options.text("vhost")); }
+  void check_usable() override { client_->check_usable(); }
+  void address(const ItemView& item, clients::Record& record) override {
+    record.topic = task_.options.text("exchange");
+    record.key = routing_key_.text(item);
+  }
+  clients::Refusals send(const clients::Records& records) override { return client_->publish(records); }
+
+  const Pattern routing_key_;
+  std::optional<AmqpClient> client_;
+};
+
+class Consumer final : public Source {
+ public:
+  explicit Consumer(const Task& task) : options_(task.options) {
+    peer::open_any(task, [&](const Endpoint& at) { client_.emplace(at, options_.text("vhost"), kHeartbeatS); });
+  }
+
+  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
+    if (!std::exchange(consumes_, true)) {
+      const std::string &queue = options_.text("queue"), &exchange = options_.text("exchange");
+      if (!exchange.empty()) client_->declare_queue(queue, exchange, peer::list_in(options_.text("binding_keys")));
+      client_->consume(queue, static_cast<std::uint16_t>(options_.number("prefetch")));
+    }
+    return {peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { client_->receive(wait_ms, take); },
+                                peer::Named::by_key, most_items, most_bytes)};
+  }
+  void acknowledge() override { client_->acknowledge(); }
+
+ private:
+  const Options& options_;
+  std::optional<AmqpClient> client_;
+  bool consumes_ = false;
+};
+
+// -- 1.0 --------------------------------------------------------------------------------------------------------------
+
+constexpr Option kOfLinks[] = {
+    {"address", text, nullptr, "Of the queue or topic, in the other broker's words."},
+    {"capability", choice, "none", "What the address is, for brokers that would guess.", "none queue topic"},
+    {"hostname", text, "", "Said when the connection opens; RabbitMQ takes vhost:NAME. Empty: the server's."}};
+constexpr Option kOfSender[] = {{"subject", pattern, "", "Of each message. Empty: its key."}};
+
+void open_link(std::optional<Amqp10Link>& link, const Endpoint& endpoint, const Task& task, std::int64_t prefetch) {
+  const Options& options = task.options;
+  const std::string &hostname = options.text("hostname"), &capability = options.text("capability");
+  link.emplace(endpoint,
+               clients::Amqp10Node{"braid-" + options.text("name") + '-' + std::to_string(task.index),
+                                   hostname.empty() ? endpoint.address.host : hostname, options.text("address"),
+                                   capability == "none" ? "" : capability, static_cast<std::uint32_t>(prefetch)});
+}
+
+class Sender final : public peer::RecordSink {
+ public:
+  explicit Sender(const Task& task) : RecordSink(task), subject_(peer::pattern_if_given(task.options, "subject")) {
+    drops_unroutable_ = task.options.text("unroutable") == "drop";
+    reopen();
+  }
+
+ private:
+  void open(const Endpoint& endpoint) override { open_link(link_, endpoint, task_, 0); }
+  void check_usable() override { link_->check_usable(); }
+  void address(const ItemView& item, clients::Record& record) override {
+    record.key = subject_ ? subject_->text(item) : item.item().key;
+  }
+  clients::Refusals send(const clients::Records& records) override { return link_->send(records); }
+
+  const std::optional<Pattern> subject_;
+  std::optional<Amqp10Link> link_;
+};
+
+class Receiver final : public Source {
+ public:
+  explicit Receiver(const Task& task) {
+    peer::open_any(task, [&](const Endpoint& at) { open_link(link_, at, task, task.options.number("prefetch")); });
+  }
+
+  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
+    return {peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { link_->receive(wait_ms, take); },
+                                peer::Named::by_topic, most_items, most_bytes)};
+  }
+  void acknowledge() override { link_->acknowledge(); }
+
+ private:
+  std::optional<Amqp10Link> link_;
+};
+
+template <class Kind>
+const Driver* driver_of(std::string_view family, std::string_view about, const std::vector<Option>& given) {
+  static const std::vector<Option> options = given;
+  static const Driver driver = [&] {
+    Driver made{family, about, options, nullptr, nullptr, peer::check_reach};
+    if constexpr (std::is_base_of_v<Sink, Kind>)
+      made.open_sink = [](const Task& task) { return std::unique_ptr<Sink>(new Kind(task)); };
+    else
+      made.open_source = [](const Task& task, std::string_view) { return std::unique_ptr<Source>(new Kind(task)); };
+    return made;
+  }();
+  return &driver;
+}
+
+}  // namespace
+}  // namespace over_amqp
+
+std::vector<Preset> amqp_presets() {
+  using namespace over_amqp;
+  using enum Preset::Tried;
+  using peer::options_with;
+  const Driver* const publisher =
+      driver_of<Publisher>("AMQP", "Publishes over AMQP 0-9-1, with confirms.", options_with({kOfPublisher, kOfSinks}));
+  const Driver* const consumer =
+      driver_of<Consumer>("AMQP", "Takes from a queue over AMQP 0-9-1.", options_with({kOfConsumer, kOfSources}));
+  const Driver* const sender =
+      driver_of<Sender>("AMQP", "Sends over AMQP 1.0.", options_with({kOfLinks, kOfSender, kOfSinks}));
+  const Driver* const receiver =
+      driver_of<Receiver>("AMQP", "Receives over AMQP 1.0.", options_with({kOfLinks, kOfSources}));
+  const decltype(Preset::usual) queue{{"capability", "queue"}}, bus{{"tls.enabled", "true"}, {"max_size", "250KiB"}},
+      // It sends no heartbeats more often than each minute, and takes back what is not settled within one.
+      from_bus{{"tls.enabled", "true"}, {"timeout", "2m"}, {"prefetch", "200"}};
+  constexpr std::string_view rabbitmq = "RabbitMQ (long suite), else Braid";
+  return {{"rabbitmq", "RabbitMQ, and any broker of AMQP 0-9-1", publisher, {}, {}, itself, rabbitmq},
+          {"rabbitmq-source", "RabbitMQ, and any broker of AMQP 0-9-1", consumer, {}, {}, itself, rabbitmq},
+          {"lavinmq", "LavinMQ", publisher, {}, {}, stand_in, rabbitmq},
+          {"amqp10", "Any broker of AMQP 1.0", sender, {}, {}, itself, rabbitmq},
+          {"amqp10-source", "Any broker of AMQP 1.0", receiver, {}, {}, itself, rabbitmq},
+          {"artemis", "ActiveMQ Artemis", sender, queue, {}, stand_in, "Braid"},
+          {"artemis-source", "ActiveMQ Artemis", receiver, queue, {}, stand_in, "Braid"},
+          {"azure-service-bus", "Azure Service Bus, with a shared access key", sender, bus, {}, stand_in, "Braid"},
+          {"azure-service-bus-source",
+           "Azure Service Bus, with a shared access key",
+           receiver,
+           from_bus,
+           {},
+           stand_in,
+           "Braid"}};
+}
+
+}  // namespace braid::connect

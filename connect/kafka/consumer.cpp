@@ -1,0 +1,156 @@
+// Braid, Apache-2.0.
+//
+// The source. It is in no group and commits nothing over there: its offsets are its position, "TOPIC PARTITION OFFSET"
+// in each line, which becomes durable with the records. So each committed record arrives once.
+#include "connect/kafka/client.hpp"
+#include "model/names.hpp"
+
+namespace braid::connect::over_kafka {
+namespace {
+
+constexpr Option kOfConsumer[] = {
+    {"topics", Option::Kind::text, nullptr, "The topics over there."},
+    {"start", Option::Kind::choice, "earliest", "Where it begins at first.", "earliest latest"}};
+
+/// New partitions are found after this time at most.
+constexpr std::int64_t kMostUnaskedMs = 10000;
+
+Properties consumer_properties() {
+  return {{"isolation.level", "read_committed"},
+          {"auto.offset.reset", "earliest"},
+          {"enable.auto.commit", "false"},
+          {"check.crcs", "true"},
+          {"fetch.wait.max.ms", "100"},
+          {"fetch.error.backoff.ms", "50"},  // it pauses so long, too, when its queue is full
+          {"queued.max.messages.kbytes", "16384"}};
+}
+
+Item item_of(const rd_kafka_message_t& message) {
+  const auto bytes = [](const void* data, std::size_t size) {
+    return data ? std::optional(std::string(static_cast<const char*>(data), size)) : std::nullopt;
+  };
+  Item item{rd().rd_kafka_topic_name(message.rkt), bytes(message.key, message.key_len),
+            bytes(message.payload, message.len)};
+  item.time_ms = rd().rd_kafka_message_timestamp(&message, nullptr);
+  item.partition = message.partition;
+  item.offset = message.offset;
+  rd_kafka_headers_t* headers = nullptr;
+  if (rd().rd_kafka_message_headers(&message, &headers)) return item;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  for (std::size_t i = 0, size = 0; !rd().rd_kafka_header_get_all(headers, i, &name, &value, &size); ++i)
+    item.headers.emplace_back(name, bytes(value, size).value_or(""));
+  return item;
+}
+
+class Consumer final : public Source {
+ public:
+  Consumer(const Task& task, std::string_view position)
+      : task_(task),
+        client_(task, consumer_properties()),
+        queue_(rd().rd_kafka_queue_new(client_.get()), rd().rd_kafka_queue_destroy) {
+    for (const std::string& name : peer::list_in(task.options.text("topics"))) {
+      rd_kafka_topic_t* const topic = rd().rd_kafka_topic_new(client_.get(), name.c_str(), nullptr);
+      if (!topic) client_.fail("topic '" + name + "' cannot be opened");
+      topics_[name].handle.reset(topic, rd().rd_kafka_topic_destroy);
+    }
+    for (const std::string& line : peer::list_in(position, '\n'))
+      if (const auto words = peer::list_in(line, ' '); words.size() == 3 && topics_.contains(words[0]))
+        topics_[words[0]].next[std::stoi(words[1])] = std::stoll(words[2]);
+  }
+
+  ~Consumer() override {
+    for (const auto& [topic, partition] : started_) rd().rd_kafka_consume_stop(topic, partition);
+  }
+
+  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
+    // The question is also how a cluster that stands still is noticed.
+    const std::int64_t patience_ms = task_.options.number("timeout");
+    if (!asked_ms_ || clients::steady_ms() - *asked_ms_ > std::min(patience_ms / 4, kMostUnaskedMs)) {
+      const std::size_t before = started_.size();
+      for (auto& [name, topic] : topics_) start_new_partitions(name, topic, patience_ms * 2 / 3);
+      asked_ms_ = clients::steady_ms();
+      if (started_.size() != before) return {{}, position()};
+    }
+    client_.poll(0);
+    peer::Gathered gathered(most_items, most_bytes);
+    while (gathered.has_room()) {
+      const std::unique_ptr<rd_kafka_message_t, void (*)(rd_kafka_message_t*)> message(
+          rd().rd_kafka_consume_queue(queue_.get(), static_cast<int>(gathered.wait_ms())),
+          rd().rd_kafka_message_destroy);
+      if (!message) break;
+      if (message->err) client_.fail(rd().rd_kafka_message_errstr(message.get()));
+      gathered.add(item_of(*message));
+      topics_.at(gathered.items.back().topic).next[message->partition] = message->offset + 1;
+    }
+    if (gathered.items.empty()) return {};
+    return {std::move(gathered.items), position()};
+  }
+
+ private:
+  struct Topic {
+    std::shared_ptr<rd_kafka_topic_t> handle;
+    std::map<std::int32_t, std::int64_t> next;
+    std::int32_t partitions = 0;
+  };
+
+  void start_new_partitions(const std::string& name, Topic& topic, std::int64_t patience_ms) {
+    // A partition that is added later is read from its beginning.
+    const bool skips = task_.options.text("start") == "latest" && topic.next.empty() && topic.partitions == 0;
+    for (const std::int32_t count = client_.count_partitions(topic.handle.get(), patience_ms);
+         topic.partitions < count;) {
+      const std::int32_t partition = topic.partitions++;
+      std::int64_t first = 0, end = RD_KAFKA_OFFSET_BEGINNING;
+      if (skips && rd().rd_kafka_query_watermark_offsets(client_.get(), name.c_str(), partition, &first, &end,
+                                                         static_cast<int>(patience_ms)))
+        client_.fail("the end of topic '" + name + "' is not known");
+      const std::int64_t from = topic.next.emplace(partition, end).first->second;
+      if (rd().rd_kafka_consume_start_queue(topic.handle.get(), partition, from, queue_.get()) != 0)
+        client_.fail("topic '" + name + "': " + rd().rd_kafka_err2str(rd().rd_kafka_last_error()));
+      started_.emplace_back(topic.handle.get(), partition);
+    }
+  }
+
+  std::string position() const {
+    std::string lines;
+    for (const auto& [name, topic] : topics_)
+      for (const auto& [partition, next] : topic.next)
+        lines += name + ' ' + std::to_string(partition) + ' ' + std::to_string(next) + '\n';
+    return lines;
+  }
+
+  const Task& task_;
+  Client client_;
+  std::shared_ptr<rd_kafka_queue_t> queue_;
+  std::map<std::string, Topic> topics_;
+  std::vector<std::pair<rd_kafka_topic_t*, std::int32_t>> started_;
+  std::optional<std::int64_t> asked_ms_;
+};
+
+peer::Mistake check_consumer(const Options& options) {
+  const auto names = peer::list_in(options.text("topics"));
+  if (names.empty()) return {{"topics", "expected the name of a topic"}};
+  for (const std::string& name : names)
+    if (!is_valid_topic_name(name)) return {{"topics", "'" + name + "' is no name of a topic"}};
+  // With another number of tasks partitions would come to one that does not have their offsets.
+  if (options.number("tasks") > 1)
+    return {{"tasks", "one task reads all partitions; share topics out among connectors"}};
+  return check_client(options);
+}
+
+}  // namespace
+
+const Driver* source() {
+  static const auto options = options_with(kOfConsumer);
+  static const Driver driver{"Kafka",
+                             "Reads topics of a cluster of Kafka, each record once.",
+                             options,
+                             nullptr,
+                             [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {
+                               return std::make_unique<Consumer>(task, position);
+                             },
+                             check_consumer};
+  return &driver;
+}
+
+}  // namespace braid::connect::over_kafka

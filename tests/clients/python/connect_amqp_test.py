@@ -1,0 +1,218 @@
+# Braid, Apache-2.0.
+#
+# Connectors to and from AMQP 0-9-1 and 1.0. The other side is another Braid, and with BRAID_LONG RabbitMQ.
+import os
+import pathlib
+import shutil
+import struct
+import tempfile
+import time
+
+import pika
+import proton
+from proton.utils import BlockingConnection
+
+from broker import HOST, eventually, unique
+from connect_case import LONG, PATIENCE_S, Server, free_port, reading
+from connect_peer_case import FarBraid, PeerCase, number_in
+
+NOW_S = int(time.time())
+
+
+class RabbitMQ(Server):
+    def __init__(self):
+        self.directory, port, names = pathlib.Path(tempfile.mkdtemp()), free_port(), free_port()
+        self.ports = {"amqp": port}
+        self.names = Server(["epmd", "-address", HOST, "-port", names], names).start()
+        (self.directory / "rabbitmq.conf").write_text(f"listeners.tcp.default = {HOST}:{port}\ndisk_free_limit.absolute = 50MB\n")
+        (self.directory / "plugins").write_text("[rabbitmq_amqp1_0].\n")
+        places = {"MNESIA_BASE": "data", "LOG_BASE": "logs", "CONFIG_FILE": "rabbitmq.conf", "ENABLED_PLUGINS_FILE": "plugins",
+                  "PID_FILE": "pid", "CONF_ENV_FILE": "none"}
+        environment = {f"RABBITMQ_{name}": str(self.directory / each) for name, each in places.items()} | {
+            "HOME": str(self.directory), "RABBITMQ_NODENAME": f"far{port}@localhost", "RABBITMQ_LOGS": "-",
+            "RABBITMQ_DIST_PORT": str(free_port()), "ERL_EPMD_PORT": str(names), "ERL_EPMD_ADDRESS": HOST,
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+sbwt none -kernel inet_dist_use_interface {127,0,0,1}"}
+        super().__init__([max(pathlib.Path("/usr/lib/rabbitmq/lib").glob("*/sbin/rabbitmq-server"))], port, env=os.environ | environment)
+        self.start()
+
+    def end(self):
+        self.kill()
+        self.names.kill()
+        shutil.rmtree(self.directory)
+
+
+def queue_address(queue):
+    return f"/amq/queue/{queue}" if LONG else f"/queues/{queue}"
+
+
+def exchange_address(exchange):
+    return f"/exchange/{exchange}/order.1" if LONG else f"/exchanges/{exchange}/order.1"
+
+
+class Amqp(PeerCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.far = RabbitMQ() if LONG else FarBraid()
+        cls.addClassCleanup(cls.far.end)
+        cls.port = cls.far.ports["amqp"]
+
+    def drained(self, name):
+        return super().drained(name, 10 * PATIENCE_S if LONG else PATIENCE_S)  # RabbitMQ 3 is slow at 1.0
+
+    def records(self, topic, count):
+        return super().records(topic, count, 10 * PATIENCE_S if LONG else PATIENCE_S)
+
+    def channel(self):
+        return pika.BlockingConnection(pika.ConnectionParameters(HOST, self.port, heartbeat=0)).channel()
+
+    def exchange(self, *queues):
+        """Bound to these under order.#"""
+        channel, name = self.channel(), unique("orders")
+        channel.exchange_declare(name, "topic", durable=True)
+        for each in queues:
+            channel.queue_declare(each, durable=True)
+            channel.queue_bind(each, name, "order.#")
+        channel.connection.close()
+        return name
+
+    def taken(self, queue):
+        """(method, properties, body) of all that it has now."""
+        channel, got = self.channel(), []
+        count = channel.queue_declare(queue, passive=True).method.message_count
+        channel.basic_consume(queue, lambda _, *message: got.append(message))
+        eventually(lambda: channel.connection.process_data_events(0.02) or len(got) >= count)
+        if got:  # what comes meanwhile stays there
+            channel.basic_ack(got[-1][0].delivery_tag, multiple=True)
+        channel.connection.close()
+        return got
+
+    def sender(self, exchanges):
+        channel = self.channel()
+        channel.tx_select()
+        def send(numbers):
+            for each in numbers:
+                for exchange in exchanges:
+                    channel.basic_publish(exchange, "order.1", reading(each)[1], pika.BasicProperties(delivery_mode=2))
+            channel.tx_commit()
+        return send
+
+    def both(self, version, exchange, queue, topic="all-orders", **changes):
+        """A sink from `orders` to the exchange, and a source from the queue to the topic."""
+        back = changes | {"prefetch": 300, "to.topic": topic}
+        if version == "1.0":
+            return [self.connector("amqp10", self.port, address=exchange_address(exchange), **changes),
+                    self.connector("amqp10-source", self.port, address=queue_address(queue), **back)]
+        return [self.connector("rabbitmq", self.port, exchange=exchange, **changes),
+                self.connector("rabbitmq-source", self.port, queue=queue, exchange=None, binding_keys=None, **back)]
+
+    def test_properties_go_there_and_back_and_what_no_queue_gets_is_a_dead_letter(self):
+        seen, large = unique("seen"), bytes(range(256)) * 2000
+        exchange = self.exchange(seen)
+        self.connector("rabbitmq-source", self.port, exchange=exchange, queue=(own := unique("own")))
+        def is_bound():
+            try:
+                return self.channel().queue_declare(own, passive=True).method.consumer_count
+            except pika.exceptions.ChannelClosedByBroker:
+                return False
+        eventually(is_bound)
+        self.topic("orders")
+        self.produce("orders", [("lost", "same"), ("order.1", "same", [("a", b"b"), ("braid.content-type", b"text/plain"), ("CC", b"x")]),
+                                ("k" * 300, "long key"), ("lost", "same"), ("order.2", large)], timestamp=NOW_S * 1000)
+        name = self.connector("rabbitmq", self.port, exchange=exchange, routing_key="${key}")
+        self.drained(name)
+        self.assertRegex(str(self.dead_letters(name, 3)), "same.*no queue gets.*long key.*255 bytes.*same.*no queue gets")
+        (method, properties, body), (_, _, second) = self.taken(seen)
+        self.assertEqual((method.routing_key, body, second), ("order.1", b"same", large))
+        self.assertEqual((properties.headers, properties.content_type, properties.delivery_mode, properties.timestamp, properties.message_id),
+                         ({"a": "b"}, "text/plain", 2, NOW_S, f"to-rabbitmq:orders:0:1:{NOW_S}000"))
+        back = {each.key(): each for each in self.records("all-orders", 2)}
+        self.assertEqual((back[b"order.2"].value(), dict(back[b"order.1"].headers())),
+                         (large, {"a": b"b", "braid.content-type": b"text/plain", "message-id": properties.message_id.encode()}))
+        dropping = self.connector("rabbitmq", self.port, name="dropping", exchange=exchange, routing_key="lost", unroutable="drop")
+        self.assertEqual(self.drained(dropping)["dead_letters"], 0)
+        self.complains(self.connector("rabbitmq", self.port, name="astray", exchange="nowhere"), "NOT_FOUND")
+
+    def test_a_full_queue_holds_a_sink_up(self):
+        self.channel().queue_declare("jobs", durable=True, arguments={"x-max-length": 2, "x-overflow": "reject-publish"})
+        self.topic("jobs")
+        self.produce("jobs", map(reading, range(5)))
+        name, got = self.connector("lavinmq", self.port, **{"batch.count": 1}), []
+        self.complains(name, "is its queue full")
+        self.assert_all(5, lambda: got.extend(number_in(body) for *_, body in self.taken("jobs")) or got)
+
+    def test_proton_reads_what_a_link_sends_and_sends_what_one_reads(self):
+        out, into, large = unique("out"), unique("in"), bytes(range(256)) * 3000
+        self.exchange(out, into)
+        self.topic("orders")
+        self.produce("orders", [("1", large, [("a", b"b"), ("braid.correlation-id", b"c")])], timestamp=NOW_S * 1000 + 500)
+        self.drained(self.connector("amqp10", self.port, address=queue_address(out), subject="s${key}"))
+        far = BlockingConnection(f"amqp://guest:guest@{HOST}:{self.port}", PATIENCE_S)
+        self.addCleanup(far.close)
+        got = far.create_receiver(queue_address(out), 1).receive()
+        self.assertEqual((bytes(got.body), got.durable, got.subject, got.properties, got.correlation_id, got.creation_time, got.id),
+                         (large, True, "s1", {"a": "b"}, "c", NOW_S + 0.5, f"to-amqp10:orders:0:0:{NOW_S}500"))
+        sender = far.create_sender(queue_address(into))
+        sender.send(proton.Message(large, inferred=True, subject="s", id=7, properties={"n": 5, "yes": True}))
+        sender.send(proton.Message("text", subject="s"))
+        self.connector("amqp10-source", self.port, address=queue_address(into), prefetch=1)
+        self.assertEqual([(each.key(), each.value(), dict(each.headers() or [])) for each in self.records("all-orders", 2)],
+                         [(b"s", large, {"n": b"5", "yes": b"true", "message-id": b"7"}), (b"s", b"text", {})])
+        self.complains(self.connector("amqp10-source", self.port, name="astray", address=queue_address("nowhere")), "ended the link")
+        if not LONG:  # RabbitMQ 3 accepts what it cannot route
+            name = self.connector("amqp10", self.port, name="lost", address=exchange_address(self.exchange()))
+            self.assertIn("no queue gets", self.dead_letters(name, 1)[0][1])
+
+    def test_nothing_is_lost_over_either_protocol_when_either_side_is_killed(self):
+        self.topic("orders", 2)
+        exchanges, names, arrived = [], [], []
+        for version in "0-9-1", "1.0":
+            seen, queue = unique("seen"), unique("queue")
+            exchanges.append(self.exchange(seen, queue))
+            names += self.both(version, exchanges[-1], queue, version)
+            arrived.append(lambda seen=seen, got=[]: got.extend(number_in(body) for *_, body in self.taken(seen)) or got)
+        count = self.kill_the_target(names[2], "orders", self.far, arrived[1])
+        self.drained(names[0])
+        self.assert_all(count, arrived[0])
+        self.assert_all_here("0-9-1", count), self.assert_all_here("1.0", count)
+        self.assert_all_here("0-9-1", self.kill_braid(names[3], "1.0", self.sender(exchanges), count))
+
+    def test_a_broker_that_stands_still_is_noticed(self):
+        queues = unique("a"), unique("b")
+        exchange = self.exchange(*queues)
+        self.topic("orders")
+        names = self.both("0-9-1", exchange, queues[0], timeout="2s") + self.both("1.0", exchange, queues[1], timeout="2s")
+        self.produce("orders", [reading(0)])
+        self.stand_still(self.far, names, lambda: self.produce("orders", [reading(1)]))
+        self.assert_all_here("all-orders", 2)
+
+    def test_each_service_logs_in_its_way(self):
+        far = FarBraid("amqp.bare_addresses=true", users=["artemis", "RootManageSharedAccessKey"])
+        self.addCleanup(far.end)
+        plain, encrypted, trust = far.ports["amqp"], far.tls_ports["amqp"], {"tls.ca": far.authority.certificate}
+        self.topic("orders")
+        self.produce("orders", ["one"])
+        self.connector("artemis", plain, address="a"), self.connector("artemis-source", plain, address="a")
+        self.connector("azure-service-bus", encrypted, **trust), self.connector("azure-service-bus-source", encrypted, **trust)
+        self.assertEqual([each.value() for each in self.records("all-orders", 2)], [b"one"] * 2)
+        self.assertIn("log-in is refused", self.complaint("artemis", plain, password="wrong"))
+        self.assertEqual([self.complaint(each, encrypted, **far.shown_by("artemis")) for each in ("rabbitmq", "amqp10")], ["", ""])
+        self.assertIn("nowhere", self.complaint("artemis", plain, hostname="vhost:nowhere"))
+        self.assertIn("nowhere", self.complaint("rabbitmq", plain, user="artemis", vhost="nowhere"))
+        trust["tls.enabled"] = True
+        self.assertEqual(self.complaint("rabbitmq", encrypted, user="artemis", **trust), "")
+        self.assertIn("ACCESS_REFUSED", self.complaint("rabbitmq", encrypted, user="artemis", password="wrong", **trust))
+
+    def test_what_a_server_says_is_not_believed(self):
+        self.assertIn("the broker's frame", self.complaint("rabbitmq", self.liar(struct.pack(">BHI", 1, 0, 1 << 30))))
+        self.assertIn("larger than", self.complaint("amqp10", self.liar(b"AMQP\3\1\0\0" + struct.pack(">IBBH", 1 << 30, 2, 1, 0))))
+        queue = unique("large")
+        self.exchange(queue)
+        channel = self.channel()
+        channel.confirm_delivery()
+        channel.basic_publish("", queue, b"x" * 50_000)
+        for preset, place in ("rabbitmq-source", {"queue": queue, "exchange": None}), ("amqp10-source", {"address": queue_address(queue)}):
+            name = self.connector(preset, self.port, max_size="10KiB", **place)
+            self.complains(name, "too large")
+            self.braid("connect", "pause", name)
+        self.connector("rabbitmq-source", self.port, name="roomy", queue=queue, exchange=None)
+        self.assertEqual(len(self.records("all-orders", 1)[0].value()), 50_000)
