@@ -1,0 +1,47 @@
+// Braid, Apache-2.0.
+#include "connect/database/server_options.hpp"
+
+#include <unistd.h>
+
+namespace braid::connect::database {
+
+std::vector<Option> around_tls_options(std::initializer_list<Option> before, std::initializer_list<Option> behind) {
+  using Kind = Option::Kind;
+  static constexpr Option kTls[] = {
+      {"tls.enabled", Kind::flag, "false", "encrypts, and checks the server's certificate and name"},
+      {"tls.ca", Kind::text, "", "a PEM file of the authorities to trust; else the system's"},
+      {"tls.certificate", Kind::text, "", "a PEM file to log in with"},
+  };
+  std::vector<Option> all = before;
+  all.insert(all.end(), std::begin(kTls), std::end(kTls));
+  all.insert(all.end(), behind.begin(), behind.end());
+  return all;
+}
+
+std::vector<Option> sql_server_options(const char* usual_port, std::initializer_list<Option> behind) {
+  using Kind = Option::Kind;
+  std::vector<Option> all = around_tls_options(
+      {{"host", Kind::text, "localhost", "the server"},
+       {"port", Kind::integer, usual_port, "its port", {}, 1, 65535},
+       {"database", Kind::text, nullptr, "its name"},
+       {"user", Kind::text, nullptr, "who logs in"},
+       {"password", Kind::secret, "", "the user's"}},
+      {{"tls.key", Kind::text, "", "the file of its key, which only its owner may read"},
+       {"tls.verify", Kind::flag, "true", "false takes any certificate, and so anybody for the server"}});
+  all.insert(all.end(), behind.begin(), behind.end());
+  return all;
+}
+
+Complaint check_tls_options(const Options& options) {
+  for (const char* name : {"tls.ca", "tls.certificate"})
+    if (!options.flag("tls.enabled") && !options.text(name).empty()) return {{name, "it needs tls.enabled: true"}};
+  return {};
+}
+
+std::string authorities_file(const Options& options) {
+  if (!options.text("tls.ca").empty()) return options.text("tls.ca");
+  const char* const of_red_hat = "/etc/pki/tls/certs/ca-bundle.crt";
+  return ::access(of_red_hat, R_OK) == 0 ? of_red_hat : "/etc/ssl/certs/ca-certificates.crt";
+}
+
+}  // namespace braid::connect::database

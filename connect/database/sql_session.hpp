@@ -1,0 +1,52 @@
+// Braid, Apache-2.0.
+//
+// A connection to a server that speaks SQL, with what its dialect has of its own. Nothing of a message ever gets into
+// the text of a statement: values are bound, and names are those that the server itself has listed.
+#pragma once
+
+#include "connect/driver/driver.hpp"
+
+namespace braid::connect::database {
+
+/// A value in the form that the server reads, or NULL.
+using Cell = std::optional<std::string>;
+using Cells = std::vector<Cell>;
+
+struct Column {
+  enum class Type : std::uint8_t { other, number, boolean, time, bytes, json, array };
+  std::string name;
+  Type type = Type::other;
+};
+
+struct Statement {
+  std::string text;
+  Cells values = {};
+  bool is_copy = false;  ///< PostgreSQL's COPY FROM STDIN, with all its lines as the one value
+};
+
+enum class Dialect : std::uint8_t { postgresql, mysql };
+
+/// Its calls throw Refused where the server has blamed a value, else Unavailable.
+class SqlSession {
+ public:
+  explicit SqlSession(Dialect spoken) : dialect(spoken) {}
+  virtual ~SqlSession() = default;
+
+  /// In their order, up to the first that fails.
+  virtual void run(std::span<const Statement> statements) = 0;
+  virtual std::vector<Cells> ask(const Statement& query) = 0;
+  /// Of a table, by its quoted name. None if it is not there.
+  virtual std::vector<Column> columns_of(const std::string& table) = 0;
+  /// What a statement's placeholders take, as far as the server says. It is not run.
+  virtual std::vector<Column> parameters_of(const std::string& statement) = 0;
+
+  const Dialect dialect;
+};
+
+std::string quoted_name(Dialect dialect, std::string_view name);
+/// "table" or "schema.table".
+std::string quoted_table(Dialect dialect, std::string_view name);
+/// They count from 1.
+std::string placeholder(Dialect dialect, std::size_t number);
+
+}  // namespace braid::connect::database

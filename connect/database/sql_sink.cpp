@@ -1,0 +1,195 @@
+// Braid, Apache-2.0.
+#include "connect/database/sql_sink.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "connect/database/sql_target.hpp"
+#include "connect/database/values.hpp"
+
+namespace braid::connect::database {
+namespace {
+
+/// A partition's row in the table of positions. It is locked while a batch is written, so of two nodes that both
+/// believe to lead the partition the second finds what the first has done.
+class PositionRow {
+ public:
+  Position position;
+  /// The offsets that the server has refused. Their dead letters may have been lost with a crash, and since the batch
+  /// is not tried again nobody else could tell which they were.
+  std::vector<std::int64_t> refused;
+
+  /// Begins a transaction.
+  PositionRow(SqlSession& session, const Options& options, const Item& item, bool is_first)
+      : session_(session),
+        table_(quoted_table(session.dialect, options.text("positions"))),
+        key_{options.text("name"), item.topic, std::to_string(item.partition)} {
+    try {
+      if (is_first && session_.columns_of(table_).empty()) create_table();
+      if (!lock()) create();
+    } catch (const Refused& error) {  // no message is to blame, as when two make the table at once
+      throw Unavailable(error.what());
+    }
+    std::erase_if(refused, [&](std::int64_t offset) { return offset < item.offset || !position.has(item); });
+  }
+
+  Statement update() const {
+    std::string offsets;
+    for (const std::int64_t offset : refused) add_part(offsets, ",", std::to_string(offset));
+    return {"UPDATE " + table_ + " SET next_offset=" + at(1) + ",newest_ms=" + at(2) + ",refused=" + at(3) + where(4),
+            {std::to_string(position.next), std::to_string(position.newest_ms), offsets, key_[0], key_[1], key_[2]}};
+  }
+
+ private:
+  bool is_mysql() const { return session_.dialect == Dialect::mysql; }
+  std::string at(std::size_t number) const { return placeholder(session_.dialect, number); }
+  std::string where(std::size_t first) const {
+    return " WHERE connector=" + at(first) + " AND topic=" + at(first + 1) + " AND part=" + at(first + 2);
+  }
+  void run(const Statement& statement) { session_.run({&statement, 1}); }
+
+  bool lock() {
+    run({"BEGIN"});
+    const auto rows =
+        session_.ask({"SELECT next_offset,newest_ms,refused FROM " + table_ + where(1) + " FOR UPDATE", key_});
+    if (rows.empty()) return false;
+    position = {std::stoll(rows[0].at(0).value()), std::stoll(rows[0].at(1).value())};
+    for (const std::string& offset : parts_of(rows[0].at(2).value())) refused.push_back(std::stoll(offset));
+    return true;
+  }
+
+  void create_table() {
+    const std::string name = is_mysql() ? "VARBINARY(512)" : "TEXT", list = is_mysql() ? "MEDIUMTEXT" : "TEXT";
+    run({"CREATE TABLE IF NOT EXISTS " + table_ + " (connector " + name + ", topic " + name +
+         ", part INTEGER, next_offset BIGINT NOT NULL, newest_ms BIGINT NOT NULL, refused " + list +
+         " NOT NULL, PRIMARY KEY (connector, topic, part))"});
+  }
+
+  void create() {
+    run({"ROLLBACK"});
+    run({"INSERT INTO " + table_ + " VALUES (" + at(1) + "," + at(2) + "," + at(3) + ",0,-1,'')", key_});
+    if (!lock()) throw Unavailable("the position has been deleted from " + table_);
+  }
+
+  SqlSession& session_;
+  std::string table_;
+  Cells key_;
+};
+
+class SqlSink final : public Sink {
+ public:
+  SqlSink(std::unique_ptr<SqlSession> session, const Options& options)
+      : session_(std::move(session)),
+        options_(options),
+        target_((options.text("statement").empty() ? table_target : statement_target)(*session_, options)) {}
+
+  std::vector<Rejection> write(std::span<const Item> items) override {
+    rejections_.clear();
+    const std::vector<Change> changes = changes_of(items);
+    try {
+      if (options_.text("positions").empty())
+        run({"BEGIN"}, changes, {"COMMIT"});
+      else
+        write_once(items, changes);
+    } catch (const Refused&) {
+      run({"ROLLBACK"});
+      throw;
+    }
+    return std::move(rejections_);
+  }
+
+ private:
+  std::vector<Change> changes_of(std::span<const Item> items) {
+    target_->begin_batch();
+    std::vector<Change> changes;
+    for (std::size_t index = 0; index < items.size(); ++index) {
+      try {
+        changes.push_back(target_->change_of(items[index]));
+        changes.back().index = index;
+      } catch (const Refused& error) {
+        rejections_.push_back({index, error.what()});
+      }
+    }
+    return changes;
+  }
+
+  void run(const Statement& statement) { session_->run({&statement, 1}); }
+  void run(const Statement& before, std::span<const Change> changes, const Statement& behind) {
+    std::vector<Statement> statements{before};
+    target_->add_statements(changes, statements);
+    statements.push_back(behind);
+    session_->run(statements);
+  }
+
+  void write_once(std::span<const Item> items, std::span<const Change> changes) {
+    PositionRow row(*session_, options_, items.front(), std::exchange(is_first_, false));
+    const std::size_t written = row.position.count_written(items);
+    for (; !changes.empty() && changes.front().index < written; changes = changes.subspan(1))
+      if (std::count(row.refused.begin(), row.refused.end(), items[changes.front().index].offset))
+        rejections_.push_back({changes.front().index, "the server refused it, at a try that was interrupted"});
+    const std::size_t known = rejections_.size();
+    if (!changes.empty()) write_what_is_taken(changes);
+    for (const Rejection& each : std::span(rejections_).subspan(known)) row.refused.push_back(items[each.index].offset);
+    row.position.pass(items.subspan(written));
+    const Statement last[] = {row.update(), {"COMMIT"}};
+    session_->run(last);
+  }
+
+  /// By halving, as the runtime would, but within the one transaction that moves the position.
+  void write_what_is_taken(std::span<const Change> changes) {
+    try {
+      return run({"SAVEPOINT braid"}, changes, {"RELEASE SAVEPOINT braid"});
+    } catch (const Refused& error) {
+      const Statement back[] = {{"ROLLBACK TO SAVEPOINT braid"}, {"RELEASE SAVEPOINT braid"}};
+      session_->run(back);
+      if (changes.size() == 1) return rejections_.push_back({changes[0].index, error.what()});
+    }
+    write_what_is_taken(changes.first(changes.size() / 2));
+    write_what_is_taken(changes.subspan(changes.size() / 2));
+  }
+
+  std::unique_ptr<SqlSession> session_;
+  const Options& options_;
+  std::unique_ptr<SqlTarget> target_;
+  std::vector<Rejection> rejections_;  ///< of the batch at hand
+  bool is_first_ = true;
+};
+
+}  // namespace
+
+std::vector<Option> with_sql_options(std::vector<Option> own) {
+  using Kind = Option::Kind;
+  static constexpr Option kOptions[] = {
+      {"table", Kind::text, "", "`table` or `schema.table`, which has to be there; or give `statement`"},
+      {"columns.*", Kind::pattern, "",
+       "a column's value; with none of these, the payload's fields go into their columns"},
+      {"row", Kind::pattern, "", "an object whose fields go into their columns, as `${payload.after}`; none deletes"},
+      {"keys", Kind::text, "",
+       "the columns of a unique index: a row with these is updated, and deleted by a tombstone"},
+      {"statement", Kind::pattern, "", "run for each message, with its placeholders bound as values"},
+      {"positions", Kind::text, "", "a table, made if need be, that keeps offsets with the rows: each is written once"},
+  };
+  own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
+  return own;
+}
+
+Complaint check_sql_options(const Options& options) {
+  if (Complaint complaint = check_tls_options(options)) return complaint;
+  const std::string& statement = options.text("statement");
+  if (statement.empty() == options.text("table").empty()) return {{"table", "give either `table` or `statement`"}};
+  if (statement.empty()) return {};
+  if (!options.text("keys").empty() || !options.text("row").empty() || !options.below("columns").empty())
+    return {{"statement", "`columns`, `row` and `keys` are for `table`"}};
+  const Pattern pattern(statement);
+  const auto literals = pattern.literals();
+  for (std::size_t i = 1; i < literals.size(); ++i)
+    if (literals[i - 1].ends_with('\'') && literals[i].starts_with('\''))
+      return {{"statement", "a placeholder is bound as a value: write it without quotes"}};
+  return {};
+}
+
+std::unique_ptr<Sink> open_sql_sink(std::unique_ptr<SqlSession> session, const Options& options) {
+  return std::make_unique<SqlSink>(std::move(session), options);
+}
+
+}  // namespace braid::connect::database

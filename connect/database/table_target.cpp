@@ -1,0 +1,225 @@
+// Braid, Apache-2.0.
+//
+// A row for each message. Messages that follow each other and have the same columns become one statement; a column
+// that a message lacks gets its default, or keeps what it has.
+#include <algorithm>
+#include <utility>
+
+#include "connect/database/sql_cells.hpp"
+#include "connect/database/sql_target.hpp"
+#include "connect/database/values.hpp"
+
+namespace braid::connect::database {
+namespace {
+
+// Of one statement. Redshift binds 32,767 values at most, and a long list of conditions is slow to plan.
+constexpr std::size_t kMostValues = 30'000, kMostBytes = 1 << 20, kMostDeletes = 100;
+constexpr std::size_t kLeastRowsToCopy = 16;  ///< COPY costs round trips of its own
+
+void add_copy_cell(std::string& lines, const Cell& cell) {
+  if (!cell) return void(lines += "\\N");
+  for (const char each : *cell) {
+    const char letter = each == '\n' ? 'n' : each == '\r' ? 'r' : each == '\t' ? 't' : each == '\\' ? each : 0;
+    if (letter) lines += '\\';
+    lines += letter ? letter : each;
+  }
+}
+
+/// How many at the front go into one statement.
+std::size_t count_alike(std::span<const Change> changes) {
+  const Change& first = changes.front();
+  const std::size_t most = std::min(changes.size(), first.is_delete ? kMostDeletes : kMostValues / first.cells.size());
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < most && bytes < kMostBytes; ++count) {
+    if (changes[count].is_delete != first.is_delete || changes[count].columns != first.columns) break;
+    for (const Cell& cell : changes[count].cells) bytes += cell ? cell->size() : 0;
+  }
+  return count;
+}
+
+class TableTarget final : public SqlTarget {
+ public:
+  TableTarget(SqlSession& session, const Options& options)
+      : session_(session),
+        dialect_(session.dialect),
+        table_(quoted_table(dialect_, options.text("table"))),
+        patterns_(patterns_below(options, "columns")),
+        row_(pattern_if_given(options, "row")),
+        key_names_(parts_of(options.text("keys"))),
+        may_copy_(dialect_ == Dialect::postgresql && options.flag("copy")) {
+    read_columns();
+  }
+
+  /// A column may have been added for a new field.
+  void begin_batch() override { read_columns(); }
+
+  Change change_of(const Item& item) override {
+    const ItemView view(item);
+    Json row = !item.value ? Json() : row_ ? row_->value(view) : patterns_.empty() ? Json(*item.value) : Json::Object();
+    Change change{.is_delete = row.get<std::nullptr_t>() != nullptr};
+    if (change.is_delete && keys_.empty()) throw Refused("it has no row, and without `keys` none can be deleted");
+    given_.assign(columns_.size(), std::nullopt);
+    for (const auto& [name, pattern] : patterns_) {
+      const std::size_t column = find_column(name);
+      if (change.is_delete && !is_key(column)) continue;
+      if (const Json value = pattern.value(view); !is_key(column) || !value.get<std::nullptr_t>())
+        give(column, value, Origin::pattern);
+    }
+    if (!change.is_delete)
+      for (const auto& [name, value] : fields_of(std::move(row))) give(find_column(name), value, Origin::field);
+    for (const std::size_t column : keys_) complete_key(column, item);
+    for (std::size_t column = 0; column < given_.size(); ++column) {
+      if (!given_[column]) continue;
+      change.columns.push_back(static_cast<std::uint16_t>(column));
+      change.cells.push_back(std::move(*given_[column]));
+    }
+    if (change.cells.empty()) throw Refused("none of its fields is a column of " + table_);
+    return change;
+  }
+
+  void add_statements(std::span<const Change> changes, std::vector<Statement>& statements) const override {
+    while (!changes.empty()) {
+      const auto alike = changes.first(count_alike(changes));
+      const bool copies = may_copy_ && keys_.empty() && alike.size() >= kLeastRowsToCopy;
+      statements.push_back(alike[0].is_delete ? deletion(alike) : copies ? copy(alike) : insertion(alike));
+      changes = changes.subspan(alike.size());
+    }
+  }
+
+ private:
+  void read_columns() {
+    columns_ = session_.columns_of(table_);
+    if (columns_.empty()) throw Unavailable("there is no table " + table_);
+    const auto required = [&](const std::string& name) {
+      if (find_column(name) == columns_.size()) throw Unavailable(table_ + " has no column '" + name + "'");
+      return find_column(name);
+    };
+    for (const auto& each : patterns_) required(each.first);
+    keys_.clear();
+    for (const std::string& name : key_names_) keys_.push_back(required(name));
+  }
+
+  /// The number of columns if there is none of that name.
+  std::size_t find_column(std::string_view name) const {
+    std::size_t column = 0;
+    while (column < columns_.size() && columns_[column].name != name) ++column;
+    return column;
+  }
+  bool is_key(std::size_t column) const { return std::find(keys_.begin(), keys_.end(), column) != keys_.end(); }
+  std::string name_of(std::size_t column) const { return quoted_name(dialect_, columns_[column].name); }
+
+  /// The first value for a column counts.
+  void give(std::size_t column, const Json& value, Origin origin) {
+    if (column < columns_.size() && !given_[column])
+      given_[column].emplace(cell_of(value, origin, columns_[column], dialect_));
+  }
+
+  /// What the row does not say of its key is in the message's: a field of it, or all of it.
+  void complete_key(std::size_t column, const Item& item) {
+    const std::string& name = columns_[column].name;
+    if (!given_[column] && item.key) {
+      const auto parsed = parse_json(*item.key);
+      if (const Json* field = parsed ? parsed->find(name) : nullptr)
+        give(column, *field, Origin::field);
+      else if (keys_.size() == 1)
+        give(column, *item.key, Origin::pattern);
+    }
+    if (!given_[column] || !*given_[column]) throw Refused("it has no value for the key '" + name + "'");
+  }
+
+  std::string table_with_columns(const Change& change) const {
+    std::string names;
+    for (const std::size_t column : change.columns) add_part(names, ",", name_of(column));
+    return table_ + " (" + names + ")";
+  }
+
+  Statement copy(std::span<const Change> alike) const {
+    Statement statement{"COPY " + table_with_columns(alike[0]) + " FROM STDIN", {std::string()}, true};
+    std::string& lines = *statement.values[0];
+    for (const Change& change : alike) {
+      for (const Cell& cell : change.cells) {
+        add_copy_cell(lines, cell);
+        lines += '\t';
+      }
+      lines.back() = '\n';
+    }
+    return statement;
+  }
+
+  Statement insertion(std::span<const Change> alike) const {
+    Statement statement{"INSERT INTO " + table_with_columns(alike[0]) + " VALUES "};
+    const std::vector<bool> is_overtaken = overtaken(alike);
+    for (std::size_t row = 0; row < alike.size(); ++row) {
+      if (is_overtaken[row]) continue;
+      statement.text += statement.values.empty() ? "(" : ",(";
+      for (const Cell& cell : alike[row].cells) {
+        statement.values.push_back(cell);
+        (statement.text += placeholder(dialect_, statement.values.size())) += ',';
+      }
+      statement.text.back() = ')';
+    }
+    if (!keys_.empty()) statement.text += on_conflict(alike[0]);
+    return statement;
+  }
+
+  /// The rows whose key comes again: PostgreSQL lets a statement change a row but once.
+  std::vector<bool> overtaken(std::span<const Change> alike) const {
+    std::vector<bool> is_overtaken(alike.size());
+    std::map<std::string, std::size_t> last_rows;
+    for (std::size_t row = 0; row < alike.size() && !keys_.empty(); ++row) {
+      std::string key;
+      for (std::size_t i = 0; i < alike[row].cells.size(); ++i)
+        if (const Cell& cell = alike[row].cells[i]; is_key(alike[row].columns[i]))
+          ((key += std::to_string(cell->size())) += ':') += *cell;
+      const auto [last, is_first] = last_rows.try_emplace(std::move(key), row);
+      if (!is_first) is_overtaken[std::exchange(last->second, row)] = true;
+    }
+    return is_overtaken;
+  }
+
+  std::string on_conflict(const Change& change) const {
+    const bool is_mysql = dialect_ == Dialect::mysql;
+    std::string keys, updates;
+    for (const std::size_t column : change.columns) {
+      const std::string name = name_of(column);
+      if (is_key(column)) add_part(keys, ",", name);
+      if (is_mysql) add_part(updates, ",", name + "=VALUES(" + name + ")");
+      if (!is_mysql && !is_key(column)) add_part(updates, ",", name + "=EXCLUDED." + name);
+    }
+    if (is_mysql) return " ON DUPLICATE KEY UPDATE " + updates;
+    return " ON CONFLICT (" + keys + (updates.empty() ? ") DO NOTHING" : ") DO UPDATE SET " + updates);
+  }
+
+  Statement deletion(std::span<const Change> alike) const {
+    Statement statement;
+    for (const Change& change : alike) {
+      std::string condition;
+      for (std::size_t i = 0; i < change.cells.size(); ++i) {
+        statement.values.push_back(change.cells[i]);
+        add_part(condition, " AND ", name_of(change.columns[i]) + "=" + placeholder(dialect_, statement.values.size()));
+      }
+      add_part(statement.text, " OR ", condition);
+    }
+    statement.text = "DELETE FROM " + table_ + " WHERE " + statement.text;
+    return statement;
+  }
+
+  SqlSession& session_;
+  Dialect dialect_;
+  std::string table_;
+  NamedPatterns patterns_;
+  std::optional<Pattern> row_;
+  std::vector<std::string> key_names_;
+  bool may_copy_;
+  std::vector<Column> columns_;
+  std::vector<std::size_t> keys_;
+  std::vector<std::optional<Cell>> given_;  ///< by column, of the message at hand
+};
+
+}  // namespace
+
+std::unique_ptr<SqlTarget> table_target(SqlSession& session, const Options& options) {
+  return std::make_unique<TableTarget>(session, options);
+}
+
+}  // namespace braid::connect::database

@@ -1,0 +1,40 @@
+// Braid, Apache-2.0.
+//
+// What the drivers of databases all make of a message's values, and of lists in their options.
+#pragma once
+
+#include "connect/driver/pattern.hpp"
+
+namespace braid::connect::database {
+
+/// A text as it is, a whole number without an exponent, anything else as JSON.
+std::string text_of(const Json& value);
+
+/// The fields of an object, which may still be a text. Throws Refused for anything else.
+Json::Object fields_of(Json value);
+
+/// The parts between the separators, without blanks around them, and without the empty ones.
+std::vector<std::string> parts_of(std::string_view list, char separator = ',');
+
+/// Adds to a list that has `separator` between its parts.
+void add_part(std::string& list, std::string_view separator, std::string_view part);
+
+using NamedPatterns = std::vector<std::pair<std::string, Pattern>>;
+/// The options "prefix.*".
+NamedPatterns patterns_below(const Options& options, std::string_view prefix);
+
+/// Nothing for an option that is empty.
+std::optional<Pattern> pattern_if_given(const Options& options, std::string_view name);
+
+/// How far a partition has been written. A target that keeps it in one transaction with the messages has each once.
+struct Position {
+  std::int64_t next = 0, newest_ms = -1;
+
+  /// The time tells a topic that was made anew, whose offsets begin again.
+  bool has(const Item& item) const { return item.offset < next && item.time_ms <= newest_ms; }
+  /// How many at the front of a batch have been written before.
+  std::size_t count_written(std::span<const Item> items) const;
+  void pass(std::span<const Item> items);
+};
+
+}  // namespace braid::connect::database

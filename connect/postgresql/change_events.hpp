@@ -1,0 +1,67 @@
+// Braid, Apache-2.0.
+//
+// From what the plugin pgoutput sends (the manual's "Logical Replication Message Formats", version 1) to messages in
+// the shape that Debezium's users know: {"before", "after", "op", "ts_ms", "source"}, keyed by the row's key.
+#pragma once
+
+#include <functional>
+
+#include "connect/database/sql_session.hpp"
+
+namespace braid {
+class ByteReader;
+}
+
+namespace braid::connect::postgresql {
+
+struct Relation {
+  struct Attribute {
+    std::string name;
+    std::uint32_t type = 0;
+    bool is_key = false;
+  };
+  std::string schema, table;
+  std::vector<Attribute> attributes = {};
+};
+
+/// By attribute. Nothing where the server has not said: a large value that is unchanged, or more than an old row's key.
+using Tuple = std::vector<std::optional<database::Cell>>;
+
+class ChangeEvents {
+ public:
+  struct Transaction {
+    std::uint64_t commit_lsn = 0;
+    std::int64_t time_ms = 0;
+    std::uint32_t id = 0;
+  };
+  /// With REPLICA IDENTITY FULL the server calls every column a key: this is asked to mark those that are.
+  using MarkKeys = std::function<void(std::uint32_t oid, Relation& relation)>;
+
+  ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys);
+
+  /// Adds what a message of the plugin yields. Throws Unavailable for one that is malformed.
+  void read(std::string_view message, std::vector<Item>& items);
+  /// A row of the snapshot.
+  void add_row(const Relation& relation, const Tuple& row, const Transaction& snapshot, std::vector<Item>& items);
+
+  /// The one that has begun and not ended.
+  const std::optional<Transaction>& transaction() const { return transaction_; }
+  /// Behind the last one that has ended.
+  std::uint64_t end_lsn() const { return end_lsn_; }
+
+ private:
+  void read_relation(ByteReader& reader);
+  void read_change(char kind, ByteReader& reader, std::vector<Item>& items);
+  const Relation& relation_of(ByteReader& reader) const;
+  Item event(char op, const Relation& relation, const Tuple* before, const Tuple* after, const Transaction& in) const;
+  void add_deletion(const Relation& relation, const Tuple& before, std::vector<Item>& items) const;
+
+  std::string database_;  ///< as JSON
+  bool has_tombstones_;
+  MarkKeys mark_keys_;
+  std::map<std::uint32_t, Relation> relations_;
+  std::optional<Transaction> transaction_;
+  std::uint64_t end_lsn_ = 0;
+};
+
+}  // namespace braid::connect::postgresql

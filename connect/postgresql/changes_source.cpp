@@ -1,0 +1,210 @@
+// Braid, Apache-2.0.
+#include "connect/postgresql/changes_source.hpp"
+
+#include <cinttypes>
+#include <cstdio>
+#include <utility>
+
+#include "connect/database/values.hpp"
+#include "connect/postgresql/publication.hpp"
+#include "model/byte_io.hpp"
+
+namespace braid::connect::postgresql {
+namespace {
+
+constexpr int kWaitMs = 200;  ///< for the first item of a fetch
+constexpr std::string_view kInSnapshot = "snapshot";
+
+std::uint64_t lsn_of(const std::string& text) {
+  std::uint32_t high = 0, low = 0;
+  if (std::sscanf(text.c_str(), "%" SCNx32 "/%" SCNx32, &high, &low) != 2)
+    throw Unavailable("'" + text + "' is no LSN");
+  return std::uint64_t{high} << 32 | low;
+}
+
+std::string lsn_text(std::uint64_t lsn) {
+  char text[20];
+  std::snprintf(text, sizeof text, "%" PRIX64 "/%" PRIX64, lsn >> 32, lsn & 0xffffffff);
+  return text;
+}
+
+/// The server begins at a transaction's start, and one may be longer than a fetch: its messages are counted.
+struct StreamPosition {
+  std::uint64_t lsn = 0;         ///< behind the last transaction that has been fetched whole
+  std::uint64_t commit_lsn = 0;  ///< of the one that has been begun
+  std::uint64_t changes = 0;     ///< how many of that
+
+  static StreamPosition read(std::string_view text) {
+    const std::vector<std::string> parts = database::parts_of(text, ' ');
+    return {lsn_of(parts.at(0)), lsn_of(parts.at(1)), std::stoull(parts.at(2))};
+  }
+  std::string text() const { return lsn_text(lsn) + " " + lsn_text(commit_lsn) + " " + std::to_string(changes); }
+};
+
+class ChangesSource final : public Source {
+ public:
+  ChangesSource(const Task& task, std::string_view position)
+      : task_(task),
+        slot_(task.options.text("slot")),
+        connection_(task, Connection::For::replication),
+        events_(task.options.text("database"), task.options.flag("tombstones"), [&task](auto oid, Relation& relation) {
+          Connection other(task, Connection::For::statements);
+          mark_keys(other, oid, relation);
+        }) {
+    connection_.ask(
+        {"SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex;"
+         " SET extra_float_digits = 3"});
+    if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
+      throw Unavailable("the server needs wal_level = logical");
+    slot_lsn_ = find_slot();
+    if (position.empty() || position == kInSnapshot) {
+      publishing_ = statement_to_publish(connection_, task.options);
+      return;
+    }
+    if (!slot_lsn_) throw Unavailable("the slot '" + slot_ + "' is gone, and changes with it: reset the connector");
+    position_ = StreamPosition::read(position);
+  }
+
+  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
+    if (!is_streaming_ && !snapshot_) begin();
+    Fetched fetched;
+    std::vector<Item>& items = fetched.items;
+    const bool is_of_snapshot = snapshot_.has_value();
+    for (std::size_t bytes = 0, counted = 0; items.size() < most_items && bytes < most_bytes;) {
+      if (!(is_of_snapshot ? read_snapshot(items) : read_stream(items))) break;
+      for (; counted < items.size(); ++counted) bytes += items[counted].value ? items[counted].value->size() : 0;
+    }
+    if (is_of_snapshot && snapshot_->has_ended()) end_snapshot();
+    if (is_of_snapshot || !items.empty()) {
+      fetched.position = snapshot_ ? std::string(kInSnapshot) : position_->text();
+      is_all_durable_ = false;
+    }
+    return fetched;
+  }
+
+  void acknowledge() override {
+    is_all_durable_ = true;
+    if (is_streaming_ && confirmed_lsn_ < position_->lsn) report();
+  }
+
+ private:
+  std::optional<std::uint64_t> find_slot() {
+    const auto rows =
+        connection_.ask({"SELECT confirmed_flush_lsn, plugin = 'pgoutput' AND database = current_database()"
+                         " FROM pg_replication_slots WHERE slot_name = '" +
+                         slot_ + "'"});
+    if (rows.empty()) return std::nullopt;
+    if (rows[0].at(1) != "t") throw Unavailable("the slot '" + slot_ + "' is not one of pgoutput in this database");
+    if (!rows[0][0]) throw Unavailable("the slot '" + slot_ + "' is still being made");
+    return lsn_of(*rows[0][0]);
+  }
+
+  void begin() {
+    if (publishing_) connection_.ask(*std::exchange(publishing_, std::nullopt));
+    if (!position_) {
+      const bool has_snapshot = task_.options.flag("snapshot");
+      if (has_snapshot) connection_.ask({"BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"});
+      // A new slot comes with the snapshot that it begins at. That of an old one is gone: the tables are read as they
+      // are now, and then come all changes since the slot, which lead to the same rows.
+      position_ = {slot_lsn_ ? *slot_lsn_ : create_slot(has_snapshot)};
+      if (has_snapshot) return void(snapshot_.emplace(connection_, task_.options.text("publication"), position_->lsn));
+    }
+    const std::string publication = database::quoted_name(connection_.dialect, task_.options.text("publication"));
+    connection_.begin_stream("START_REPLICATION SLOT \"" + slot_ + "\" LOGICAL " + lsn_text(position_->lsn) +
+                             " (proto_version '1', publication_names '" + publication + "')");
+    is_streaming_ = true;
+  }
+
+  std::uint64_t create_slot(bool has_snapshot) {
+    const std::string how = has_snapshot ? "USE_SNAPSHOT" : "NOEXPORT_SNAPSHOT";
+    return lsn_of(
+        connection_.ask({"CREATE_REPLICATION_SLOT \"" + slot_ + "\" LOGICAL pgoutput " + how}).at(0).at(1).value());
+  }
+
+  bool read_snapshot(std::vector<Item>& items) {
+    if (snapshot_->has_ended()) return false;
+    snapshot_->add_next_row(events_, items);
+    return true;
+  }
+
+  void end_snapshot() {
+    snapshot_.reset();
+    connection_.ask({"COMMIT"});
+  }
+
+  /// False when the fetch is to end.
+  bool read_stream(std::vector<Item>& items) {
+    if (!connection_.receive(message_, items.empty() ? kWaitMs : 0)) {
+      if (items.empty()) bear_silence();
+      return false;
+    }
+    silent_ms_ = 0;
+    ByteReader reader(Bytes::literal(message_));
+    const std::uint8_t kind = reader.u8();
+    const std::uint64_t lsn = reader.u64();
+    reader.skip(8);
+    if (kind == 'w' && message_.size() > 25) {
+      read_change(std::string_view(message_).substr(25), items);
+      return !task_.is_ending;
+    }
+    const bool wants_reply = reader.u8();
+    if (kind != 'k' || reader.failed()) throw Unavailable("the server has sent what is no part of replication");
+    // Up to there the log has nothing for us. Without this an idle table would make the server keep all of it.
+    if (!events_.transaction()) position_->lsn = std::max(position_->lsn, lsn);
+    if (wants_reply || (items.empty() && is_all_durable_ && confirmed_lsn_ < position_->lsn)) report(items.empty());
+    return false;
+  }
+
+  void read_change(std::string_view message, std::vector<Item>& items) {
+    const std::size_t before = items.size();
+    events_.read(message, items);
+    position_->lsn = std::max(position_->lsn, events_.end_lsn());
+    if (!events_.transaction()) changes_seen_ = 0;
+    if (items.size() == before) return;
+    const std::uint64_t commit_lsn = events_.transaction()->commit_lsn;
+    if (++changes_seen_ <= position_->changes && commit_lsn == position_->commit_lsn) return items.resize(before);
+    position_->commit_lsn = commit_lsn;
+    position_->changes = changes_seen_;
+  }
+
+  /// A server that has nothing to say is asked, so that one that cannot say anything is found.
+  void bear_silence() {
+    const std::int64_t timeout_ms = task_.options.number("timeout");
+    const bool was_asked = silent_ms_ >= timeout_ms / 3;
+    silent_ms_ += kWaitMs;
+    if (was_asked && silent_ms_ >= timeout_ms) throw Unavailable("the server has not answered within the timeout");
+    if (!was_asked && silent_ms_ >= timeout_ms / 3) report(true, true);
+  }
+
+  /// A standby's status update. The slot moves only while nothing is on its way into the log.
+  void report(bool holds_nothing = true, bool wants_reply = false) {
+    if (holds_nothing && is_all_durable_) confirmed_lsn_ = position_->lsn;
+    ByteWriter update;
+    update.u8('r');
+    for (const std::uint64_t lsn : {position_->lsn, confirmed_lsn_, confirmed_lsn_}) update.u64(lsn);
+    update.u64(0);  // our clock, which is only shown
+    update.u8(wants_reply);
+    connection_.send(update.view());
+  }
+
+  const Task& task_;
+  std::string slot_;  ///< it and the publication are plain names: the driver's check
+  Connection connection_;
+  ChangeEvents events_;
+  std::optional<Statement> publishing_;
+  std::optional<std::uint64_t> slot_lsn_;
+  std::optional<Snapshot> snapshot_;
+  std::optional<StreamPosition> position_;
+  std::string message_;
+  std::uint64_t confirmed_lsn_ = 0, changes_seen_ = 0;
+  std::int64_t silent_ms_ = 0;
+  bool is_streaming_ = false, is_all_durable_ = true;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> open_changes(const Task& task, std::string_view position) {
+  return std::make_unique<ChangesSource>(task, position);
+}
+
+}  // namespace braid::connect::postgresql

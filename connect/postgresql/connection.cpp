@@ -1,0 +1,335 @@
+// Braid, Apache-2.0.
+#include "connect/postgresql/connection.hpp"
+
+#include <libpq-fe.h>
+#include <poll.h>
+
+#include <algorithm>
+
+#include "connect/database/server_options.hpp"
+#include "connect/postgresql/types.hpp"
+#include "model/shared_library.hpp"
+
+namespace braid::connect::postgresql {
+namespace {
+
+struct Library : SharedLibrary {
+  Library() : SharedLibrary({"libpq.so.5"}) {}
+  BRAID_SYMBOL(PQclear);
+  BRAID_SYMBOL(PQconnectdbParams);
+  BRAID_SYMBOL(PQconsumeInput);
+  BRAID_SYMBOL(PQenterPipelineMode);
+  BRAID_SYMBOL(PQerrorMessage);
+  BRAID_SYMBOL(PQescapeLiteral);
+  BRAID_SYMBOL(PQexitPipelineMode);
+  BRAID_SYMBOL(PQfinish);
+  BRAID_SYMBOL(PQflush);
+  BRAID_SYMBOL(PQfname);
+  BRAID_SYMBOL(PQfreemem);
+  BRAID_SYMBOL(PQftype);
+  BRAID_SYMBOL(PQgetCopyData);
+  BRAID_SYMBOL(PQgetResult);
+  BRAID_SYMBOL(PQgetisnull);
+  BRAID_SYMBOL(PQgetvalue);
+  BRAID_SYMBOL(PQisBusy);
+  BRAID_SYMBOL(PQnfields);
+  BRAID_SYMBOL(PQnparams);
+  BRAID_SYMBOL(PQparamtype);
+  BRAID_SYMBOL(PQpipelineSync);
+  BRAID_SYMBOL(PQputCopyData);
+  BRAID_SYMBOL(PQputCopyEnd);
+  BRAID_SYMBOL(PQresultErrorField);
+  BRAID_SYMBOL(PQresultErrorMessage);
+  BRAID_SYMBOL(PQresultStatus);
+  BRAID_SYMBOL(PQsendDescribePrepared);
+  BRAID_SYMBOL(PQsendPrepare);
+  BRAID_SYMBOL(PQsendQuery);
+  BRAID_SYMBOL(PQsendQueryParams);
+  BRAID_SYMBOL(PQsendQueryPrepared);
+  BRAID_SYMBOL(PQsetNoticeProcessor);
+  BRAID_SYMBOL(PQsetSingleRowMode);
+  BRAID_SYMBOL(PQsetnonblocking);
+  BRAID_SYMBOL(PQsocket);
+  BRAID_SYMBOL(PQstatus);
+};
+
+const Library& pq() {
+  static const Library library;
+  if (!library.is_whole()) throw Unavailable("libpq 14 or later is not installed (Debian's package: libpq5)");
+  return library;
+}
+
+std::string first_line(std::string_view text) {
+  return std::string(text.substr(0, text.find('\n')));
+}
+
+/// Whether a row is to blame, by appendix A of the manual: a value, a constraint, a view's check, a key that is twice
+/// in a statement in two spellings, a row too large for an index, a value for a generated column, a trigger's RAISE.
+bool blames_row(std::string_view state) {
+  for (const std::string_view start : {"22", "23", "44", "21000", "54000", "428C9", "P0001"})
+    if (state.starts_with(start)) return true;
+  return false;
+}
+
+bool has_failed(const PGresult* result) {
+  return pq().PQresultStatus(result) == PGRES_FATAL_ERROR || pq().PQresultStatus(result) == PGRES_BAD_RESPONSE;
+}
+
+[[noreturn]] void throw_failure(const PGresult* result) {
+  const char* const state = pq().PQresultErrorField(result, PG_DIAG_SQLSTATE);
+  const char* const message = pq().PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+  if (!state || !message) throw Unavailable(first_line(pq().PQresultErrorMessage(result)));
+  const std::string reason = std::string(message) + " (SQLSTATE " + state + ")";
+  if (blames_row(state)) throw Refused(reason);
+  throw Unavailable(reason);
+}
+
+std::vector<const char*> pointers_to(const Cells& values) {
+  std::vector<const char*> pointers;
+  for (const Cell& value : values) pointers.push_back(value ? value->c_str() : nullptr);
+  return pointers;
+}
+
+PGconn* log_in(const Options& options, Connection::For purpose) {
+  const std::string& host = options.text("host");
+  const bool encrypts = options.flag("tls.enabled"), verifies = encrypts && options.flag("tls.verify");
+  // libpq would take what is not said from the broker's own home: its passwords, its certificate.
+  const char* const nowhere = "/nonexistent";
+  const auto file = [&](const char* name) { return options.text(name).empty() ? nowhere : options.text(name); };
+  const std::pair<const char*, std::string> settings[] = {
+      {"host", host},
+      {"port", options.text("port")},
+      {"dbname", options.text("database")},
+      {"user", options.text("user")},
+      {"password", options.text("password")},
+      {"passfile", nowhere},
+      {"sslmode", verifies   ? "verify-full"
+                  : encrypts ? "require"
+                             : "disable"},
+      {"sslrootcert", verifies ? database::authorities_file(options) : nowhere},
+      {"sslcert", file("tls.certificate")},
+      {"sslkey", file("tls.key")},
+      {"sslpassword", "-"},  // or it asks at the terminal
+      {"gssencmode", "disable"},
+      {"connect_timeout", std::to_string(std::max<std::int64_t>(options.number("timeout") / 1000, 2))},
+      {"target_session_attrs", host.find(',') == host.npos ? "any" : "read-write"},
+      {"replication", purpose == Connection::For::replication ? "database" : ""},
+      {"client_encoding", "UTF8"},
+      {"application_name", "braid " + options.text("name")},
+  };
+  std::vector<const char*> names, values;
+  for (const auto& [name, value] : settings) {
+    names.push_back(name);
+    values.push_back(value.c_str());
+  }
+  names.push_back(nullptr);
+  return pq().PQconnectdbParams(names.data(), values.data(), 0);
+}
+
+}  // namespace
+
+Connection::Connection(const Task& task, For purpose)
+    : SqlSession(database::Dialect::postgresql),
+      task_(task),
+      handle_(log_in(task.options, purpose), pq().PQfinish),
+      row_(nullptr, pq().PQclear) {
+  require(pq().PQstatus(handle_.get()) == CONNECTION_OK && pq().PQsetnonblocking(handle_.get(), 1) == 0);
+  pq().PQsetNoticeProcessor(
+      handle_.get(), [](void*, const char*) {}, nullptr);
+}
+
+void Connection::require(bool holds) const {
+  if (!holds) throw Unavailable(first_line(pq().PQerrorMessage(handle_.get())));
+}
+
+bool Connection::poll_for(short events, int wait_ms) {
+  pollfd socket{pq().PQsocket(handle_.get()), events, 0};
+  require(socket.fd >= 0);
+  if (::poll(&socket, 1, wait_ms) <= 0) return false;
+  require(pq().PQconsumeInput(handle_.get()));
+  return true;
+}
+
+void Connection::wait_for(short events) {
+  for (std::int64_t left_ms = task_.options.number("timeout"); left_ms > 0; left_ms -= 1000) {
+    if (poll_for(events, static_cast<int>(std::min<std::int64_t>(left_ms, 1000)))) return;
+    if (task_.is_ending) break;
+  }
+  throw Unavailable("the server has not answered within the timeout");
+}
+
+void Connection::flush() {
+  for (int left; (left = pq().PQflush(handle_.get())) != 0; wait_for(POLLIN | POLLOUT)) require(left > 0);
+}
+
+Connection::Result Connection::next_result() {
+  while (pq().PQisBusy(handle_.get())) wait_for(POLLIN);
+  return {pq().PQgetResult(handle_.get()), pq().PQclear};
+}
+
+void Connection::finish_statement() {
+  while (next_row()) {
+  }
+}
+
+Connection::Result Connection::finish_pipeline() {
+  require(pq().PQpipelineSync(handle_.get()));
+  flush();
+  Result last(nullptr, pq().PQclear);
+  for (Result result = next_result(); pq().PQresultStatus(result.get()) != PGRES_PIPELINE_SYNC;
+       result = next_result()) {
+    const bool is_kept = last && has_failed(last.get());  // all behind a failure are passed over
+    if (result && !is_kept) last = std::move(result);
+    if (pq().PQstatus(handle_.get()) != CONNECTION_OK) require(false);
+  }
+  require(pq().PQexitPipelineMode(handle_.get()));
+  if (has_failed(last.get())) throw_failure(last.get());
+  return last;
+}
+
+void Connection::run(std::span<const Statement> statements) {
+  while (!statements.empty()) {
+    std::size_t count = 0;
+    while (count < statements.size() && !statements[count].is_copy) ++count;
+    if (count > 0)
+      run_pipelined(statements.first(count));
+    else
+      copy_in(statements[count++]);
+    statements = statements.subspan(count);
+  }
+}
+
+/// Only the unnamed statement is prepared, and it is used within the one exchange: the session keeps nothing.
+void Connection::run_pipelined(std::span<const Statement> statements) {
+  PGconn* const handle = handle_.get();
+  require(pq().PQenterPipelineMode(handle));
+  const std::string* prepared = nullptr;
+  for (const Statement& each : statements) {
+    if (!prepared || *prepared != each.text) require(pq().PQsendPrepare(handle, "", each.text.c_str(), 0, nullptr));
+    prepared = &each.text;
+    const auto values = pointers_to(each.values);
+    require(pq().PQsendQueryPrepared(handle, "", static_cast<int>(values.size()), values.data(), nullptr, nullptr, 0));
+  }
+  finish_pipeline();
+}
+
+void Connection::copy_in(const Statement& statement) {
+  require(pq().PQsendQuery(handle_.get(), statement.text.c_str()));
+  flush();
+  const Result first = next_result();
+  if (pq().PQresultStatus(first.get()) != PGRES_COPY_IN) {
+    finish_statement();
+    throw_failure(first.get());
+  }
+  send(*statement.values[0]);
+  require(pq().PQputCopyEnd(handle_.get(), nullptr) == 1);
+  flush();
+  finish_statement();
+}
+
+void Connection::begin_query(const Statement& query) {
+  const auto values = pointers_to(query.values);
+  require(values.empty() ? pq().PQsendQuery(handle_.get(), query.text.c_str())
+                         : pq().PQsendQueryParams(handle_.get(), query.text.c_str(), static_cast<int>(values.size()),
+                                                  nullptr, values.data(), nullptr, nullptr, 0));
+  require(pq().PQsetSingleRowMode(handle_.get()));
+  flush();
+}
+
+std::optional<Cells> Connection::next_row() {
+  while ((row_ = next_result())) {
+    if (has_failed(row_.get())) {
+      while (pq().PQstatus(handle_.get()) == CONNECTION_OK && next_result()) {
+      }
+      throw_failure(row_.get());
+    }
+    if (pq().PQresultStatus(row_.get()) != PGRES_SINGLE_TUPLE) continue;
+    Cells cells(static_cast<std::size_t>(pq().PQnfields(row_.get())));
+    for (int i = 0; i < static_cast<int>(cells.size()); ++i)
+      if (!pq().PQgetisnull(row_.get(), 0, i)) cells[static_cast<std::size_t>(i)] = pq().PQgetvalue(row_.get(), 0, i);
+    return cells;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::pair<std::string, std::uint32_t>> Connection::row_columns() const {
+  std::vector<std::pair<std::string, std::uint32_t>> columns;
+  for (int i = 0; i < pq().PQnfields(row_.get()); ++i)
+    columns.emplace_back(pq().PQfname(row_.get(), i), pq().PQftype(row_.get(), i));
+  return columns;
+}
+
+std::vector<Cells> Connection::ask(const Statement& query) {
+  begin_query(query);
+  std::vector<Cells> rows;
+  while (auto row = next_row()) rows.push_back(std::move(*row));
+  return rows;
+}
+
+/// From the catalog, which a user may read who may only insert. A domain counts as what it is made of.
+std::vector<Column> Connection::columns_of(const std::string& table) {
+  const Statement query{
+      "SELECT attname, CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, typname LIKE '!_%' ESCAPE '!'"
+      " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
+      " WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
+      {table}};
+  std::vector<Cells> rows;
+  try {
+    rows = ask(query);
+  } catch (const Unavailable& error) {
+    if (!std::string_view(error.what()).ends_with("(SQLSTATE 42P01)")) throw;  // undefined_table
+  }
+  std::vector<Column> columns;
+  for (const Cells& row : rows) {
+    const auto type = static_cast<std::uint32_t>(std::stoul(row.at(1).value()));
+    columns.push_back({row[0].value(), row.at(2) == "t" ? Column::Type::array : column_type(type)});
+  }
+  return columns;
+}
+
+std::vector<Column> Connection::parameters_of(const std::string& statement) {
+  require(pq().PQenterPipelineMode(handle_.get()) &&
+          pq().PQsendPrepare(handle_.get(), "", statement.c_str(), 0, nullptr) &&
+          pq().PQsendDescribePrepared(handle_.get(), ""));
+  const Result described = finish_pipeline();
+  std::vector<Column> parameters;
+  for (int i = 0; i < pq().PQnparams(described.get()); ++i)
+    parameters.push_back({{}, column_type(pq().PQparamtype(described.get(), i))});
+  return parameters;
+}
+
+void Connection::begin_stream(const std::string& command) {
+  require(pq().PQsendQuery(handle_.get(), command.c_str()));
+  flush();
+  const Result result = next_result();
+  if (pq().PQresultStatus(result.get()) != PGRES_COPY_BOTH) throw_failure(result.get());
+}
+
+bool Connection::receive(std::string& message, int wait_ms) {
+  char* data = nullptr;
+  int size;
+  while ((size = pq().PQgetCopyData(handle_.get(), &data, 1)) == 0)
+    if (!poll_for(POLLIN, wait_ms)) return false;
+  require(size != -2);
+  if (size < 0) {
+    if (const Result last = next_result(); last && has_failed(last.get())) throw_failure(last.get());
+    throw Unavailable("the server has ended the stream of changes");
+  }
+  message.assign(data, static_cast<std::size_t>(size));
+  pq().PQfreemem(data);
+  return true;
+}
+
+void Connection::send(std::string_view message) {
+  require(pq().PQputCopyData(handle_.get(), message.data(), static_cast<int>(message.size())) == 1);
+  flush();
+}
+
+std::string Connection::literal(std::string_view text) {
+  const std::unique_ptr<char, void (*)(void*)> escaped(pq().PQescapeLiteral(handle_.get(), text.data(), text.size()),
+                                                       pq().PQfreemem);
+  require(escaped != nullptr);
+  return escaped.get();
+}
+
+}  // namespace braid::connect::postgresql

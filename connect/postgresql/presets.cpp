@@ -1,0 +1,76 @@
+// Braid, Apache-2.0.
+#include "connect/postgresql/presets.hpp"
+
+#include "connect/database/sql_sink.hpp"
+#include "connect/postgresql/changes_source.hpp"
+#include "connect/postgresql/connection.hpp"
+
+namespace braid::connect::postgresql {
+namespace {
+
+using Kind = Option::Kind;
+
+std::unique_ptr<Sink> open_sink(const Task& task) {
+  return database::open_sql_sink(std::make_unique<Connection>(task, Connection::For::statements), task.options);
+}
+
+database::Complaint check_changes(const Options& options) {
+  if (options.number("tasks") != 1) return {{"tasks", "a slot is read by one task"}};
+  for (const char* name : {"slot", "publication"}) {
+    const std::string& text = options.text(name);
+    if (text.empty() || text.size() > 63 ||
+        text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != text.npos)
+      return {{name, "expected up to 63 small letters, digits and underscores"}};
+  }
+  return database::check_tls_options(options);
+}
+
+const Driver* sink_driver() {
+  static const std::vector<Option> options = database::with_sql_options(database::sql_server_options(
+      "5432", {{"copy", Kind::flag, "true", "rows without `keys` go by COPY, which is quicker than INSERT"}}));
+  static const Driver driver{"PostgreSQL", "rows of a table, or a statement for each message",
+                             options,      open_sink,
+                             nullptr,      database::check_sql_options};
+  return &driver;
+}
+
+const Driver* changes_driver() {
+  static const std::vector<Option> options = database::sql_server_options(
+      "5432",
+      {{"slot", Kind::text, nullptr, "the replication slot, which is made if need be; one for each connector"},
+       {"publication", Kind::text, nullptr, "says which tables; it is made if need be"},
+       {"tables", Kind::text, "", "those that the publication is made with, or has to have at first"},
+       {"snapshot", Kind::flag, "true", "begins with the rows that are there"},
+       {"tombstones", Kind::flag, "true", "a deletion is followed by its key without a value, for compaction"}});
+  static const Driver driver{"PostgreSQL", "changes by logical replication", options, nullptr, open_changes,
+                             check_changes};
+  return &driver;
+}
+
+}  // namespace
+}  // namespace braid::connect::postgresql
+
+namespace braid::connect {
+
+std::vector<Preset> postgresql_presets() {
+  const Driver* const sink = postgresql::sink_driver();
+  std::vector<Preset> presets;
+  const auto add = [&](std::string_view name, std::string_view about, decltype(Preset::usual) usual) {
+    presets.push_back({name, about, sink, std::move(usual), {}, Preset::Tried::stand_in, "PostgreSQL 15"});
+  };
+  add("postgresql", "Rows in PostgreSQL", {{"batch.count", "5000"}});
+  presets.back().tried = Preset::Tried::itself;
+  add("postgresql-changes", "Changes of PostgreSQL's tables, each once", {});
+  presets.back().tried = Preset::Tried::itself;
+  presets.back().driver = postgresql::changes_driver();
+  add("timescaledb", "Rows in a hypertable of TimescaleDB", {{"batch.count", "5000"}});
+  add("cockroachdb", "Rows in CockroachDB", {{"port", "26257"}, {"copy", "false"}});
+  add("yugabytedb", "Rows in YugabyteDB", {{"port", "5433"}, {"copy", "false"}});
+  add("redshift", "Rows in Amazon Redshift, by INSERT; without `keys` and `positions`",
+      {{"port", "5439"}, {"copy", "false"}, {"tls.enabled", "true"}, {"batch.time", "5s"}});
+  add("supabase", "Rows in Supabase", {{"database", "postgres"}, {"tls.enabled", "true"}});
+  add("neon", "Rows in Neon", {{"tls.enabled", "true"}});
+  return presets;
+}
+
+}  // namespace braid::connect

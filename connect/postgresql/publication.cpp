@@ -1,0 +1,109 @@
+// Braid, Apache-2.0.
+#include "connect/postgresql/publication.hpp"
+
+#include "connect/database/values.hpp"
+
+namespace braid::connect::postgresql {
+namespace {
+
+/// For a table `c`: the index by which its rows are told apart.
+constexpr const char* kIdentityIndex =
+    "i.indrelid = c.oid AND CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END";
+
+/// The tables `c` of a publication, whose name follows. Not by ::regclass, which the planner would try on all tables.
+constexpr const char* kPublished =
+    " FROM pg_publication_tables p JOIN pg_namespace n ON nspname = schemaname"
+    " JOIN pg_class c ON relnamespace = n.oid AND relname = tablename WHERE pubname = ";
+
+std::vector<std::string> key_names(Connection& connection, const std::string& oid) {
+  std::vector<std::string> names;
+  for (const Cells& row :
+       connection.ask({std::string("SELECT attname FROM pg_class c JOIN pg_index i ON ") + kIdentityIndex +
+                       " JOIN pg_attribute ON attrelid = c.oid AND attnum = ANY"
+                       " (i.indkey[0:i.indnkeyatts - 1]) WHERE c.oid = " +
+                       connection.literal(oid)}))
+    names.push_back(row.at(0).value());
+  return names;
+}
+
+void mark(const std::vector<std::string>& keys, Relation& relation) {
+  for (Relation::Attribute& attribute : relation.attributes) {
+    attribute.is_key = false;
+    for (const std::string& key : keys) attribute.is_key = attribute.is_key || key == attribute.name;
+  }
+}
+
+/// Once it is published the server refuses UPDATE and DELETE on a table without one: we would break its users.
+void require_identity(Connection& connection, const std::string& table) {
+  const std::string query = std::string("SELECT 1 FROM pg_class c LEFT JOIN pg_index i ON ") + kIdentityIndex +
+                            " WHERE c.oid = " + connection.literal(table) +
+                            "::regclass AND (relreplident = 'f' OR relreplident <> 'n' AND i.indrelid IS NOT NULL)";
+  if (connection.ask({query}).empty()) throw Unavailable(table + " needs a primary key, or REPLICA IDENTITY FULL");
+}
+
+void require_published(Connection& connection, const std::string& publication, const std::string& table) {
+  const std::string query = std::string("SELECT 1") + kPublished + connection.literal(publication) +
+                            " AND c.oid = " + connection.literal(table) + "::regclass";
+  if (connection.ask({query}).empty())
+    throw Unavailable("the publication '" + publication + "' lacks " + table + ": add it by ALTER PUBLICATION");
+}
+
+}  // namespace
+
+std::optional<Statement> statement_to_publish(Connection& connection, const Options& options) {
+  const std::string& name = options.text("publication");
+  const bool exists =
+      !connection.ask({"SELECT 1 FROM pg_publication WHERE pubname = " + connection.literal(name)}).empty();
+  std::string tables;
+  for (const std::string& each : database::parts_of(options.text("tables"))) {
+    const std::string table = database::quoted_table(connection.dialect, each);
+    exists ? require_published(connection, name, table) : require_identity(connection, table);
+    database::add_part(tables, ", ", table);
+  }
+  if (exists) return std::nullopt;
+  if (tables.empty()) throw Unavailable("there is no publication '" + name + "': make it, or give `tables`");
+  return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) + " FOR TABLE " + tables +
+                   " WITH (publish_via_partition_root = true)"};
+}
+
+void mark_keys(Connection& connection, std::uint32_t oid, Relation& relation) {
+  mark(key_names(connection, std::to_string(oid)), relation);
+}
+
+Snapshot::Snapshot(Connection& connection, const std::string& publication, std::uint64_t lsn)
+    : connection_(connection) {
+  moment_ = {lsn,
+             std::stoll(connection.ask({"SELECT (extract(epoch FROM now()) * 1000)::bigint"}).at(0).at(0).value())};
+  // The same columns and rows as in the stream. Lists of columns and filters have come with version 15: by way of JSON
+  // they are null before it.
+  const std::string columns =
+      "SELECT c.oid, schemaname, tablename, format('SELECT %s FROM %s %s WHERE %s',"
+      " (SELECT string_agg(quote_ident(attname), ',' ORDER BY attnum) FROM pg_attribute"
+      "  WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''"
+      "  AND coalesce(to_jsonb(p)->'attnames' ? attname, true)),"
+      " CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END, c.oid::regclass, coalesce(to_jsonb(p)->>'rowfilter', 'true'))";
+  tables_ = connection.ask({columns + kPublished + connection.literal(publication) + " ORDER BY 2 DESC, 3 DESC"});
+  read_ahead();
+}
+
+void Snapshot::read_ahead() {
+  if (row_) row_ = connection_.next_row();
+  for (; !row_ && !tables_.empty(); tables_.pop_back()) {
+    const Cells& table = tables_.back();
+    const std::vector<std::string> keys = key_names(connection_, table.at(0).value());
+    connection_.begin_query({table.at(3).value()});
+    if (!(row_ = connection_.next_row())) continue;
+    relation_ = {table[1].value(), table[2].value()};
+    for (auto& [name, type] : connection_.row_columns()) relation_.attributes.push_back({std::move(name), type});
+    mark(keys, relation_);
+  }
+}
+
+void Snapshot::add_next_row(ChangeEvents& events, std::vector<Item>& items) {
+  Tuple tuple;
+  for (Cell& cell : *row_) tuple.emplace_back(std::in_place, std::move(cell));
+  events.add_row(relation_, tuple, moment_, items);
+  read_ahead();
+}
+
+}  // namespace braid::connect::postgresql

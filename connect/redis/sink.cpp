@@ -1,0 +1,147 @@
+// Braid, Apache-2.0.
+#include "connect/redis/sink.hpp"
+
+#include "connect/database/values.hpp"
+#include "connect/redis/connection.hpp"
+
+namespace braid::connect::redis {
+namespace {
+
+/// What a message becomes.
+class Commands {
+ public:
+  explicit Commands(const Options& options)
+      : into_(options.text("into")),
+        key_(options.text("key")),
+        value_(database::pattern_if_given(options, "value")),
+        fields_(database::patterns_below(options, "fields")),
+        ttl_ms_(options.number("ttl")),
+        max_length_(options.number("max_length")) {}
+
+  /// Throws Refused.
+  std::vector<Command> of(const Item& item) const {
+    const ItemView view(item);
+    const std::string key = key_.text(view);
+    if (key.empty()) throw Refused("its key in Redis would be empty");
+    if (!item.value && (into_ == "hash" || into_ == "string")) return {{"DEL", key}};
+    std::vector<Command> commands{writing(key, view)};
+    if (into_ == "list" && max_length_ > 0) commands.push_back({"LTRIM", key, std::to_string(-max_length_), "-1"});
+    if (ttl_ms_ > 0) commands.push_back({"PEXPIRE", key, std::to_string(ttl_ms_)});
+    return commands;
+  }
+
+ private:
+  std::string value_of(const ItemView& view) const {
+    return value_ ? value_->text(view) : view.item().value.value_or("");
+  }
+
+  Command writing(const std::string& key, const ItemView& view) const {
+    if (into_ != "stream" && into_ != "hash")
+      return {into_ == "list"     ? "RPUSH"
+              : into_ == "set"    ? "SADD"
+              : into_ == "string" ? "SET"
+                                  : "PUBLISH",
+              key, value_of(view)};
+    Command command{into_ == "hash" ? "HSET" : "XADD", key};
+    const auto add = [&](std::string name, std::string value) {
+      command.push_back(std::move(name));
+      command.push_back(std::move(value));
+    };
+    if (max_length_ > 0) add("MAXLEN", std::to_string(max_length_));
+    if (into_ == "stream") command.emplace_back("*");
+    for (const auto& [name, pattern] : fields_) add(name, pattern.text(view));
+    if (!fields_.empty()) return command;
+    if (into_ == "stream") return add("value", value_of(view)), command;
+    for (const auto& [name, value] : database::fields_of(value_of(view))) add(name, database::text_of(value));
+    if (command.size() == 2) throw Refused("it has no fields");
+    return command;
+  }
+
+  std::string into_;
+  Pattern key_;
+  std::optional<Pattern> value_;
+  database::NamedPatterns fields_;
+  std::int64_t ttl_ms_, max_length_;
+};
+
+class RedisSink final : public Sink {
+ public:
+  explicit RedisSink(const Task& task) : options_(task.options), commands_(task.options), connection_(task) {}
+
+  std::vector<Rejection> write(std::span<const Item> items) override {
+    const std::string position_key = position_key_of(items.front());
+    database::Position position = position_key.empty() ? database::Position() : watch_position(position_key);
+    const std::size_t written = position.count_written(items);
+    std::vector<Rejection> rejections;
+    std::vector<std::size_t> items_of_commands;
+    connection_.send({"MULTI"});
+    for (std::size_t index = 0; index < items.size(); ++index) {
+      try {
+        std::vector<Command> commands = commands_.of(items[index]);
+        // Its dead letter may have been lost with a crash: it is asked whether the key is one that takes no such
+        // message.
+        if (index < written) commands = {{"TYPE", commands[0][1]}};
+        for (const Command& each : commands) connection_.send(each);
+        items_of_commands.insert(items_of_commands.end(), commands.size(), index);
+      } catch (const Refused& error) {
+        rejections.push_back({index, error.what()});
+      }
+    }
+    position.pass(items.subspan(written));
+    if (!position_key.empty())
+      connection_.send({"SET", position_key, std::to_string(position.next) + " " + std::to_string(position.newest_ms)});
+    const std::vector<Reply> replies = execute(items_of_commands.size() + !position_key.empty());
+    for (std::size_t i = 0; i < items_of_commands.size(); ++i) {
+      const std::size_t index = items_of_commands[i];
+      const bool is_first = i == 0 || items_of_commands[i - 1] != index;
+      if (is_first && (index < written ? is_wrong_type(replies[i].text) : replies[i].is_error))
+        rejections.push_back({index, index < written ? "its key is a " + replies[i].text : replies[i].text});
+    }
+    return rejections;
+  }
+
+ private:
+  std::string position_key_of(const Item& item) const {
+    if (options_.text("positions").empty()) return {};
+    return options_.text("positions") + ":" + options_.text("name") + ":" + item.topic + ":" +
+           std::to_string(item.partition);
+  }
+
+  database::Position watch_position(const std::string& key) {
+    connection_.send({"WATCH", key});
+    connection_.call({"GET", key});
+    const std::vector<std::string> numbers = database::parts_of(connection_.next_reply().text, ' ');
+    if (numbers.empty()) return {};
+    return {std::stoll(numbers[0]), std::stoll(numbers.at(1))};
+  }
+
+  bool is_wrong_type(const std::string& type) const {
+    const std::string& into = options_.text("into");
+    return into != "string" && into != "channel" && type != "none" && type != into;
+  }
+
+  /// The answers to so many commands behind MULTI. A key of another type is the only error that a message can be blamed
+  /// for.
+  std::vector<Reply> execute(std::size_t commands) {
+    connection_.send({"EXEC"});
+    for (std::size_t queued = 0; queued <= commands; ++queued) connection_.next_reply();
+    Reply all = connection_.next_reply();
+    if (all.is_null || all.parts.size() != commands)
+      throw Unavailable("somebody else has moved the position meanwhile");
+    for (const Reply& each : all.parts)
+      if (each.is_error && !each.text.starts_with("WRONGTYPE")) throw Unavailable(each.text);
+    return std::move(all.parts);
+  }
+
+  const Options& options_;
+  Commands commands_;
+  Connection connection_;
+};
+
+}  // namespace
+
+std::unique_ptr<Sink> open_sink(const Task& task) {
+  return std::make_unique<RedisSink>(task);
+}
+
+}  // namespace braid::connect::redis

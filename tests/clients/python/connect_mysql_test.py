@@ -1,0 +1,29 @@
+# Braid, Apache-2.0.
+#
+# The sink for MySQL, against MariaDB; in the long suite against MySQL too.
+import json
+
+from databases import DatabaseCase, MySql
+from sql_case import SqlSinkTests
+
+
+class Sink(SqlSinkTests, DatabaseCase):
+    TYPE, make_server = "mysql", MySql
+    TIME, BYTES, HEX, SILENCE = "TIMESTAMP(3) NULL", "BLOB", "lower(hex(raw))", "Lost connection"
+    PRESETS, ENCRYPTED = ["mysql", "mariadb", "tidb"], []
+
+    def test_a_table_without_transactions_is_refused(self):
+        self.sql("CREATE TABLE old (n INT) ENGINE=MyISAM")
+        self.assertIn("no transactions", self.probe(self.sink_settings("old", table="old")))
+
+    def test_what_is_larger_than_a_packet_is_a_dead_letter(self):
+        self.sql("CREATE TABLE large (n INT, s LONGTEXT)")
+        self.sink("large", [json.dumps({"n": n, "s": "x" * size}) for n, size in enumerate([300_000, 300_000, 600_000, 1])], table="large")
+        self.assertCountEqual(self.numbers("large"), [0, 1, 3])
+        self.assertIn("max_allowed_packet", self.dead_letters("large", 1)[0][1])
+
+    def test_a_procedure_may_answer_with_rows(self):
+        self.sql("CREATE TABLE called (n INT);\nDELIMITER //\nCREATE PROCEDURE take(m INT, ok BOOLEAN)"
+                 " BEGIN SELECT 1; INSERT INTO called VALUES (m + ok); SELECT 2; END//")
+        self.sink("called", ['{"n": 10, "ok": true}', '{"n": 20, "ok": false}'], statement="CALL take(${payload.n}, ${payload.ok})")
+        self.assertCountEqual(self.numbers("called"), [11, 20])

@@ -1,0 +1,51 @@
+# Braid, Apache-2.0.
+#
+# The sink for PostgreSQL, against PostgreSQL.
+import json
+import unittest
+
+from connect_case import LONG, reading
+from databases import DatabaseCase, Postgres
+from sql_case import SqlSinkTests
+
+
+class Sink(SqlSinkTests, DatabaseCase):
+    TYPE, make_server = "postgresql", Postgres
+    TIME, BYTES, HEX, SILENCE = "TIMESTAMPTZ", "BYTEA", "encode(raw, 'hex')", "has not answered"
+    ENCRYPTED = ["redshift", "supabase", "neon"]
+    PRESETS = ["postgresql", "timescaledb", "cockroachdb", "yugabytedb", *ENCRYPTED]
+
+    def test_lists_become_arrays_and_a_zero_byte_cuts_nothing_off(self):
+        self.sql('CREATE SCHEMA "My app"; CREATE TABLE "My app".lists (tags TEXT[], grid INT[][], s TEXT)')
+        tags = ['a"b', "c\\", "d,e", None, "NULL"]
+        self.sink("lists", map(json.dumps, [{"tags": tags, "grid": [[1, 2], [3, 4]]}, {"s": "a\0b"}]), table="My app.lists")
+        (got, grid), = self.sql('SELECT to_json(tags), grid FROM "My app".lists')
+        self.assertEqual((json.loads(got), grid), (tags, "{{1,2},{3,4}}"))
+        self.assertIn("zero byte", self.dead_letters("lists", 1)[0][1])
+
+    def test_copy_is_used_unless_it_is_turned_off(self):
+        self.sql("CREATE TABLE ways (n INT, way TEXT DEFAULT left(current_query(), 4))")
+        for copy in (True, False):
+            self.sink(f"ways-{copy}".lower(), [json.dumps({"n": int(copy)})] * 100, table="ways", copy=copy)
+        self.assertEqual(self.sql("SELECT DISTINCT n, way FROM ways ORDER BY n"), [("0", "INSE"), ("1", "COPY")])
+
+    def test_each_is_there_once_though_the_broker_is_killed(self):
+        self.sql("CREATE TABLE crashed (n INT)")
+        self.produce(self.topic("crashed", 2), map(reading, range(8000)))
+        self.apply(self.sink_settings("crashed", table="crashed", positions="positions", **{"batch.count": 100}))
+        self.wait_for("crashed", lambda status: status["messages"] > 0)
+        self.broker.kill()
+        self.broker.start()
+        self.drained("crashed")
+        self.assertEqual(sorted(self.numbers("crashed")), list(range(8000)))
+
+    @unittest.skipUnless(LONG, "for the long suite")
+    def test_a_million_messages_and_their_sums(self):
+        count = 1_000_000
+        self.sql("CREATE TABLE million (n BIGINT, id TEXT, t INT)")
+        self.sink("million", partitions=4, table="million", positions="positions", tasks=2)
+        for first in range(0, count, 50_000):
+            self.produce("million", map(reading, range(first, first + 50_000)))
+        self.drained("million", 600)
+        of_device = lambda d: (f"device-{d}", *map(str, (count // 16, count // 16, sum(range(d, count, 16)), sum(n % 100 for n in range(d, count, 16)))))
+        self.assertCountEqual(self.sql("SELECT id, count(*), count(DISTINCT n), sum(n), sum(t) FROM million GROUP BY id"), map(of_device, range(16)))
