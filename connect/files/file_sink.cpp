@@ -1,0 +1,164 @@
+// Braid, Apache-2.0.
+//
+// Files that grow, one series of them for each partition and folder. Before a batch is appended, a note says how long
+// its files are and will be. A batch that comes again finds its own note, and cuts them back: so it is there once.
+// Parquet cannot grow, and is named and replaced as objects are.
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <cstdio>
+
+#include "config/units.hpp"
+#include "connect/files/folder.hpp"
+#include "connect/formats/layout.hpp"
+#include "objects/http.hpp"
+
+namespace braid::connect::files {
+namespace {
+
+using formats::Layout;
+constexpr std::size_t kMostKnownSeries = 10'000, kNumberDigits = 8;
+
+struct Append {
+  std::string folder, name;
+  std::uint64_t at;
+  Bytes content;
+};
+
+class FileSink final : public Sink {
+ public:
+  explicit FileSink(const Task& task) : task_(task), layout_(task.options) { open_directory(task); }
+
+  std::vector<Rejection> write(std::span<const Item> items) override {
+    std::vector<Rejection> rejected;
+    const File directory = open_directory(task_);
+    const std::vector<Layout::Part> parts = layout_.parts_of(items, rejected);
+    if (layout_.can_append())
+      append_parts(directory, parts, items, rejected);
+    else
+      for (const Layout::Part& part : parts) replace_part(directory, part, items, rejected);
+    return rejected;
+  }
+
+ private:
+  /// Two connectors may share a folder.
+  std::string own(const std::string& name) const {
+    return objects::percent_encoded(task_.options.text("name")) + '+' + name;
+  }
+
+  void replace_part(const File& directory, const Layout::Part& part, std::span<const Item> items,
+                    std::vector<Rejection>& rejected) const {
+    const Bytes content = layout_.content_of(part, items, true, rejected);
+    if (content.empty()) return;
+    const File folder = directory.folder(part.folder, true);
+    const std::string name = own(layout_.name_of(items[part.indexes[0]])), unfinished = '.' + name + ".part";
+    const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_TRUNC);
+    file.write_at(0, content.view());
+    file.sync();
+    if (::renameat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str()) != 0) folder.fail(name);
+    folder.sync();
+  }
+
+  void append_parts(const File& directory, std::span<const Layout::Part> parts, std::span<const Item> items,
+                    std::vector<Rejection>& rejected) {
+    // With the time, since a topic that is made anew has the same offsets.
+    const std::string stem = own(formats::stem_of(items[0])),
+                      batch = std::to_string(items[0].offset) + ' ' + std::to_string(items[0].time_ms);
+    const File note = directory.file('.' + stem + "note", O_RDWR | O_CREAT);
+    if (::flock(note.descriptor(), LOCK_EX | LOCK_NB) != 0)
+      throw Unavailable(note.path() + ": another task is still writing");
+    if (note.size() == 0) directory.sync();
+    undo(directory, note, batch);
+    std::vector<Append> appends;
+    for (const Layout::Part& part : parts) {
+      Append next = end_of_series(directory, part.folder, stem);
+      next.content = layout_.content_of(part, items, next.at == 0, rejected);
+      if (!next.content.empty()) appends.push_back(std::move(next));
+    }
+    write_note(note, batch, appends);
+    for (const Append& each : appends) {
+      const File folder = directory.folder(each.folder, true), file = folder.file(each.name, O_WRONLY | O_CREAT);
+      file.write_at(each.at, each.content.view());
+      file.sync();
+      if (each.at == 0) folder.sync();
+    }
+  }
+
+  /// One that is torn is no JSON, and nothing was appended behind it.
+  static void write_note(const File& note, const std::string& batch, std::span<const Append> appends) {
+    std::string files;
+    for (const Append& each : appends)
+      files.append(!files.empty(), ',') += R"({"folder":)" + to_json(each.folder) + R"(,"name":)" + to_json(each.name) +
+                                           R"(,"from":)" + std::to_string(each.at) + R"(,"to":)" +
+                                           std::to_string(each.at + each.content.size()) + '}';
+    note.truncate(0);
+    note.write_at(0, R"({"batch":")" + batch + R"(","files":[)" + files + "]}\n");
+    note.sync();
+  }
+
+  /// Of another batch only what was left in half.
+  static void undo(const File& directory, const File& note, const std::string& batch) {
+    const Json said = parse_json(note.read_at(0, note.size())).value_or({});
+    for (const Json& each : said.items("files")) {
+      const std::string name = each.text("name");
+      const File folder = directory.folder(each.text("folder"));
+      if (!folder || name.find('/') != name.npos) continue;
+      const std::int64_t size = folder.facts_of(name).st_size, from = formats::number_in(each, "from");
+      if (from < 0 || size < from || (said.text("batch") != batch && size >= formats::number_in(each, "to"))) continue;
+      if (from == 0) {
+        folder.remove(name);
+        folder.sync();
+      } else {
+        const File file = folder.file(name, O_WRONLY);
+        file.truncate(static_cast<std::uint64_t>(from));
+        file.sync();
+      }
+    }
+  }
+
+  Append end_of_series(const File& directory, const std::string& path, const std::string& stem) {
+    const File folder = directory.folder(path);
+    if (numbers_.size() > kMostKnownSeries) numbers_.clear();
+    std::int64_t& number = numbers_[path + stem];
+    if (number == 0 && folder)
+      for (const std::string& name : folder.names())
+        if (name.starts_with(stem))
+          number = std::max(number, parse_integer(name.substr(stem.size(), kNumberDigits)).value_or(0));
+    for (number = std::max<std::int64_t>(number, 1);; ++number) {
+      const std::string name = stem + formats::padded(number, kNumberDigits) + layout_.extension();
+      const std::int64_t size = folder ? folder.facts_of(name).st_size : 0;
+      if (size < task_.options.number("rotate")) return {path, name, static_cast<std::uint64_t>(size), {}};
+    }
+  }
+
+  const Task& task_;
+  const Layout layout_;
+  std::map<std::string, std::int64_t> numbers_;  ///< of the last file of each series
+};
+
+Complaint check_files(const Options& options) {
+  if (const Complaint complaint = check_directory(options)) return complaint;
+  return Layout::check(options);
+}
+
+}  // namespace
+
+const Driver& file_driver() {
+  static const std::vector<Option> options =
+      Layout::options_with({kDirectoryOption,
+                            {"rotate",
+                             Option::Kind::size,
+                             "128MiB",
+                             "A file that has this much gets no further batch. One of Parquet has one batch.",
+                             {},
+                             1}});
+  static const Driver driver{
+      .family = "Files",
+      .about = "Text, JSON lines, CSV or Parquet in a directory",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<FileSink>(task); },
+      .check = check_files};
+  return driver;
+}
+
+}  // namespace braid::connect::files

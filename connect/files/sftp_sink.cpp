@@ -1,0 +1,153 @@
+// Braid, Apache-2.0.
+//
+// Files on a server of SFTP, by libcurl. They are named and replaced as objects are, and get their names when whole.
+#define CURL_DISABLE_TYPECHECK
+#include <curl/curl.h>
+
+#include "connect/files/folder.hpp"
+#include "connect/formats/layout.hpp"
+#include "model/shared_library.hpp"
+#include "objects/http.hpp"
+
+namespace braid::connect::files {
+namespace {
+
+constexpr std::string_view kScheme = "sftp://", kFingerprint = "SHA256:";
+
+struct Curl : SharedLibrary {
+  Curl() : SharedLibrary({"libcurl.so.4"}) {}
+  BRAID_SYMBOL(curl_global_init);
+  BRAID_SYMBOL(curl_easy_init);
+  BRAID_SYMBOL(curl_easy_setopt);
+  BRAID_SYMBOL(curl_easy_perform);
+  BRAID_SYMBOL(curl_easy_strerror);
+  BRAID_SYMBOL(curl_easy_cleanup);
+  bool works = is_whole() && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+};
+const Curl& libcurl() {
+  static const Curl curl;
+  if (!curl.works) throw Unavailable("libcurl.so.4 cannot be loaded (Debian: libcurl4)");
+  return curl;
+}
+
+std::size_t give_content(char* to, std::size_t, std::size_t room, void* rest) {
+  const std::size_t given = static_cast<std::string_view*>(rest)->copy(to, room);
+  static_cast<std::string_view*>(rest)->remove_prefix(given);
+  return given;
+}
+std::size_t drop_answer(char*, std::size_t, std::size_t size, void*) {
+  return size;
+}
+int is_ending(void* task, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<const Task*>(task)->is_ending;
+}
+
+std::string as_argument(std::string_view path) {
+  std::string text = " \"";
+  for (const char c : path) text.append(c == '"' || c == '\\', '\\') += c;
+  return text + '"';
+}
+
+class SftpSink final : public Sink {
+ public:
+  explicit SftpSink(const Task& task)
+      : layout_(task.options), url_(task.options.text("url")), directory_(task.options.text("directory")) {
+    if (!handle_) throw std::bad_alloc();
+    if (url_.ends_with('/')) url_.pop_back();
+    if (!directory_.ends_with('/')) directory_ += '/';
+    set_login(task.options);
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_ERRORBUFFER, error_);
+    set(CURLOPT_TIMEOUT_MS, static_cast<long>(task.options.number("timeout")));
+    set(CURLOPT_NOPROGRESS, 0L);
+    set(CURLOPT_XFERINFOFUNCTION, is_ending);
+    set(CURLOPT_XFERINFODATA, &task);
+    set(CURLOPT_WRITEFUNCTION, drop_answer);
+    set(CURLOPT_DIRLISTONLY, 1L);
+    perform(directory_);
+    set(CURLOPT_UPLOAD, 1L);
+    set(CURLOPT_READFUNCTION, give_content);
+    set(CURLOPT_READDATA, &unsent_);
+    set(CURLOPT_FTP_CREATE_MISSING_DIRS, 1L);
+  }
+
+  std::vector<Rejection> write(std::span<const Item> items) override {
+    std::vector<Rejection> rejected;
+    for (const formats::Layout::Part& part : layout_.parts_of(items, rejected))
+      if (const Bytes content = layout_.content_of(part, items, true, rejected); !content.empty())
+        upload(directory_ + part.folder, layout_.name_of(items[part.indexes[0]]), content.view());
+    return rejected;
+  }
+
+ private:
+  template <class Value>
+  void set(CURLoption option, Value value) const {
+    if (libcurl().curl_easy_setopt(handle_.get(), option, value) != CURLE_OK)
+      throw Unavailable("this libcurl has no SFTP, or is older than 7.80");
+  }
+
+  void set_login(const Options& options) const {
+    set(CURLOPT_SSH_HOST_PUBLIC_KEY_SHA256, options.text("host_key").c_str() + kFingerprint.size());
+    set(CURLOPT_USERNAME, options.text("user").c_str());
+    // Never with the keys or the agent of the broker's own account.
+    const bool has_key = !options.text("key").empty();
+    set(CURLOPT_SSH_AUTH_TYPES, long{has_key ? CURLSSH_AUTH_PUBLICKEY : CURLSSH_AUTH_PASSWORD | CURLSSH_AUTH_KEYBOARD});
+    set(has_key ? CURLOPT_KEYPASSWD : CURLOPT_PASSWORD, options.text("password").c_str());
+    if (has_key) set(CURLOPT_SSH_PRIVATE_KEYFILE, options.text("key").c_str());
+  }
+
+  void perform(const std::string& path) {
+    set(CURLOPT_URL, (url_ + objects::percent_encoded(path, "/")).c_str());
+    const CURLcode result = libcurl().curl_easy_perform(handle_.get());
+    if (result != CURLE_OK) throw Unavailable(libcurl().curl_easy_strerror(result) + std::string(": ") + error_);
+  }
+
+  /// SFTP renames onto nothing that is there. The star lets a command fail.
+  void upload(const std::string& folder, const std::string& name, std::string_view content) {
+    const std::string unfinished = folder + '.' + name + ".part";
+    std::string remove = "*rm" + as_argument(folder + name),
+                rename = "rename" + as_argument(unfinished) + as_argument(folder + name);
+    curl_slist second{rename.data(), nullptr}, first{remove.data(), &second};
+    unsent_ = content;
+    set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
+    set(CURLOPT_POSTQUOTE, &first);
+    perform(unfinished);
+  }
+
+  const formats::Layout layout_;
+  std::string url_, directory_;
+  std::string_view unsent_;
+  char error_[CURL_ERROR_SIZE] = {};
+  const std::unique_ptr<CURL, void (*)(CURL*)> handle_{libcurl().curl_easy_init(), libcurl().curl_easy_cleanup};
+};
+
+Complaint check_sftp(const Options& options) {
+  const std::string& url = options.text("url");
+  if (!url.starts_with(kScheme) || url.find('/', kScheme.size()) < url.size() - 1)
+    return {{"url", "it is sftp://HOST or sftp://HOST:PORT"}};
+  if (!options.text("directory").starts_with('/')) return {{"directory", "it begins with /"}};
+  if (!options.text("host_key").starts_with(kFingerprint)) return {{"host_key", "it begins with SHA256:"}};
+  return formats::Layout::check(options);
+}
+
+}  // namespace
+
+const Driver& sftp_driver() {
+  using enum Option::Kind;
+  static const std::vector<Option> options = formats::Layout::options_with(
+      {{"url", text, nullptr, "sftp://HOST:PORT"},
+       {"directory", text, nullptr, "Over there, from its root. It has to be there."},
+       {"host_key", text, nullptr, "The server's fingerprint, as `ssh-keygen -l` shows it."},
+       {"user", text, nullptr, "Who logs in."},
+       {"password", secret, "", "The user's, or the key's."},
+       {"key", text, "", "The file of a private key to log in with."}});
+  static const Driver driver{
+      .family = "Files",
+      .about = "Files on a server of SFTP, one for each batch and folder",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SftpSink>(task); },
+      .check = check_sftp};
+  return driver;
+}
+
+}  // namespace braid::connect::files

@@ -1,0 +1,189 @@
+// Braid, Apache-2.0.
+#include "connect/formats/layout.hpp"
+
+#include <algorithm>
+
+#include "config/units.hpp"
+#include "connect/formats/parquet.hpp"
+#include "objects/http.hpp"
+
+namespace braid::connect::formats {
+namespace {
+
+/// File systems have the first limit; S3 has 1024 bytes for a whole key.
+constexpr std::size_t kLongestFolderName = 255, kLongestPath = 600;
+constexpr std::int64_t kEndOfYear9999Ms = 253'402'300'799'999;
+
+Compression codec_named(std::string_view name) {
+  for (const Compression each : {Compression::gzip, Compression::snappy, Compression::zstd})
+    if (to_string(each) == name) return each;
+  return Compression::none;
+}
+
+void append_dated(std::string& path, std::string_view literal, std::int64_t time_ms) {
+  if (literal.find('%') == literal.npos) return void(path += literal);
+  constexpr std::string_view kPlaces = "Y----m--d--H--M";  // as in 2031-05-01T12:00
+  const std::string moment = format_moment(std::clamp<std::int64_t>(time_ms, 0, kEndOfYear9999Ms));
+  for (std::size_t i = 0; i < literal.size(); ++i) {
+    const bool is_marked = literal[i] == '%' && i + 1 < literal.size() && literal[i + 1] != '-';
+    const std::size_t place = is_marked ? kPlaces.find(literal[i + 1]) : kPlaces.npos;
+    if (place == kPlaces.npos)
+      path += literal[i];
+    else
+      path.append(moment, place, literal[++i] == 'Y' ? 4 : 2);
+  }
+}
+
+/// RFC 4180. An empty text has quotes, and null has nothing.
+std::string csv_line_of(const std::vector<Json>& cells) {
+  std::string line;
+  for (const Json& cell : cells) {
+    if (&cell != cells.data()) line += ',';
+    const std::string text = plain_text_of(cell);
+    const bool is_quoted = cell.get<std::string>() && (text.empty() || text.find_first_of(",\"\r\n") != text.npos);
+    if (is_quoted) line += '"';
+    for (const char c : text) line.append(c == '"' ? 2 : 1, c);
+    if (is_quoted) line += '"';
+  }
+  return line;
+}
+
+}  // namespace
+
+Layout::Layout(const Options& options)
+    : format_(options.text("format")),
+      codec_(codec_named(options.text("compression"))),
+      path_(options.text("path")),
+      record_(options),
+      columns_(parse_columns(options.text("columns"))) {}
+
+std::vector<Option> Layout::options_with(std::vector<Option> own) {
+  using enum Option::Kind;
+  static constexpr Option kOptions[] = {
+      {"path", pattern, "${topic}", "The folder of a message. %Y, %m, %d, %H and %M are of its time, in UTC."},
+      {"format", choice, "jsonl", "With `text` a message is a line, as it is.", "jsonl csv text parquet"},
+      {"compression", choice, "none", "Snappy is for Parquet only.", "none gzip zstd snappy"},
+      {"columns", text, "",
+       "Of CSV and Parquet: `id, n long, t double, ok boolean, at timestamp, more json`. Parquet finds them by "
+       "itself."},
+      kValueOption,
+      kFieldsOption};
+  own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
+  return own;
+}
+
+Complaint Layout::check(const Options& options) try {
+  const std::string& format = options.text("format");
+  const bool has_columns = !parse_columns(options.text("columns")).empty();
+  if (format == "csv" && !has_columns) return {{"columns", "CSV needs them"}};
+  if (has_columns && format != "csv" && format != "parquet") return {{"columns", "only CSV and Parquet have them"}};
+  if (options.text("compression") == "snappy" && format != "parquet")
+    return {{"compression", "snappy is for Parquet only"}};
+  const std::string& path = options.text("path");
+  if (path.starts_with('.') || path.find("/.") != path.npos) return {{"path", "no folder may begin with a dot"}};
+  return {};
+} catch (const std::invalid_argument& wrong) {
+  return {{"columns", wrong.what()}};
+}
+
+std::string Layout::extension() const {
+  if (format_ == "parquet") return ".parquet";
+  return (format_ == "text" ? ".txt" : "." + format_) + (codec_ == Compression::gzip   ? ".gz"
+                                                         : codec_ == Compression::zstd ? ".zst"
+                                                                                       : "");
+}
+
+std::string Layout::name_of(const Item& first) const {
+  return stem_of(first) + padded(first.offset, 19) + extension();
+}
+
+/// What a message says cannot lead to another level.
+std::string Layout::folder_of(const Item& item) const {
+  const std::vector<Json> values = path_.placeholders(ItemView(item));
+  std::string path, folder;
+  for (std::size_t i = 0; i <= values.size(); ++i) {
+    append_dated(path, path_.literals()[i], item.time_ms);
+    if (i == values.size()) break;
+    const std::string text = plain_text_of(values[i]);
+    path += text.empty() ? "null" : objects::percent_encoded(text);
+  }
+  if (path.size() > kLongestPath) throw Refused("its path is too long");
+  for (const std::string_view name : formats::parts_of(path, "/")) {
+    if (name.starts_with('.') || name.size() > kLongestFolderName)
+      throw Refused("no folder may be named '" + std::string(name) + "'");
+    folder.append(name) += '/';
+  }
+  return folder;
+}
+
+std::vector<Layout::Part> Layout::parts_of(std::span<const Item> items, std::vector<Rejection>& rejected) const {
+  std::vector<Part> parts;
+  std::map<std::string, std::size_t> places;
+  for (std::size_t i = 0; i < items.size(); ++i) try {
+      const auto place = places.try_emplace(folder_of(items[i]), parts.size()).first;
+      if (place->second == parts.size()) parts.push_back({place->first, {}});
+      parts[place->second].indexes.push_back(i);
+    } catch (const Refused& why) {
+      rejected.push_back({i, why.what()});
+    }
+  return parts;
+}
+
+std::string Layout::line_of(const Item& item) const {
+  const ItemView view(item);
+  if (format_ == "csv") return csv_line_of(cells_of(record_.object(view), columns_));
+  return format_ == "text" ? record_.text(view) : record_.json_line(view);
+}
+
+Bytes Layout::content_of(const Part& part, std::span<const Item> items, bool is_first,
+                         std::vector<Rejection>& rejected) const {
+  if (format_ == "parquet") return parquet_of(part, items, rejected);
+  std::string lines;
+  if (is_first && format_ == "csv") {
+    std::vector<Json> names;
+    for (const Column& column : columns_) names.emplace_back(column.name);
+    lines = csv_line_of(names) + '\n';
+  }
+  const std::size_t header = lines.size();
+  for (const std::size_t index : part.indexes) try {
+      lines.append(line_of(items[index])) += '\n';
+    } catch (const Refused& why) {
+      rejected.push_back({index, why.what()});
+    }
+  if (lines.size() == header) return {};
+  ByteWriter out;
+  if (!compress(codec_, lines, out)) throw std::bad_alloc();
+  return out.finish();
+}
+
+Bytes Layout::parquet_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const {
+  ParquetWriter given(columns_);
+  InferredColumns inferred;
+  std::vector<Json::Object> waiting;  // for their columns to be known
+  for (const std::size_t index : part.indexes) try {
+      Json::Object row = record_.object(ItemView(items[index]));
+      if (!columns_.empty()) {
+        given.add(row);
+        continue;
+      }
+      inferred.add(row);
+      waiting.push_back(std::move(row));
+    } catch (const Refused& why) {
+      rejected.push_back({index, why.what()});
+    }
+  if (waiting.empty()) return given.rows() ? given.finish(codec_) : Bytes();
+  ParquetWriter writer(inferred.columns());
+  for (const Json::Object& row : waiting) writer.add(row);
+  return writer.finish(codec_);
+}
+
+std::string stem_of(const Item& item) {
+  return objects::percent_encoded(item.topic) + '+' + std::to_string(item.partition) + '+';
+}
+
+std::string padded(std::int64_t number, std::size_t digits) {
+  const std::string text = std::to_string(number);
+  return std::string(digits - std::min(digits, text.size()), '0') + text;
+}
+
+}  // namespace braid::connect::formats

@@ -1,0 +1,54 @@
+// Braid, Apache-2.0.
+//
+// How a batch becomes objects or files: which folder each message goes to, and in which format.
+//
+// What goes to one folder is named by the first of its offsets. A batch that comes again begins where it began, so the
+// first message of each folder is again the first of a part, in this batch or a later one: every part that was written
+// is replaced, and nothing is there twice.
+#pragma once
+
+#include "connect/formats/columns.hpp"
+#include "model/compression.hpp"
+
+namespace braid::connect::formats {
+
+class Layout {
+ public:
+  struct Part {
+    std::string folder;  ///< empty, or with '/' at its end
+    std::vector<std::size_t> indexes;
+  };
+
+  explicit Layout(const Options& options);
+  /// Those that it reads, behind `own`.
+  static std::vector<Option> options_with(std::vector<Option> own);
+  static Complaint check(const Options& options);
+
+  std::vector<Part> parts_of(std::span<const Item> items, std::vector<Rejection>& rejected) const;
+  /// Empty when all are rejected. Without `is_first` it is what may be appended to an earlier one.
+  Bytes content_of(const Part& part, std::span<const Item> items, bool is_first,
+                   std::vector<Rejection>& rejected) const;
+  bool can_append() const { return format_ != "parquet"; }
+  /// Such as ".jsonl.gz".
+  std::string extension() const;
+  /// Of the part that begins with this item, where each is a file of its own.
+  std::string name_of(const Item& first) const;
+
+ private:
+  std::string folder_of(const Item& item) const;
+  std::string line_of(const Item& item) const;
+  Bytes parquet_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const;
+
+  const std::string format_;
+  const Compression codec_;
+  const Pattern path_;
+  const Record record_;
+  const std::vector<Column> columns_;
+};
+
+/// "orders+3+". No folder that a message names has a '+'.
+std::string stem_of(const Item& item);
+/// With zeros before it, so that names sort as numbers do.
+std::string padded(std::int64_t number, std::size_t digits);
+
+}  // namespace braid::connect::formats

@@ -1,0 +1,252 @@
+// Braid, Apache-2.0.
+#include "connect/formats/parquet.hpp"
+
+#include <snappy.h>
+
+namespace braid::connect::formats {
+namespace {
+
+static_assert(std::endian::native == std::endian::little, "numbers are written as they lie in memory");
+
+/// Thrift's compact protocol. Fields come by their numbers, which rise by 15 at most.
+class Thrift {
+ public:
+  enum Kind : std::uint8_t { kI32 = 5, kI64 = 6, kBinary = 8, kList = 9, kStruct = 12 };
+  explicit Thrift(ByteWriter& out) : out_(out) {}
+
+  void i32(int number, std::size_t value) { field(number, kI32).zigzag64(static_cast<std::int64_t>(value)); }
+  void i64(int number, std::size_t value) { field(number, kI64).zigzag64(static_cast<std::int64_t>(value)); }
+  void text(int number, std::string_view value) {
+    field(number, kBinary);
+    text_element(value);
+  }
+  void list(int number, Kind kind, std::size_t size) {
+    field(number, kList).u8(static_cast<std::uint8_t>(std::min<std::size_t>(size, 15) << 4 | kind));
+    if (size >= 15) out_.varint(size);
+  }
+  void begin_struct(int number) {
+    field(number, kStruct);
+    begin_element();
+  }
+  void begin_element() { last_numbers_.push_back(0); }
+  void end_struct() {
+    out_.u8(0);
+    last_numbers_.pop_back();
+  }
+  void i32_element(std::int32_t value) { out_.zigzag32(value); }
+  void text_element(std::string_view value) {
+    out_.varint(value.size());
+    out_.raw(value);
+  }
+
+ private:
+  ByteWriter& field(int number, Kind kind) {
+    out_.u8(static_cast<std::uint8_t>((number - std::exchange(last_numbers_.back(), number)) << 4 | kind));
+    return out_;
+  }
+  ByteWriter& out_;
+  std::vector<int> last_numbers_{0};
+};
+
+constexpr std::string_view kMagic = "PAR1";
+constexpr int kPlain = 0, kRle = 3, kOptional = 1, kDataPage = 0;
+/// By Column::Type: BYTE_ARRAY as UTF8, BOOLEAN, INT64, DOUBLE, INT64 as TIMESTAMP_MILLIS, BYTE_ARRAY as JSON.
+struct Stored {
+  std::size_t physical;
+  std::optional<std::size_t> converted;
+};
+constexpr Stored kStored[] = {{6, 0}, {0, {}}, {2, {}}, {5, {}}, {2, 9}, {6, 19}};
+const Stored& stored_as(const Column& column) {
+  return kStored[static_cast<std::size_t>(column.type)];
+}
+std::size_t number_of(Compression codec) {
+  return codec == Compression::snappy ? 1 : codec == Compression::gzip ? 2 : codec == Compression::zstd ? 6 : 0;
+}
+
+template <class T>
+std::string bytes_of(T value) {
+  return {reinterpret_cast<const char*>(&value), sizeof value};
+}
+
+void set_bit(std::string& bits, std::size_t place, bool is_set) {
+  bits.resize(place / 8 + 1);
+  bits.back() = static_cast<char>(bits.back() | is_set << place % 8);
+}
+
+/// Zero has two signs, and bounds have to hold both.
+std::string bound_of(const Json& number, double zero) {
+  if (const auto* whole = number.get<std::int64_t>()) return bytes_of(*whole);
+  return bytes_of(*number.get<double>() == 0 ? zero : *number.get<double>());
+}
+
+bool is_less(const Json& a, const Json& b) {
+  return a.get<double>() ? *a.get<double>() < *b.get<double>() : *a.get<std::int64_t>() < *b.get<std::int64_t>();
+}
+
+/// Snappy has no frames here.
+std::string packed(Compression codec, const std::string& page) {
+  std::string result;
+  ByteWriter out;
+  if (codec == Compression::snappy)
+    snappy::Compress(page.data(), page.size(), &result);
+  else if (compress(codec, page, out))
+    result = out.view();
+  else
+    throw std::bad_alloc();
+  return result;
+}
+
+void write_page_header(ByteWriter& out, std::size_t rows, std::size_t plain_bytes, std::size_t packed_bytes) {
+  Thrift header(out);
+  header.i32(1, kDataPage);
+  header.i32(2, plain_bytes);
+  header.i32(3, packed_bytes);
+  header.begin_struct(5);
+  header.i32(1, rows);
+  header.i32(2, kPlain);
+  header.i32(3, kRle);  // of the levels of definition
+  header.i32(4, kRle);  // and of repetition
+  header.end_struct();
+  header.end_struct();
+}
+
+void write_schema(Thrift& file, std::span<const Column> columns) {
+  file.list(2, Thrift::kStruct, columns.size() + 1);
+  file.begin_element();
+  file.text(4, "schema");
+  file.i32(5, columns.size());
+  file.end_struct();
+  for (const Column& column : columns) {
+    file.begin_element();
+    file.i32(1, stored_as(column).physical);
+    file.i32(3, kOptional);
+    file.text(4, column.name);
+    if (const auto converted = stored_as(column).converted) file.i32(6, *converted);
+    file.end_struct();
+  }
+}
+
+/// Where a column lies, and what is known of it. Sizes include the page's header.
+struct Written {
+  std::size_t position, plain_bytes, packed_bytes, nulls;
+  const Json *least, *greatest;
+};
+
+void write_column_chunk(Thrift& file, const Column& column, const Written& written, std::size_t rows,
+                        Compression codec) {
+  file.begin_element();
+  file.i64(2, 0);  // required, and no longer used
+  file.begin_struct(3);
+  file.i32(1, stored_as(column).physical);
+  file.list(2, Thrift::kI32, 2);
+  file.i32_element(kPlain);
+  file.i32_element(kRle);
+  file.list(3, Thrift::kBinary, 1);
+  file.text_element(column.name);
+  file.i32(4, number_of(codec));
+  file.i64(5, rows);
+  file.i64(6, written.plain_bytes);
+  file.i64(7, written.packed_bytes);
+  file.i64(9, written.position);
+  file.begin_struct(12);
+  file.i64(3, written.nulls);
+  if (!written.least->get<std::nullptr_t>()) {
+    file.text(5, bound_of(*written.greatest, 0.0));
+    file.text(6, bound_of(*written.least, -0.0));
+  }
+  file.end_struct();
+  file.end_struct();
+  file.end_struct();
+}
+
+void write_footer(ByteWriter& out, std::span<const Column> columns, std::span<const Written> written, std::size_t rows,
+                  Compression codec) {
+  const std::size_t begin = out.size();
+  Thrift file(out);
+  file.i32(1, 1);  // the version
+  write_schema(file, columns);
+  file.i64(3, rows);
+  file.list(4, Thrift::kStruct, 1);
+  file.begin_element();
+  file.list(1, Thrift::kStruct, columns.size());
+  std::size_t plain_bytes = 0;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    write_column_chunk(file, columns[i], written[i], rows, codec);
+    plain_bytes += written[i].plain_bytes;
+  }
+  file.i64(2, plain_bytes);
+  file.i64(3, rows);
+  file.end_struct();
+  file.text(6, "braid version 1");
+  file.list(7, Thrift::kStruct, columns.size());  // each is ordered as its type is: else the bounds mean nothing
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    file.begin_element();
+    file.begin_struct(1);
+    file.end_struct();
+    file.end_struct();
+  }
+  file.end_struct();
+  out.raw(bytes_of(static_cast<std::uint32_t>(out.size() - begin)));
+  out.raw(kMagic);
+}
+
+}  // namespace
+
+ParquetWriter::ParquetWriter(std::vector<Column> columns) : columns_(std::move(columns)), chunks_(columns_.size()) {
+  for (std::size_t i = 0; i < columns_.size(); ++i) places_[columns_[i].name] = i;
+}
+
+void ParquetWriter::add(const Json::Object& row) {
+  std::vector<std::pair<std::size_t, Json>> cells;
+  cells.reserve(row.size());
+  for (const auto& [name, value] : row)
+    if (const auto place = places_.find(name); place != places_.end() && !value.get<std::nullptr_t>())
+      cells.emplace_back(place->second, cell_of(value, columns_[place->second]));
+  for (const auto& [place, cell] : cells) append_cell(chunks_[place], cell);
+  ++rows_;
+}
+
+void ParquetWriter::append_cell(Chunk& chunk, const Json& cell) const {
+  set_bit(chunk.is_there, rows_, true);
+  if (const auto* flag = cell.get<bool>()) {
+    set_bit(chunk.values, chunk.count, *flag);
+  } else if (const auto* text = cell.get<std::string>()) {
+    chunk.values.append(bytes_of(static_cast<std::uint32_t>(text->size()))).append(*text);
+  } else {
+    chunk.values += cell.get<double>() ? bytes_of(*cell.get<double>()) : bytes_of(*cell.get<std::int64_t>());
+    if (chunk.count == 0 || is_less(cell, chunk.least)) chunk.least = cell;
+    if (chunk.count == 0 || is_less(chunk.greatest, cell)) chunk.greatest = cell;
+  }
+  ++chunk.count;
+}
+
+/// The levels of definition are one run of packed bits, behind their length.
+std::string ParquetWriter::page_of(const Chunk& chunk) const {
+  const std::size_t groups = (rows_ + 7) / 8;
+  ByteWriter levels;
+  levels.varint(groups << 1 | 1);
+  levels.raw(chunk.is_there);
+  levels.raw(std::string(groups - chunk.is_there.size(), '\0'));
+  return bytes_of(static_cast<std::uint32_t>(levels.size())).append(levels.view()).append(chunk.values);
+}
+
+Bytes ParquetWriter::finish(Compression codec) const {
+  ByteWriter out;
+  out.raw(kMagic);
+  std::vector<Written> written;
+  for (const Chunk& chunk : chunks_) {
+    const std::string plain = page_of(chunk), page = packed(codec, plain);
+    if (std::max(plain.size(), page.size()) > INT32_MAX)
+      throw Unavailable("a column has over 2 GiB: lower batch.bytes");
+    const std::size_t position = out.size();
+    write_page_header(out, rows_, plain.size(), page.size());
+    const std::size_t header = out.size() - position;
+    out.raw(page);
+    written.push_back(
+        {position, header + plain.size(), header + page.size(), rows_ - chunk.count, &chunk.least, &chunk.greatest});
+  }
+  write_footer(out, columns_, written, rows_, codec);
+  return out.finish();
+}
+
+}  // namespace braid::connect::formats

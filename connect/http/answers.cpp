@@ -1,0 +1,101 @@
+// Braid, Apache-2.0.
+#include "connect/http/answers.hpp"
+
+#include <algorithm>
+
+#include "config/units.hpp"
+
+namespace braid::connect::http {
+namespace {
+
+using formats::number_in;
+
+/// Elasticsearch's and OpenSearch's _bulk.
+Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
+  const Json said = json_of(answer);
+  if (said.items("items").size() != count) throw Unavailable("its answer is not one of _bulk: " + summary_of(answer));
+  Leftover left;
+  for (std::size_t i = 0; i < count && left.put_off.empty(); ++i) {
+    const Json::Object* item = said.items("items")[i].get<Json::Object>();
+    if (!item || item->size() != 1) throw Unavailable("its answer is not one of _bulk");
+    const auto& [action, result] = item->front();
+    const std::int64_t status = number_in(result, "status");
+    if (status / 100 == 2 || (status == 409 && action == "create")) continue;  // an earlier try has made it
+    const Json error = result.find("error") ? *result.find("error") : Json();
+    const std::string reason = error.text("type") + ": " + error.text("reason").substr(0, 400);
+    if (status == 400 && error.text("type") != "index_closed_exception")
+      left.rejected.push_back({i, reason});
+    else if (status == 429)
+      left.put_off_from(i, count, reason);
+    else
+      throw Unavailable(reason);
+  }
+  return left;
+}
+
+/// tabledata.insertAll.
+Leftover read_bigquery(const HttpAnswer& answer, std::size_t count) {
+  const Json said = json_of(answer);
+  if (!said.get<Json::Object>()) throw Unavailable("its answer is not one of insertAll: " + summary_of(answer));
+  Leftover left;
+  for (const Json& row : said.items("insertErrors")) {
+    const auto place = static_cast<std::size_t>(number_in(row, "index"));
+    if (place >= count || row.items("errors").empty()) throw Unavailable("its answer is not one of insertAll");
+    const Json& error = row.items("errors")[0];
+    left.why = error.text("reason") + ": " + error.text("message").substr(0, 400);
+    if (error.text("reason") == "invalid")
+      left.rejected.push_back({place, left.why});
+    else
+      left.put_off.push_back(place);
+  }
+  return left;
+}
+
+/// A stream load has the status 200 whatever became of it. With "Publish Timeout" it is committed, and not yet seen.
+Leftover read_doris(const HttpAnswer& answer) {
+  const Json said = json_of(answer);
+  if (said.text("Status") == "Success" || said.text("Status") == "Publish Timeout") return {};
+  const std::string message = said.text("Message").substr(0, 400);
+  if (number_in(said, "NumberFilteredRows") > 0 || message.find("DATA_QUALITY_ERROR") != message.npos)
+    throw Refused(message);
+  throw Unavailable(message.empty() ? summary_of(answer) : message);
+}
+
+/// ClickHouse's statuses differ by version, and its codes do not.
+[[noreturn]] void fail_by_clickhouse(const HttpAnswer& answer) {
+  // What cannot be parsed, is of the wrong type or range, or violates a constraint.
+  constexpr std::int64_t kOfData[] = {6,   25,  26,  27,  32,  38,  41,  53,  69,  70, 72,
+                                      117, 130, 131, 349, 376, 467, 469, 675, 676, 691};
+  const auto words = formats::parts_of(answer.body.view().substr(0, 16), " ,.");
+  const std::int64_t code = words.size() > 1 && words[0] == "Code:" ? parse_integer(words[1]).value_or(0) : 0;
+  if (std::find(std::begin(kOfData), std::end(kOfData), code) != std::end(kOfData)) throw Refused(summary_of(answer));
+  throw Unavailable(summary_of(answer));
+}
+
+/// The collector has taken all before the event that it names, and none behind it.
+std::optional<Leftover> read_splunk(const HttpAnswer& answer, std::size_t count) {
+  constexpr std::int64_t kIncorrectIndex = 7;
+  const Json said = json_of(answer);
+  if (number_in(said, "code") == kIncorrectIndex) throw Unavailable(summary_of(answer));
+  const auto place = static_cast<std::size_t>(number_in(said, "invalid-event-number"));
+  if (place >= count) return std::nullopt;
+  Leftover left{{{place, said.text("text").substr(0, 400)}}};
+  left.put_off_from(place + 1, count, {});
+  return left;
+}
+
+}  // namespace
+
+std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& answer, std::size_t count) {
+  if (answer.is_done()) {
+    if (dialect == "elasticsearch") return read_bulk(answer, count);
+    if (dialect == "bigquery") return read_bigquery(answer, count);
+    if (dialect == "doris") return read_doris(answer);
+  } else {
+    if (dialect == "splunk" && answer.status == 400) return read_splunk(answer, count);
+    if (dialect == "clickhouse" && answer.body.view().starts_with("Code:")) fail_by_clickhouse(answer);
+  }
+  return std::nullopt;
+}
+
+}  // namespace braid::connect::http

@@ -1,0 +1,123 @@
+// Braid, Apache-2.0.
+//
+// Requests from templates: one for each message, or one for as many as follow each other with the same path and
+// headers.
+#include "config/units.hpp"
+#include "connect/http/answers.hpp"
+#include "connect/http/drivers.hpp"
+#include "connect/http/endpoint.hpp"
+#include "connect/http/templates.hpp"
+
+namespace braid::connect::http {
+namespace {
+
+constexpr std::string_view kMessagesMark = "$messages";
+
+class HttpSink final : public BulkSink {
+ public:
+  explicit HttpSink(const Task& task)
+      : BulkSink(task, limits_of(task.options)),
+        options_(task.options),
+        endpoint_(task),
+        path_(options_.text("path")),
+        body_(options_.text("body")),
+        headers_(patterns_below(options_, "headers")) {
+    if (options_.text("content_type").find("json") != std::string::npos) json_body_.emplace(options_.text("body"));
+    const std::string& probe = options_.text("probe");
+    if (probe.empty())
+      endpoint_.ask({nullptr, ""});
+    else
+      expect_done(endpoint_.ask({"GET", probe}));
+  }
+
+ private:
+  static Limits limits_of(const Options& options) {
+    return {options.text("request") == "each" ? 1 : static_cast<std::size_t>(options.number("most_messages")),
+            static_cast<std::size_t>(options.number("most_bytes"))};
+  }
+
+  /// Its route is the path, and then the headers.
+  Piece piece_of(const ItemView& item) override {
+    Piece piece{json_body_ ? json_body_->json_of(item) : body_.text(item)};
+    piece.route.push_back(path_of(path_, item));
+    for (const auto& [name, pattern] : headers_) {
+      const std::string value = pattern.text(item);
+      if (value.find_first_of(std::string_view("\r\n\0", 3)) != value.npos || value.size() > 8000)
+        throw Refused("the header " + name + " would have a line break, or be too long");
+      piece.route.push_back(name + ": " + value);
+    }
+    return piece;
+  }
+
+  std::string body_of(Pieces pieces) const {
+    const std::string& request = options_.text("request");
+    const std::string messages =
+        request == "array" ? '[' + joined(pieces, ",") + ']' : joined(pieces, "\n") + (request == "lines" ? "\n" : "");
+    return with_marks_replaced(options_.text("envelope"), kMessagesMark, messages);
+  }
+
+  Leftover send_request(Pieces pieces) override {
+    const std::vector<std::string>& route = pieces[0]->route;
+    HttpRequest request{options_.text("method").c_str(), route[0], {route.begin() + 1, route.end()}};
+    request.headers.push_back("Content-Type: " + options_.text("content_type"));
+    // Else libcurl asks first, and waits a second for servers that do not answer that.
+    if (!options_.flag("redirects")) request.headers.emplace_back("Expect:");
+    std::string body = body_of(pieces);
+    if (options_.text("compression") == "gzip") body = gzipped(body, request);
+    const HttpAnswer answer = endpoint_.ask(std::move(request), body);
+    if (auto left = read_answer(options_.text("answers"), answer, pieces.size())) return std::move(*left);
+    for (const std::string_view status : formats::parts_of(options_.text("dead_statuses"), " ,"))
+      if (parse_integer(status) == answer.status) throw Refused(summary_of(answer));
+    if (answer.status == 429 || (!answer.is_done() && answer.retry_after_s > 0))
+      return put_off_by(answer, pieces.size());
+    expect_done(answer);
+    return {};
+  }
+
+  const Options& options_;
+  Endpoint endpoint_;
+  const Pattern path_, body_;
+  std::optional<JsonTemplate> json_body_;
+  const std::vector<std::pair<std::string, Pattern>> headers_;
+};
+
+Complaint check_sink(const Options& options) {
+  if (options.text("envelope").find(kMessagesMark) == std::string::npos) return {{"envelope", "it has no $messages"}};
+  for (const std::string_view word : formats::parts_of(options.text("dead_statuses"), " ,"))
+    if (const std::int64_t status = parse_integer(word).value_or(0); status < 300 || status > 599)
+      return {{"dead_statuses", "'" + std::string(word) + "' is no status from 300 to 599"}};
+  return Endpoint::check(options);
+}
+
+}  // namespace
+
+const Driver& sink_driver() {
+  using enum Option::Kind;
+  static constexpr Option kOwn[] = {
+      {"url", text, nullptr, "Of the server. No message can change it."},
+      {"path", pattern, "", "Behind `url`, with a query if need be."},
+      {"method", choice, "POST", "Of every request.", "POST PUT PATCH DELETE"},
+      {"headers.*", pattern, "", "Headers of a request."},
+      {"content_type", text, "application/json", "If it has `json` in it, the values in `body` are escaped for that."},
+      {"body", pattern, "${payload}", "What a message becomes."},
+      {"request", choice, "each", "One for each message, or one with many: as lines, or as a JSON array.",
+       "each lines array"},
+      {"envelope", text, "$messages", "The whole body, with `$messages` where those stand."},
+      {"most_messages", integer, "10000", "In a request with many.", {}, 1},
+      {"most_bytes", size, "8MiB", "Of the messages in such a request, before compression.", {}, 1},
+      {"compression", choice, "none", "Of the body.", "none gzip"},
+      {"dead_statuses", text, "400 413 422", "These make dead letters. All others but 2xx are tried again."},
+      {"answers", choice, "status", "Whose answers say more than their status.",
+       "status elasticsearch clickhouse doris splunk bigquery"},
+      {"probe", text, "", "A path that has to answer a GET with 2xx. Empty: it only connects."}};
+  static const std::vector<Option> options = Endpoint::options_with({std::begin(kOwn), std::end(kOwn)});
+  static const Driver driver{
+      .family = "HTTP",
+      .about = "Requests from templates",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<HttpSink>(task); },
+      .check = check_sink};
+  return driver;
+}
+
+}  // namespace braid::connect::http

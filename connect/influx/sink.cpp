@@ -1,0 +1,120 @@
+// Braid, Apache-2.0.
+//
+// Line protocol over HTTP. Servers take what they can of a request and refuse the rest; halving finds that, and what
+// is written again meanwhile replaces itself.
+#include "connect/http/bulk_sink.hpp"
+#include "connect/influx/line.hpp"
+#include "connect/influx/presets.hpp"
+
+namespace braid::connect::influx {
+namespace {
+
+class InfluxSink final : public http::BulkSink {
+ public:
+  explicit InfluxSink(const Task& task) : BulkSink(task, {5000, 4 << 20}), lines_(task.options) {
+    // No lines: that asks for the log-in and the database. Some servers refuse it for being empty.
+    const http::HttpAnswer answer = post("");
+    if (answer.status != 400) http::expect_done(answer);
+  }
+
+ private:
+  http::HttpAnswer post(std::string body) const {
+    const Options& options = task_.options;
+    http::HttpRequest request{"POST",
+                              http::address_of(options.text("url"), options.text("path")),
+                              {"Content-Type: text/plain; charset=utf-8", "Expect:"}};
+    if (const std::string login = http::plain_authorization(options); !login.empty())
+      request.headers.push_back("Authorization: " + login);
+    if (options.text("compression") == "gzip") body = http::gzipped(body, request);
+    return http::exchange(task_, std::move(request), body);
+  }
+
+  http::Piece piece_of(const ItemView& item) override { return {lines_.line_of(item) + '\n'}; }
+
+  http::Leftover send_request(http::Pieces pieces) override {
+    const http::HttpAnswer answer = post(http::joined(pieces, ""));
+    if (answer.status == 400 || answer.status == 413 || answer.status == 422) throw Refused(http::summary_of(answer));
+    if (answer.status == 429) return http::put_off_by(answer, pieces.size());
+    http::expect_done(answer);
+    return {};
+  }
+
+  const LineWriter lines_;
+};
+
+const Driver& driver() {
+  using enum Option::Kind;
+  static constexpr Option kOwn[] = {
+      {"url", text, nullptr, "Of the server."},
+      {"path", text, "/write", "Behind `url`. Times are in nanoseconds."},
+      {"measurement", pattern, "${topic}", "Or table."},
+      {"tags.*", pattern, "", "Those that are empty are left out."},
+      {"fields.*", pattern, "",
+       "Without any: the payload's members but for tags and `time`, or the payload as `value`."},
+      {"integers", text, "", "The fields that are. All other numbers are floats."},
+      {"time", pattern, "", "A number, or as RFC 3339 has it. Empty: the message's."},
+      {"time_unit", choice, "ms", "Of that number.", "s ms us ns"},
+      {"compression", choice, "none", "Of a request.", "none gzip"}};
+  static const std::vector<Option> options = http::with_login_options({std::begin(kOwn), std::end(kOwn)});
+  static const Driver driver{
+      .family = "Influx line protocol",
+      .about = "Points in a time series database",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<InfluxSink>(task); },
+      .check = http::check_plain_login};
+  return driver;
+}
+
+}  // namespace
+}  // namespace braid::connect::influx
+
+namespace braid::connect {
+
+std::vector<Preset> influx_presets() {
+  using enum Preset::Tried;
+  const Driver* const driver = &influx::driver();
+  constexpr Option kDatabase{"database", Option::Kind::text, nullptr, "Where the points go."};
+  constexpr std::string_view kBehindOurs = "InfluxDB 1.6, behind a check of path and token";
+  std::vector<Preset> presets;
+  presets.push_back({"influxdb",
+                     "Points in InfluxDB 1",
+                     driver,
+                     {{"path", "/write?db={{database}}"}},
+                     {kDatabase},
+                     itself,
+                     "InfluxDB 1.6"});
+  presets.push_back({"influxdb2",
+                     "Points in InfluxDB 2 or Cloud",
+                     driver,
+                     {{"path", "/api/v2/write?org={{org}}&bucket={{bucket}}&precision=ns"}, {"token_scheme", "Token"}},
+                     {{"org", Option::Kind::text, nullptr, "The bucket's."},
+                      {"bucket", Option::Kind::text, nullptr, "Where the points go."}},
+                     stand_in,
+                     kBehindOurs});
+  presets.push_back({"influxdb3",
+                     "Points in InfluxDB 3",
+                     driver,
+                     {{"path", "/api/v3/write_lp?db={{database}}&precision=nanosecond"}},
+                     {kDatabase},
+                     stand_in,
+                     kBehindOurs});
+  presets.push_back({"victoriametrics",
+                     "Samples in VictoriaMetrics",
+                     driver,
+                     {{"path", "/write?precision=ns"}},
+                     {},
+                     itself,
+                     "VictoriaMetrics 1.79"});
+  presets.push_back(
+      {"questdb", "Rows in QuestDB", driver, {{"path", "/write?precision=n"}}, {}, itself, "QuestDB 8.2"});
+  presets.push_back({"greptimedb",
+                     "Rows in GreptimeDB",
+                     driver,
+                     {{"path", "/v1/influxdb/write?db={{database}}&precision=ns"}},
+                     {kDatabase},
+                     stand_in,
+                     kBehindOurs});
+  return presets;
+}
+
+}  // namespace braid::connect

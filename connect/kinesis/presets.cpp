@@ -1,0 +1,65 @@
+// Braid, Apache-2.0.
+#include "connect/kinesis/presets.hpp"
+#include "connect/kinesis/service.hpp"
+
+namespace braid::connect::kinesis {
+namespace {
+
+std::unique_ptr<Sink> open_service(const Task& task) {
+  const std::string& service = task.options.text("service");
+  return service == "dynamodb"                  ? open_table(task)
+         : service == "sqs" || service == "sns" ? open_queue(task)
+                                                : open_stream(task);
+}
+
+Complaint check(const Options& options) {
+  const std::string& service = options.text("service");
+  const bool has_keys =
+      service == "kinesis" || ((service == "sqs" || service == "sns") && options.text("target").ends_with(".fifo"));
+  if (!has_keys && !options.text("key").empty()) return {{"key", "only Kinesis and FIFO queues and topics take one"}};
+  if (options.text("region").find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
+    return {{"region", "it is like eu-west-1"}};
+  return http::check_address(options);
+}
+
+const Driver& driver() {
+  using enum Option::Kind;
+  static constexpr Option kOwn[] = {
+      {"service", choice, nullptr, "Which one it is.", "kinesis firehose sqs sns dynamodb"},
+      {"target", text, nullptr, "The name of the stream or table, the URL of the queue, or the ARN of the topic."},
+      {"region", text, nullptr, "Such as eu-west-1."},
+      {"url", text, "", "Of the service. Empty: Amazon's in that region."},
+      {"access_key", text, nullptr, "Its id."},
+      {"secret_key", secret, nullptr, "Its secret."},
+      {"session_token", secret, "", "Of temporary keys."},
+      {"key", pattern, "", "Kinesis' partition key, or a FIFO's group. Empty: the message's key, else its partition."},
+      formats::kValueOption,
+      formats::kFieldsOption};
+  static const std::vector<Option> options = http::with_tls_options({std::begin(kOwn), std::end(kOwn)});
+  static const Driver driver{.family = "Kinesis-like",
+                             .about = "Amazon's streams, queues, topics and tables",
+                             .options = options,
+                             .open_sink = open_service,
+                             .check = check};
+  return driver;
+}
+
+}  // namespace
+}  // namespace braid::connect::kinesis
+
+namespace braid::connect {
+
+std::vector<Preset> kinesis_presets() {
+  std::vector<Preset> presets;
+  const auto add = [&](std::string_view name, std::string_view about, std::string_view tried_with) {
+    presets.push_back({name, about, &kinesis::driver(), {{"service", name}}, {}, Preset::Tried::stand_in, tried_with});
+  };
+  add("kinesis", "Records in Kinesis Data Streams", "kinesalite");
+  add("firehose", "Lines for Amazon Data Firehose", "moto");
+  add("sqs", "Messages in an SQS queue", "moto");
+  add("sns", "Messages for an SNS topic", "moto");
+  add("dynamodb", "Items in a DynamoDB table, the latest of each key", "moto");
+  return presets;
+}
+
+}  // namespace braid::connect

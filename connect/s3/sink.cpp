@@ -1,0 +1,107 @@
+// Braid, Apache-2.0.
+//
+// A batch as objects in one of the stores of objects/. Their names make it once: formats/layout.hpp.
+#include "connect/formats/layout.hpp"
+#include "connect/http/client.hpp"
+#include "connect/s3/presets.hpp"
+
+namespace braid::connect::s3 {
+namespace {
+
+std::unique_ptr<objects::Store> store_of(const Task& task) {
+  const Options& options = task.options;
+  StoreSetting setting;
+  setting.kind = options.text("store") == "s3"      ? StoreKind::s3
+                 : options.text("store") == "azure" ? StoreKind::azure
+                                                    : StoreKind::webhdfs;
+  setting.url = options.text("url");
+  setting.region = options.text("region");
+  setting.user = options.text("user");
+  setting.secret = options.text("secret");
+  return objects::open_store(setting, http::patience_of(task),
+                             {http::tls_of(options), options.text("session_token"), true});
+}
+
+class ObjectSink final : public Sink {
+ public:
+  explicit ObjectSink(const Task& task) : layout_(task.options), store_(store_of(task)) {
+    const auto listed = store_->list(".probe/");
+    if (listed) return;
+    // Who may only write is known all the same.
+    for (const char* code : {"(AccessDenied)", "(AuthorizationPermissionMismatch)"})
+      if (listed.error().text.ends_with(code)) return;
+    throw Unavailable(listed.error().text);
+  }
+
+  std::vector<Rejection> write(std::span<const Item> items) override {
+    std::vector<Rejection> rejected;
+    for (const formats::Layout::Part& part : layout_.parts_of(items, rejected)) {
+      const Bytes content = layout_.content_of(part, items, true, rejected);
+      if (content.empty()) continue;
+      const auto put = store_->put(part.folder + layout_.name_of(items[part.indexes[0]]), {&content, 1});
+      if (!put) throw Unavailable(put.error().text);
+    }
+    return rejected;
+  }
+
+ private:
+  const formats::Layout layout_;
+  const std::unique_ptr<objects::Store> store_;
+};
+
+Complaint check(const Options& options) {
+  const std::string& store = options.text("store");
+  if (store == "s3" && options.text("user").empty()) return {{"user", "S3 needs an access key"}};
+  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "it has to be given"}};
+  if (store == "azure" && !options.text("user").empty()) return {{"user", "Azure needs only `secret`"}};
+  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "only S3 has one"}};
+  if (const Complaint complaint = http::check_address(options)) return complaint;
+  return formats::Layout::check(options);
+}
+
+const Driver& driver() {
+  using enum Option::Kind;
+  static constexpr Option kOwn[] = {
+      {"url", text, nullptr, "Of the bucket, the container or the name node."},
+      {"store", choice, "s3", "What it speaks.", "s3 azure webhdfs"},
+      {"region", text, "us-east-1", "Of S3."},
+      {"user", text, "", "S3's access key, or Hadoop's user."},
+      {"secret", secret, "", "S3's secret key, Azure's shared access signature, or Hadoop's delegation token."},
+      {"session_token", secret, "", "Of S3's temporary keys."}};
+  static const std::vector<Option> options =
+      http::with_tls_options(formats::Layout::options_with({std::begin(kOwn), std::end(kOwn)}));
+  static const Driver driver{
+      .family = "Object stores",
+      .about = "JSON lines, CSV or Parquet, an object for each batch and folder",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<ObjectSink>(task); },
+      .check = check};
+  return driver;
+}
+
+}  // namespace
+}  // namespace braid::connect::s3
+
+namespace braid::connect {
+
+std::vector<Preset> s3_presets() {
+  using enum Preset::Tried;
+  std::vector<Preset> presets;
+  const auto add = [&](std::string_view name, std::string_view about, decltype(Preset::usual) usual,
+                       Preset::Tried tried, std::string_view with) {
+    usual.insert(usual.end(),
+                 {{"batch.count", "100000"}, {"batch.bytes", "16MiB"}, {"batch.time", "1m"}, {"timeout", "2m"}});
+    presets.push_back({name, about, &s3::driver(), std::move(usual), {}, tried, with});
+  };
+  add("s3", "Objects in Amazon S3", {}, stand_in, "s3rver, MinIO");
+  add("parquet", "Parquet in S3, or in any other of these stores", {{"format", "parquet"}, {"compression", "snappy"}},
+      itself, "MinIO, read by DuckDB");
+  add("minio", "Objects in MinIO", {}, itself, "MinIO");
+  add("r2", "Objects in Cloudflare R2", {{"region", "auto"}}, stand_in, "s3rver, MinIO");
+  add("gcs", "Objects in Google Cloud Storage, with HMAC keys", {{"region", "auto"}}, stand_in, "s3rver, MinIO");
+  add("azure-blob", "Blobs in Azure Storage", {{"store", "azure"}}, stand_in, "Azurite");
+  add("hdfs", "Files in Hadoop, by WebHDFS", {{"store", "webhdfs"}}, itself, "Hadoop 3.4");
+  return presets;
+}
+
+}  // namespace braid::connect

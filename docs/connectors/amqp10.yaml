@@ -1,0 +1,8 @@
+# Sends orders to a queue over AMQP 1.0. The address is one of RabbitMQ 4.
+name: to-amqp10
+type: amqp10
+from: {topics: [orders]}
+servers: broker.example.com:5672
+user: guest
+password: ${env:PEER_PASSWORD}
+address: /queues/orders

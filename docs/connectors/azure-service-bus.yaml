@@ -1,0 +1,8 @@
+# Sends orders to a queue of Azure Service Bus. User and password are the name of a shared access policy and its key.
+name: to-azure-service-bus
+type: azure-service-bus
+from: {topics: [orders]}
+servers: plant.servicebus.windows.net:5671
+user: RootManageSharedAccessKey
+password: ${env:PEER_PASSWORD}
+address: orders
