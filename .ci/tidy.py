@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
-ROOMS = ["model", "config", "codecs", "security", "schemas", "objects", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "clients", "security", "schemas", "objects", "connect", "persistence", "runtime", "cluster", "actors", "apps"]
 PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
@@ -18,20 +18,20 @@ MAX_COLUMNS = 120
 # Slow to compile: how many sources outside tests/ may include them. Never a header.
 HEAVY = {"spdlog/": 1, "nlohmann/": 1, "httplib.h": 2}
 
-# What only some places may name, and why.
+# What only some places may name, and why. The drivers of connect/ live on threads of their own, with the time outside.
 FENCES = [
     (re.compile(r"#\s*include\s*<uv\.h>|\buv_[a-z_]+\s*\("), {"runtime", "tests", "bench"}, "only runtime/ names libuv"),
     (re.compile(r"#\s*include\s*[<\"]caf/|\bcaf::"), {"runtime", "actors", "cluster", "tests", "bench"},
      "only runtime/, actors/ and cluster/ name CAF"),
     (re.compile(r"\b(?:system|steady|high_resolution|utc|file)_clock\b|\b(?:clock_gettime|gettimeofday)\s*\(|"
                 r"(?<![\w.>:])(?:std::)?time\s*\(\s*(?:nullptr|NULL|0|&\w+)\s*\)"),
-     {"runtime", "tests", "bench", "apps"}, "the clock belongs to the loop: ask it"),
+     {"runtime", "clients", "connect", "tests", "bench", "apps"}, "the clock belongs to the loop: ask it"),
     (re.compile(r"\bstd::(?:random_device|mt19937(?:_64)?|default_random_engine|minstd_rand0?)\b|"
                 r"(?<![\w.>:])(?<!uint64_t )(?:std::)?s?rand(?:om)?\s*\("),
      {"runtime", "tests", "bench", "apps"}, "randomness belongs to the loop: ask it"),
     (re.compile(r"\bget(?:random|entropy)\s*\("), {"runtime", "security", "tests", "bench"},
      "randomness belongs to the loop, secrets to security/crypto.hpp"),
-    (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("), {"runtime", "tests", "bench", "apps"},
+    (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("), {"runtime", "connect", "tests", "bench", "apps"},
      "no sleeping: wait for a condition or a timer of the loop"),
 ]
 

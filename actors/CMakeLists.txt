@@ -14,11 +14,12 @@ braid_inner_room(transactions HEADERS log DEPENDS groups)
 braid_inner_room(tier HEADERS log DEPENDS groups objects)
 target_compile_options(braid_tier PRIVATE $<$<CONFIG:Release>:-O1>)  # it handles megabytes, not messages
 braid_inner_room(registry HEADERS log DEPENDS log schemas)
+target_compile_options(braid_registry PRIVATE $<$<CONFIG:Release>:-O1>)  # the time goes into schemas/
 braid_inner_room(queues HEADERS log DEPENDS log)
 braid_inner_room(routing HEADERS log DEPENDS queues)
 braid_inner_room(sessions HEADERS log DEPENDS routing metrics)
 braid_inner_room(vhosts HEADERS log DEPENDS routing LIBRARIES PkgConfig::PCRE2)
-braid_inner_room(topic_bridge HEADERS log DEPENDS vhosts)
+braid_inner_room(topic_bridge HEADERS log DEPENDS vhosts registry)
 
 braid_inner_room(mqtt_bridge HEADERS log DEPENDS routing)
 braid_inner_room(door HEADERS log DEPENDS log security)
@@ -33,7 +34,7 @@ braid_inner_room(amqp10 HEADERS access DEPENDS access)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4-c++)  # its errors are exceptions, so destructors run
 braid_room(lua FOLDER actors/lua DEPENDS interface config)
 target_link_libraries(braid_lua PRIVATE PkgConfig::LUA)
-braid_inner_room(extensions HEADERS access DEPENDS access lua LIBRARIES ${CMAKE_DL_LIBS})
+braid_inner_room(extensions HEADERS access DEPENDS registry access lua LIBRARIES ${CMAKE_DL_LIBS})
 target_compile_options(braid_extensions PRIVATE $<$<CONFIG:Release>:-O1>)
 braid_inner_room(admin HEADERS access DEPENDS access registry tier tls)
 target_link_libraries(braid_admin PRIVATE braid_page)

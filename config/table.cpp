@@ -252,9 +252,10 @@ void add_storage(std::vector<Setting>& t) {
 
 void add_tier(std::vector<Setting>& t) {
   t.push_back(stores_row());
-  t.push_back(size("tier.object_bytes", BRAID_FIELD(tier.object_bytes), 64 * kib, 128 * mib,
-                   "A partition's records are uploaded when so many wait. Each event loop holds two objects in memory, "
-                   "so they are smaller where that would be more than an eighth of limits.memory_budget_bytes."));
+  t.push_back(size(
+      "tier.object_bytes", BRAID_FIELD(tier.object_bytes), 64 * kib, 128 * mib,
+      "Records are uploaded when so many wait, of one partition or many. Each event loop holds two objects in memory, "
+      "so they are smaller where that would be more than an eighth of limits.memory_budget_bytes."));
   t.push_back(duration("tier.upload_interval", BRAID_FIELD(tier.upload_interval_ms), 100, 30 * day,
                        "Or when they have waited so long: the most that is lost with all disks."));
   t.push_back(duration("tier.gather_interval", BRAID_FIELD(tier.gather_interval_ms), 1, 10 * second,

@@ -26,6 +26,12 @@ constexpr std::array<std::string_view, 2> timestamp_types{"CreateTime", "LogAppe
 /// In the order of Kafka's codec numbers; `producer` stands for none of them.
 constexpr std::array<std::string_view, 5> compressions{"uncompressed", "gzip", "snappy", "lz4", "zstd"};
 
+constexpr std::array<std::string_view, 3> payload_formats{"confluent", "bare", "any"};
+constexpr std::array<std::string_view, 3> schema_actions{"refuse", "drop", "dead-letter"};
+constexpr std::array<std::string_view, 3> strategies{"TopicNameStrategy", "RecordNameStrategy",
+                                                     "TopicRecordNameStrategy"};
+constexpr std::string_view strategy_package = "io.confluent.kafka.serializers.subject.";
+
 struct Row {
   TopicConfigInfo info;
   bool (*apply)(TopicSettings&, std::string_view);  ///< false: not a value for this name
@@ -81,6 +87,15 @@ std::string flag_text(bool value) {
   return value ? "true" : "false";
 }
 
+bool set_strategy(SchemaChecks::Strategy& target, std::string_view text) {
+  return set_enum(target, text.substr(text.starts_with(strategy_package) ? strategy_package.size() : 0), strategies);
+}
+std::string strategy_text(SchemaChecks::Strategy value) {
+  return std::string(strategy_package).append(strategies.at(static_cast<std::size_t>(value)));
+}
+constexpr std::string_view strategy_takes =
+    "`TopicNameStrategy`, `RecordNameStrategy`, `TopicRecordNameStrategy`, with or without Confluent's package";
+
 bool set_ratio(double& target, std::string_view text) {
   double value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -99,7 +114,7 @@ constexpr auto int64_min = std::numeric_limits<std::int64_t>::min();
 constexpr auto int64_max = std::numeric_limits<std::int64_t>::max();
 constexpr auto int32_max = std::numeric_limits<std::int32_t>::max();
 
-constexpr std::array<Row, 24> rows{{
+constexpr std::array<Row, 30> rows{{
     {{"cleanup.policy", Type::list, "`delete`, `compact`, both, or nothing (records are kept for ever)", "`delete`",
       "What becomes of old records: they go by age and size, or when their key has a newer one."},
      set_cleanup_policy,
@@ -125,6 +140,22 @@ constexpr std::array<Row, 24> rows{{
       "How hard zstd tries, where `compression.type` is `zstd`."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.zstd_level, text, -131072, 22); },
      [](const TopicSettings& s) { return std::to_string(s.zstd_level); }},
+    {{"confluent.key.schema.validation", Type::boolean, "`true`, `false`", "`false`",
+      "Keys are checked against their schemas in the registry."},
+     [](TopicSettings& s, std::string_view text) { return set_flag(s.schemas.of_keys, text); },
+     [](const TopicSettings& s) { return flag_text(s.schemas.of_keys); }},
+    {{"confluent.key.subject.name.strategy", Type::text, strategy_takes, "`TopicNameStrategy`",
+      "The subject that the schema of a key has to be under."},
+     [](TopicSettings& s, std::string_view text) { return set_strategy(s.schemas.key_strategy, text); },
+     [](const TopicSettings& s) { return strategy_text(s.schemas.key_strategy); }},
+    {{"confluent.value.schema.validation", Type::boolean, "`true`, `false`", "`false`",
+      "Values are checked against their schemas in the registry, by whichever protocol they come."},
+     [](TopicSettings& s, std::string_view text) { return set_flag(s.schemas.of_values, text); },
+     [](const TopicSettings& s) { return flag_text(s.schemas.of_values); }},
+    {{"confluent.value.subject.name.strategy", Type::text, strategy_takes, "`TopicNameStrategy`",
+      "The subject that the schema of a value has to be under, to be checked and to be decoded."},
+     [](TopicSettings& s, std::string_view text) { return set_strategy(s.schemas.value_strategy, text); },
+     [](const TopicSettings& s) { return strategy_text(s.schemas.value_strategy); }},
     {{"delete.retention.ms", Type::int64, "0 to 9223372036854775807", "`86400000`",
       "How long compaction keeps a record without a value after what it deletes has gone."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.tombstones_stay_ms, text, 0, int64_max); },
@@ -200,8 +231,18 @@ constexpr std::array<Row, 24> rows{{
       "How long records are kept, in milliseconds."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.retention_ms, text, -1, int64_max); },
      [](const TopicSettings& s) { return std::to_string(s.retention_ms); }},
+    {{"schema.payload.format", Type::text, "`confluent`, `bare`, `any`", "`confluent`",
+      "Payloads begin with the id of their schema, or have none and are of the subject's latest version, or either."},
+     [](TopicSettings& s, std::string_view text) { return set_enum(s.schemas.format, text, payload_formats); },
+     [](const TopicSettings& s) {
+       return std::string(payload_formats.at(static_cast<std::size_t>(s.schemas.format)));
+     }},
+    {{"schema.validation.action", Type::text, "`refuse`, `drop`, `dead-letter`", "`refuse`",
+      "What becomes of a message that fails its check. Dead letters go to the topic `NAME-dlq`."},
+     [](TopicSettings& s, std::string_view text) { return set_enum(s.schemas.action, text, schema_actions); },
+     [](const TopicSettings& s) { return std::string(schema_actions.at(static_cast<std::size_t>(s.schemas.action))); }},
     {{"storage", Type::text, "`disk`, `object`", "`disk`",
-      "With `object` a write is acknowledged when the object store has it, and passes through the disks only."},
+      "With `object` a write is acknowledged when the object store has it, and the disks get a reference only."},
      [](TopicSettings& s, std::string_view text) { return set_enum(s.storage, text, storages); },
      [](const TopicSettings& s) { return std::string(storages.at(static_cast<std::size_t>(s.storage))); }},
 }};

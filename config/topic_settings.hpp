@@ -49,6 +49,23 @@ enum class CleanupPolicy : std::uint8_t { keep = 0, remove = 1, compact = 2, com
 /// What a write to a topic waits for: the disks, or an object store too.
 enum class TopicStorage : std::uint8_t { disk, object };
 
+/// What a topic asks of the keys and values that it is given (docs/schema-checks.md).
+struct SchemaChecks {
+  /// Under which subject a schema has to be: TOPIC-key or TOPIC-value, its record's name, or TOPIC-NAME.
+  enum class Strategy : std::uint8_t { topic_name, record_name, topic_record_name };
+  /// Whether a payload begins with the id of its schema.
+  enum class Format : std::uint8_t { confluent, bare, any };
+  enum class Action : std::uint8_t { refuse, drop, dead_letter };
+
+  bool of_keys = false, of_values = false;
+  Strategy key_strategy = Strategy::topic_name, value_strategy = Strategy::topic_name;
+  Format format = Format::confluent;
+  Action action = Action::refuse;
+
+  bool any() const { return of_keys || of_values; }
+  friend bool operator==(const SchemaChecks&, const SchemaChecks&) = default;
+};
+
 struct TopicSettings {
   Durability durability = Durability::sync;
   std::int64_t retention_ms = -1;
@@ -70,6 +87,7 @@ struct TopicSettings {
   bool remote_storage = false, remote_copy_disabled = false, remote_delete_on_disable = false;
   std::int64_t local_retention_ms = -2, local_retention_bytes = -2;  ///< -2: as much as all
   std::string store = {};                                            ///< empty: the first of `tier.stores`
+  SchemaChecks schemas = {};
 
   /// Its records are to be in an object store.
   bool is_tiered() const { return remote_storage || storage == TopicStorage::object; }

@@ -21,6 +21,9 @@ import tarfile
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
+# For object stores and connectors, when there are any.
+LOADED_AT_FIRST_USE = ("libcurl.so.4", "libpq.so.5", "libmariadb.so.3", "libhiredis.so.0.14", "libmongoc-1.0.so.0",
+                       "libnats.so.3.4", "librdkafka.so.1")
 # Debian's name, which images have too: the GNU triplet, and where programs look for the dynamic loader.
 ARCHITECTURES = {"amd64": ("x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2"),
                  "arm64": ("aarch64-linux-gnu", "lib/ld-linux-aarch64.so.1")}
@@ -78,7 +81,7 @@ class Build:
         """All that it loads, the loader too, by name."""
         folders = [self.root / prefix / self.triplet for prefix in ("lib", "usr/lib")]
         find = lambda name: next(folder / name for folder in folders if (folder / name).exists())
-        found = {"libcurl.so.4": find("libcurl.so.4")}  # for object stores, when there are any
+        found = {name: find(name) for name in LOADED_AT_FIRST_USE}
         open_files = [self.binary, *found.values()]
         while open_files:
             for name in re.findall(r"NEEDED\s+(\S+)", output(f"{self.triplet}-objdump", "-p", open_files.pop())):
@@ -159,6 +162,10 @@ def image_layer(build, tree):
     for package, status in build.put_libraries(tree / "usr/lib" / build.triplet, tree / "usr/share").items():
         put(tree / "var/lib/dpkg/status.d" / package,
             re.sub(r"(?m)^Architecture: .*", f"Architecture: {build.architecture}", status))
+    # MySQL 8 lets nobody in without one of these.
+    plugins = f"usr/lib/{build.triplet}/libmariadb3/plugin"
+    for plugin in sorted((build.root / plugins).iterdir()):
+        put(tree / plugins / plugin.name, plugin, 0o755)
     put(tree / "etc/os-release", pathlib.Path("/etc/os-release"))
     (tree / build.loader).parent.mkdir()
     (tree / build.loader).symlink_to(f"../usr/lib/{build.triplet}/{os.path.basename(build.loader)}")

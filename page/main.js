@@ -11,6 +11,7 @@ import { findSession, logOut, session } from './lib/session.js';
 import { access } from './views/access.js';
 import { clients } from './views/clients.js';
 import { cluster } from './views/cluster.js';
+import { connectors } from './views/connectors.js';
 import { data } from './views/data.js';
 import { diagnosis } from './views/diagnosis.js';
 import { exchanges } from './views/exchanges.js';
@@ -18,6 +19,7 @@ import { groups } from './views/groups.js';
 import { login } from './views/login.js';
 import { overview } from './views/overview.js';
 import { queues } from './views/queues.js';
+import { rules } from './views/rules.js';
 import { openSearch } from './views/search.js';
 import { topics } from './views/topics.js';
 
@@ -29,6 +31,8 @@ const SECTIONS = [
   { name: 'groups', title: 'Groups', view: groups },
   { name: 'queues', title: 'Queues', view: queues },
   { name: 'exchanges', title: 'Exchanges', view: exchanges },
+  { name: 'connectors', title: 'Connectors', view: connectors, isOfCluster: true },
+  { name: 'rules', title: 'Rules', view: rules, isOfCluster: true },
   { name: 'clients', title: 'Clients', view: clients, isOfCluster: true },
   { name: 'cluster', title: 'Cluster', view: cluster, isOfCluster: true },
   { name: 'access', title: 'Access', view: access, isOfCluster: true },

@@ -233,7 +233,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   bool is_json(std::string_view type) const {
     type = type.substr(0, type.find(';'));
-    return type == "application/json" || path_.starts_with(kExtensionPaths) ||
+    return type == "application/json" || is_extension_path(path_) ||
            (is_registry_path(path_) && (type == kRegistryType || type == "application/vnd.schemaregistry+json" ||
                                         type == "application/octet-stream"));
   }
@@ -297,7 +297,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     auto text = std::make_shared<std::string>(parser_.take_body());
     const auto wanted = route_.route->body;
     if (wanted == AdminRoute::Body::none || (wanted == AdminRoute::Body::optional && text->empty())) return run(Json());
-    if (path_.starts_with(kExtensionPaths)) return run(Json(std::move(*text)));
+    if (is_extension_path(path_)) return run(Json(std::move(*text)));
     if (text->size() <= kParsedHereBytes) return run(parse_json(*text));
     auto json = std::make_shared<Result<Json, std::string>>(Json());
     loop().offload([text, json] { *json = parse_json(*text); }, guard([this, json, number = answers_] {
@@ -357,7 +357,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
                                .caller = &caller_,
                                .session = session_,
                                .body_bytes = body_bytes_,
-                               .route = found.route};
+                               .route = found.route,
+                               .head = &parser_.head()};
     if (is_of_cluster && !request.accounts) return reply(denied(Verb::describe, kCluster));
     found.route->answer(port_.api, request, std::move(reply));
   }

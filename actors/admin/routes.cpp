@@ -158,10 +158,11 @@ std::vector<const AdminRoute*> all_routes() {
 FoundRoute find_route(std::string_view method, std::string_view path) {
   if (method == "HEAD") method = "GET";
   if ((is_registry_path(path) || is_rabbitmq_path(path)) && path.ends_with('/')) path.remove_suffix(1);
-  if (path.starts_with(kExtensionPaths)) {
-    const auto rest = unescaped(path.substr(kExtensionPaths.size()));
+  if (is_extension_path(path)) {
+    const auto rest = unescaped(path.substr(path.find('/', 1) + 1));
     if (!rest) return {nullptr, {}, no_such_path(path)};
-    return {route_to_extension(method), {*rest}, wrong_method(path, "GET, POST, PUT, DELETE"), false, true};
+    const char* const methods = path.starts_with("/in/") ? "POST, PUT" : "GET, POST, PUT, PATCH, DELETE";
+    return {route_to_extension(method, path), {*rest}, wrong_method(path, methods), false, true};
   }
   std::string allow;
   for (const RouteTableOf& table : kRouteTables)

@@ -58,6 +58,9 @@ AdminResponse made_elsewhere(Make make) {
 }
 
 struct AdminRoute;
+namespace http {
+struct RequestHead;
+}
 
 struct AdminRequest {
   std::vector<std::string> names;  ///< what stood in the path where the route has a '*', decoded
@@ -72,6 +75,7 @@ struct AdminRequest {
   std::string session = {};      ///< that it came with
   std::size_t body_bytes = 0;    ///< of memory
   const AdminRoute* route = nullptr;
+  const http::RequestHead* head = nullptr;  ///< until the route returns
 };
 
 /// What the session checks before a route is called.
@@ -141,9 +145,12 @@ std::span<const AdminRoute> trace_routes();
 std::span<const AdminRoute> passage_routes();
 std::span<const AdminRoute> place_routes();
 std::span<const AdminRoute> extension_routes();
-/// The same for each path under /ext/, which they get as their one name; their body is any text. Null: not that method.
-const AdminRoute* route_to_extension(std::string_view method);
-inline constexpr std::string_view kExtensionPaths = "/ext/";
+/// The same for each path under /ext/ and /in/, whose rest they get as their one name; their body is any text. Null:
+/// not that method.
+const AdminRoute* route_to_extension(std::string_view method, std::string_view path);
+inline bool is_extension_path(std::string_view path) {
+  return path.starts_with("/ext/") || path.starts_with("/in/");
+}
 /// Of all of them.
 std::vector<const AdminRoute*> all_routes();
 

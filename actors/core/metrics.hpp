@@ -53,6 +53,7 @@ struct LoopMetrics {
   std::uint64_t mqtt_events = 0, mqtt_events_dropped = 0;
   std::uint64_t bridges_connected = 0, bridge_failures = 0, bridge_in = 0, bridge_out = 0, bridge_dropped = 0;
   std::uint64_t delayed_taken = 0, delayed_refused = 0, delayed_released = 0;  ///< of MQTT and Kafka
+  std::uint64_t schema_passed = 0, schema_refused = 0, schema_dropped = 0, schema_dead_letters = 0;
   std::uint64_t proxy_headers = 0, proxy_headers_refused = 0;
 
   std::uint64_t kafka_connections = 0;

@@ -48,8 +48,10 @@ struct LoopServices {
   std::vector<FilterCounts> filter_counts;
   /// Publishes the facts, an object, under "$events/" and the name (actors/sessions/events.hpp).
   std::function<void(std::string_view name, const Json& facts)> publish_event = [](std::string_view, const Json&) {};
-  Hooks* hooks = nullptr;  ///< null without extensions
-  /// The same while any wants to see messages before they are stored, or delivered; else null.
+  std::shared_ptr<Hooks> all_hooks;  ///< for Hooks::of
+  Hooks* hooks = nullptr;            ///< the same, but null without extensions
+  /// The same while anybody wants to see messages before they are stored, or delivered; else null. They change at any
+  /// time, but are not null while a message waits at a gate.
   Hooks *store_hooks = nullptr, *delivery_hooks = nullptr;
   SpanRecorder* recorder = nullptr;
   SpanRecorder* spans = nullptr;  ///< the same while it has to be told of messages, else null

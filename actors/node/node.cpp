@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "actors/access/hooked_forms.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
@@ -349,8 +350,11 @@ void Node::spawn_residents() {
   tier::Archive::open({all.begin(), all.end()}, coordinators,
                       [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
   spawn_bridges();
-  const SchemaRegistry registry = spawn_schema_registry(*all.front());
+  const auto changes = std::make_shared<RegistryChanges::element_type>(0);
+  const SchemaRegistry registry = spawn_schema_registry(*all.front(), changes);
   guard_against_failure("the schema registry", registry);
+  for (Services* services : all)
+    guard_against_failure("the checker of schemas", spawn_schema_checker(*services, registry, changes));
   for (auto& admin : admins_) admin->set_registry(registry);
 }
 
@@ -378,10 +382,15 @@ void Node::open_admin_ports() {
 Outcome<std::string> Node::open_extensions() {
   auto loaded = load_extensions(settings_);
   if (!loaded) return Unexpected{format_mistake(loaded.error().front())};
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    Hooks& hooks = Hooks::of(*services_[i]);
+    hooks.find_destinations = std::bind_front(find_destinations, std::ref(*services_[i]));
+    hooks.store_hooks_changed = [this, i] { mqtt_extensions_[i]->follow_hooks(); };
+    hooks.store_hooks_changed();
+  }
   if (loaded->empty()) return ok;
   std::vector<NodeExtensions::OfLoop> all;
-  for (std::size_t i = 0; i < loops_.size(); ++i)
-    all.push_back({*services_[i], *doors_[i], [this, i] { mqtt_extensions_[i]->follow_settings(); }});
+  for (std::size_t i = 0; i < loops_.size(); ++i) all.push_back({*services_[i], *doors_[i]});
   extensions_ = std::make_unique<NodeExtensions>(std::move(*loaded), std::move(all));
   return ok;
 }

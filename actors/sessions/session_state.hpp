@@ -50,7 +50,7 @@ class UnreleasedIds {
   struct Publish {
     std::uint64_t name = 0;     ///< in a session that outlives its connection (actors/log/publish_names.hpp)
     bool acknowledged = false;  ///< PUBREC went out
-    bool uncertain = false;     ///< it came before the last start, and may be stored or not
+    bool uncertain = false;     ///< it may be stored or not; without a name it is, and hooks are not done with it
   };
   Publish* find(PacketId id) {
     if (!ids_) return nullptr;

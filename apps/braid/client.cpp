@@ -15,23 +15,6 @@ namespace {
 constexpr int connect_timeout_s = 5;
 constexpr int answer_timeout_s = 60;  // deleting or listing very many takes the broker a while
 
-/// What the broker says about a request that it refused.
-[[noreturn]] void fail_refused(const AdminClient::Answer& answer) {
-  const Json said = parse_json(answer.body).value_or({});
-  // As RabbitMQ's management API says it.
-  if (said.find("reason") && answer.status == 404)
-    fail("there is no such thing, or no such virtual host", exit_code::not_found);
-  const Json& error = member_of(said, "error");
-  std::string message = said.find("detail") ? said.text("detail") : said.text("reason") + error.text("message");
-  for (const Json& problem : said.items("problems")) message += (message.empty() ? "" : "; ") + text_of(problem);
-  if (message.empty()) message = "the broker answered with status " + std::to_string(answer.status);
-  if (answer.status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
-  // A path that does not exist is not a topic that does not exist: then this is no broker, or another version.
-  const std::string code = said.find("code") ? said.text("code") : error.text("code");
-  if (answer.status == 404 && code.starts_with("unknown_")) fail(message, exit_code::not_found);
-  fail(message, answer.status == 503 ? exit_code::unhealthy : exit_code::error);
-}
-
 AdminClient::Answer accepted(AdminClient::Answer answer) {
   if (answer.status < 200 || answer.status > 299) fail_refused(answer);
   return answer;
@@ -46,6 +29,22 @@ std::unique_ptr<httplib::ClientImpl> https_client(const HostPort& address, const
 }
 
 }  // namespace
+
+void fail_refused(const AdminClient::Answer& answer) {
+  const Json said = parse_json(answer.body).value_or({});
+  // As RabbitMQ's management API says it.
+  if (said.find("reason") && answer.status == 404)
+    fail("there is no such thing, or no such virtual host", exit_code::not_found);
+  const Json& error = member_of(said, "error");
+  std::string message = said.find("detail") ? said.text("detail") : said.text("reason") + error.text("message");
+  for (const Json& problem : said.items("problems")) message += (message.empty() ? "" : "; ") + text_of(problem);
+  if (message.empty()) message = "the broker answered with status " + std::to_string(answer.status);
+  if (answer.status == 401) message += "; set BRAID_USER and BRAID_PASSWORD, or BRAID_TOKEN";
+  // A path that does not exist is not a topic that does not exist: then this is no broker, or another version.
+  const std::string code = said.find("code") ? said.text("code") : error.text("code");
+  if (answer.status == 404 && code.starts_with("unknown_")) fail(message, exit_code::not_found);
+  fail(message, answer.status == 503 ? exit_code::unhealthy : exit_code::error);
+}
 
 HostPort Place::address() const {
   const std::string_view scheme = is_encrypted() ? "https://" : "http://";

@@ -54,6 +54,9 @@ class AdminClient {
   std::unique_ptr<httplib::ClientImpl> http_;
 };
 
+/// With what the broker says about a request that it has refused.
+[[noreturn]] void fail_refused(const AdminClient::Answer& answer);
+
 /// A name as part of a path: everything but letters, digits, '.', '_' and '-' in percent form.
 std::string escape_path(const std::string& name);
 /// An empty value is left out.

@@ -56,6 +56,10 @@ Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, top
 // user.cpp
 Run user_put, user_list, user_delete, user_token, user_reset;
 
+/// The rows of connect.cpp and rule.cpp, with the options that all such commands have.
+std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);
+std::vector<Command> rule_commands(const Options& asking, const Options& listing, const Options& destroying);
+
 /// By `--config`, the environment and `--set`. Mistakes in them are printed.
 LoadedSettings load_named_settings(Call& call);
 /// Runs a broker in a temporary directory; `beside(settings)` is called before it starts.

@@ -1,10 +1,18 @@
 // Braid, Apache-2.0.
 #include <unistd.h>
 
+#include <cstdlib>
 #include <iostream>
 
+#include "actors/extensions/own_thread.hpp"
 #include "apps/braid/run.hpp"
+#include "connect/built_in.hpp"
 
 int main(int count, char** words) {
-  return braid::cli::run(count, words, std::cout, std::cerr, ::isatty(STDIN_FILENO) && ::isatty(STDERR_FILENO));
+  braid::connect::compile_in_extensions();
+  const bool has_terminal = ::isatty(STDIN_FILENO) && ::isatty(STDERR_FILENO);
+  const int code = braid::cli::run(count, words, std::cout, std::cerr, has_terminal);
+  if (!braid::await_own_threads(2000)) return code;
+  std::cout.flush();
+  std::_Exit(code);
 }

@@ -3,6 +3,8 @@
 // The examples are run by a test in this order, on one broker.
 #include "apps/braid/table.hpp"
 
+#include <algorithm>
+
 #include "apps/braid/commands.hpp"
 
 namespace braid::cli {
@@ -11,6 +13,11 @@ namespace {
 Options with(const Options& shared, Options own) {
   own.insert(own.end(), shared.begin(), shared.end());
   return own;
+}
+
+void insert_before(std::string_view noun, const std::vector<Command>& rows, std::vector<Command>& table) {
+  const auto place = std::find_if(table.begin(), table.end(), [&](const Command& each) { return each.noun() == noun; });
+  table.insert(place, rows.begin(), rows.end());
 }
 
 std::vector<Command> make_commands() {
@@ -61,7 +68,7 @@ std::vector<Command> make_commands() {
   const Options showing = with(
       asking,
       {format,
-       {"--filter CONDITION...", "key, value, topic, header.NAME or .JSON.PATH; then =, != or ~ (has); then a text"},
+       {"--filter CONDITION...", "Only those of which it is true; as behind WHERE of a rule, such as 'payload.t > 30'"},
        {"-n, --count N", "End after so many"}});
   const Options receiving = with(showing, {address});
   const Options of_rule =
@@ -73,7 +80,7 @@ std::vector<Command> make_commands() {
                                        {"--user-pattern REGEX", "Whose whole user name matches"}});
   const Options of_quota = with(
       asking, {{"--user NAME", "* is each that has no quota of its own"}, {"--client-id ID", "Likewise"}, address});
-  return {
+  std::vector<Command> all{
       {"serve", "", serve, "Run the broker until SIGTERM or SIGINT",
        "braid serve\n"
        "braid serve --set storage.path=data --set log.level=debug\n"
@@ -101,11 +108,12 @@ std::vector<Command> make_commands() {
        "A position is start, end, an offset, +N from the start, -N from the end, @-1h, or @ and milliseconds since "
        "1970.",
        "braid consume sensors -o start:end\n"
-       "braid consume sensors -o @-1h:end -f '%p/%o %k %v\\n' --filter key=room1\n"
+       "braid consume sensors -o @-1h:end -f '%p/%o %k %v\\n' --filter \"key = 'room1'\"\n"
        "braid consume sensors -o -1 --count 1 -o json",
        with(receiving,
             {{"--offset FROM[:UNTIL]", "Positions; also as -o. Without UNTIL it waits for more (default start)"},
              {"-p, --partition N", "Only this one"},
+             {"--decode", "Values that have a schema in the registry become JSON, for --filter too"},
              lasting})},
       {"tail", "FILTER", tail,
        "Show messages as they come, by whatever protocol, with their origin and headers\n"
@@ -492,6 +500,9 @@ std::vector<Command> make_commands() {
        {output}},
       {"version", "", print_version, "Print the version", "braid version", {output}},
   };
+  insert_before("user", connect_commands(asking, listing, destroying), all);
+  insert_before("user", rule_commands(asking, listing, destroying), all);
+  return all;
 }
 
 constexpr Noun kNouns[] = {
@@ -506,6 +517,8 @@ constexpr Noun kNouns[] = {
     {"vhost", "Create, list and delete AMQP's virtual hosts"},
     {"client", "Show and end connections of all protocols"},
     {"session", "Show and delete MQTT's sessions that outlive their connection"},
+    {"connect", "Move messages into other systems, and out of them"},
+    {"rule", "Select, reshape and pass on what is published, in SQL"},
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Say who may do what, over all protocols"},
     {"quota", "Limit how much users and clients may send and take"},

@@ -6,8 +6,9 @@ import { sentence } from './words.js';
 
 const EVERY_MS = 2000;
 
-export const problem = (error) =>
-  h('p.problem', { role: 'alert' }, sentence(error.message), error.hint && h('span', sentence(error.hint)));
+export const problem = (error) => h('p.problem', { role: 'alert' }, sentence(error.message), hintOf(error.hint));
+/** One that ends in ^ points at a place in the line above it. */
+const hintOf = (hint) => hint && (hint.endsWith('^') ? h('span.place', hint) : h('span', sentence(hint)));
 
 /**
  * An element that shows `draw(await load())`: at once, every two seconds for as long as it is in sight, and on `refresh()`.

@@ -2,25 +2,34 @@
 //
 // OpenLDAP's client brings a second TLS library and ten others along, which would cost every start and every `braid`
 // command. So it is loaded when a directory is first asked.
-#include <dlfcn.h>
 #include <ldap.h>
 #include <sys/time.h>
 
+#include "model/shared_library.hpp"
 #include "security/login/sources.hpp"
 
 namespace braid::security {
 
 namespace {
 
-void* ldap_library() {
-  static void* const library = []() -> void* {
-    for (const char* name : {"libldap.so.2", "libldap-2.5.so.0"})
-      if (void* loaded = ::dlopen(name, RTLD_NOW)) return loaded;
-    return nullptr;
-  }();
+struct Ldap : SharedLibrary {
+  Ldap() : SharedLibrary({"libldap.so.2", "libldap-2.5.so.0"}) {}
+  BRAID_SYMBOL(ldap_err2string);
+  BRAID_SYMBOL(ldap_first_entry);
+  BRAID_SYMBOL(ldap_get_values_len);
+  BRAID_SYMBOL(ldap_initialize);
+  BRAID_SYMBOL(ldap_msgfree);
+  BRAID_SYMBOL(ldap_next_entry);
+  BRAID_SYMBOL(ldap_sasl_bind_s);
+  BRAID_SYMBOL(ldap_search_ext_s);
+  BRAID_SYMBOL(ldap_set_option);
+  BRAID_SYMBOL(ldap_unbind_ext);
+  BRAID_SYMBOL(ldap_value_free_len);
+};
+const Ldap& libldap() {
+  static const Ldap library;
   return library;
 }
-#define BRAID_LDAP(function) reinterpret_cast<decltype(&ldap_##function)>(::dlsym(ldap_library(), "ldap_" #function))
 
 /// A directory takes "Ada" and " ada" for "ada", whose denies they would escape. These need no escaping either.
 bool has_one_spelling(std::string_view user) {
@@ -40,7 +49,7 @@ int configure(LDAP* directory, const SourceSettings& settings) {
   const timeval timeout{settings.timeout_ms / 1000, settings.timeout_ms % 1000 * 1000};
   int error = LDAP_SUCCESS;
   const auto set = [&](int option, const void* value) {
-    if (BRAID_LDAP(set_option)(directory, option, value) != LDAP_OPT_SUCCESS) error = LDAP_PARAM_ERROR;
+    if (libldap().ldap_set_option(directory, option, value) != LDAP_OPT_SUCCESS) error = LDAP_PARAM_ERROR;
   };
   set(LDAP_OPT_PROTOCOL_VERSION, &version);
   set(LDAP_OPT_REFERRALS, nullptr);
@@ -58,13 +67,14 @@ int find_roles(LDAP* directory, const std::string& below, const std::string& dn,
   char cn[] = "cn";
   char* wanted[] = {cn, nullptr};
   LDAPMessage* found = nullptr;
-  const int error = BRAID_LDAP(search_ext_s)(directory, below.c_str(), LDAP_SCOPE_SUBTREE, filter.c_str(), wanted, 0,
-                                             nullptr, nullptr, nullptr, LDAP_NO_LIMIT, &found);
-  const std::shared_ptr<LDAPMessage> owned(found, BRAID_LDAP(msgfree));
+  const int error = libldap().ldap_search_ext_s(directory, below.c_str(), LDAP_SCOPE_SUBTREE, filter.c_str(), wanted, 0,
+                                                nullptr, nullptr, nullptr, LDAP_NO_LIMIT, &found);
+  const std::shared_ptr<LDAPMessage> owned(found, libldap().ldap_msgfree);
   if (error != LDAP_SUCCESS) return error;
-  for (LDAPMessage* group = BRAID_LDAP(first_entry)(directory, found); group;
-       group = BRAID_LDAP(next_entry)(directory, group)) {
-    const std::shared_ptr<berval*> names(BRAID_LDAP(get_values_len)(directory, group, cn), BRAID_LDAP(value_free_len));
+  for (LDAPMessage* group = libldap().ldap_first_entry(directory, found); group;
+       group = libldap().ldap_next_entry(directory, group)) {
+    const std::shared_ptr<berval*> names(libldap().ldap_get_values_len(directory, group, cn),
+                                         libldap().ldap_value_free_len);
     if (names && *names) roles.emplace((*names)->bv_val, (*names)->bv_len);
   }
   return LDAP_SUCCESS;
@@ -75,21 +85,21 @@ int find_roles(LDAP* directory, const std::string& below, const std::string& dn,
 SourceAnswer ask_directory(const SourceSettings& settings, const std::string& user, const std::string& password) {
   // A bind without a password succeeds, as nobody (RFC 4513, 5.1.2).
   if (password.empty() || password.find('\0') != std::string::npos || !has_one_spelling(user)) return {std::nullopt};
-  if (!ldap_library()) return Unexpected{"security.ldap.url: OpenLDAP's libldap is not installed"};
+  if (!libldap().is_whole()) return Unexpected{"security.ldap.url: OpenLDAP's libldap is not installed"};
   const auto away = [](int error) {
-    return Unexpected{std::string("security.ldap.url: ") + BRAID_LDAP(err2string)(error)};
+    return Unexpected{std::string("security.ldap.url: ") + libldap().ldap_err2string(error)};
   };
 
   LDAP* directory = nullptr;
-  if (const int error = BRAID_LDAP(initialize)(&directory, settings.ldap_url.c_str())) return away(error);
-  const std::shared_ptr<LDAP> owned(directory, [](LDAP* open) { BRAID_LDAP(unbind_ext)(open, nullptr, nullptr); });
+  if (const int error = libldap().ldap_initialize(&directory, settings.ldap_url.c_str())) return away(error);
+  const std::shared_ptr<LDAP> owned(directory, [](LDAP* open) { libldap().ldap_unbind_ext(open, nullptr, nullptr); });
   if (const int error = configure(directory, settings)) return away(error);
 
   std::string dn = settings.ldap_user_dn, secret = password;
   dn.replace(dn.find("%u"), 2, user);
   berval credentials{secret.size(), secret.data()};
   const int bound =
-      BRAID_LDAP(sasl_bind_s)(directory, dn.c_str(), LDAP_SASL_SIMPLE, &credentials, nullptr, nullptr, nullptr);
+      libldap().ldap_sasl_bind_s(directory, dn.c_str(), LDAP_SASL_SIMPLE, &credentials, nullptr, nullptr, nullptr);
   if (LDAP_API_ERROR(bound) || bound == LDAP_BUSY || bound == LDAP_UNAVAILABLE) return away(bound);
   if (bound != LDAP_SUCCESS) return {std::nullopt};
   Principal principal{user};
@@ -98,7 +108,5 @@ SourceAnswer ask_directory(const SourceSettings& settings, const std::string& us
     if (const int error = find_roles(directory, settings.ldap_groups_dn, dn, principal.roles)) return away(error);
   return {std::move(principal)};
 }
-
-#undef BRAID_LDAP
 
 }  // namespace braid::security

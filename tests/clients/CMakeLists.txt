@@ -75,6 +75,8 @@ foreach(part answers operators)
 endforeach()
 braid_python_suite("schema registry" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES schema_registry_test)
+braid_python_suite("schema checks" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES schema_checks_test)
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)
@@ -156,6 +158,8 @@ set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEO
 # Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
 braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
+    schema_checks_test.WaysTest.test_each_protocol_is_refused_in_its_own_words
+    schema_checks_test.WaysTest.test_a_dead_letter_is_durable_when_it_is_acknowledged
   SETTINGS kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms ENVIRONMENT BRAID_CLUSTER=1)
 # The Go client's own integration tests.
 braid_client_suite("go amqp091" SETTINGS amqp.product=RabbitMQ COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go/run.sh ${BRAID_CLIENTS_CACHE}/go)
@@ -209,17 +213,60 @@ foreach(store moto minio hadoop azurite)
 endforeach()
 set_tests_properties("clients: moto packages" PROPERTIES LABELS clients)
 braid_tier_suite(directory directory tier_test.Reading tier_test.Tidiness tier_test.Restoring tier_test.Mishaps)
+braid_tier_suite(packs directory tier_test.Packing  # the rest of WithoutDisks is in "all of"
+  tier_test.WithoutDisks.test_no_journal_has_the_records_and_every_node_serves_them
+  tier_test.WithoutDisks.test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore)
 braid_tier_suite(cluster directory tier_cluster_test)
 braid_tier_suite(trouble moto tier_test.Trouble tier_test.Encrypted)
+braid_long_tier_suite("full disk" directory tier_disk_test)
+braid_long_tier_suite("object sizes" directory tier_large_test.ObjectSizes)
 braid_long_tier_suite("twenty gigabytes" directory tier_large_test.TwentyGigabytes)
 braid_long_tier_suite("cold reads" minio tier_large_test.ColdReads)
 set_tests_properties("clients: python tier twenty gigabytes" "clients: python tier cold reads" PROPERTIES RUN_SERIAL ON)
 
 # Extensions, on brokers of their own.
-foreach(part extensions examples)
+foreach(part extensions hooks examples)
   braid_python_suite(${part} PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part}_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 endforeach()
+set_tests_properties("clients: python hooks" PROPERTIES LABELS "clients;long")
+
+# Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
+foreach(part
+    runtime
+    rules
+    kafka mqtt amqp nats
+    postgresql postgresql_changes mysql redis mongodb
+  )
+  braid_python_suite("connect ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+  set_tests_properties("clients: python connect ${part}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
+endforeach()
+# The same against MySQL, Valkey and MongoDB themselves, which Debian does not have.
+add_test(NAME "clients: databases packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/databases/prepare.py databases --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: databases packages" PROPERTIES FIXTURES_SETUP clients_databases LABELS long_only TIMEOUT 1800)
+braid_python_suite("connect other databases" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES connect_mysql_test connect_redis_test connect_mongodb_test ENVIRONMENT BRAID_DATABASES=${BRAID_CLIENTS_CACHE}/databases)
+set_property(TEST "clients: python connect other databases" APPEND PROPERTY FIXTURES_REQUIRED clients_databases)
+set_tests_properties("clients: python connect other databases" PROPERTIES LABELS "clients;long;long_only" TIMEOUT 1800)
+
+# The families over HTTP and files. Their largest servers, and the million messages to Parquet, are long only.
+foreach(kind targets large_targets)
+  add_test(NAME "clients: ${kind} packages"
+    COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/targets/prepare.py ${kind} --cache ${BRAID_CLIENTS_CACHE})
+  set_tests_properties("clients: ${kind} packages" PROPERTIES FIXTURES_SETUP clients_${kind} LABELS clients TIMEOUT 1800)
+endforeach()
+foreach(part http influx s3 files kinesis large)
+  braid_python_suite("connect ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+  set_property(TEST "clients: python connect ${part}" APPEND PROPERTY FIXTURES_REQUIRED clients_targets clients_moto)
+  set_tests_properties("clients: python connect ${part}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
+endforeach()
+set_property(TEST "clients: python connect large" APPEND PROPERTY FIXTURES_REQUIRED
+  clients_large_targets clients_minio clients_azurite clients_hadoop)
+set_tests_properties("clients: python connect large" PROPERTIES LABELS "clients;long;long_only")
+set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_only)
 
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)

@@ -124,10 +124,22 @@ class Image(Case):
         user = ["--userspec={uid}:{gid}".format(**self.process["user"])] if IS_ROOT else []
         return [shutil.which("chroot", path="/usr/sbin"), *user, root, *self.process["args"]]
 
+    def assert_client_libraries_load(self):
+        """There is no server for them here: each gets as far as saying so."""
+        examples = [(DEPLOY.parent / f"docs/connectors/{each}.yaml").read_text()
+                    for each in ("webhook", "postgresql", "mysql", "redis", "mongodb", "nats", "kafka")]
+        file = [yaml.safe_load(re.sub(r"\$\{(env|file):.*?\}", "x", each)) | {"name": str(i), "timeout": "1s"} for i, each in enumerate(examples)]
+        said = subprocess.run([BINARY, "connect", "probe", "-", "-o", "json"], input=yaml.safe_dump({"connectors": file}), text=True,
+                              capture_output=True, env={"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD})
+        self.assertEqual(len(json.loads(said.stdout)), len(examples))
+        self.assertNotIn("install", said.stdout)
+
     def test_it_serves_as_its_own_user_and_asks_for_a_log_in(self):
         root = self.unpack("image")
         self.assertEqual(self.process["user"]["uid"], 10001)
-        broker = self.serve(*self.entrypoint(root), env={**self.environment, "BRAID_SECURITY__ADMIN_PASSWORD": PASSWORD})
+        broker = self.serve(*self.entrypoint(root), env={**self.environment, "BRAID_SECURITY__ADMIN_PASSWORD": PASSWORD,
+                                                         "BRAID_EXTENSIONS": "[connect]"})
+        self.assert_client_libraries_load()
         run("mosquitto_pub", "-h", "127.0.0.2", "-u", "admin", "-P", PASSWORD, "-q", "1", "-t", "a", "-m", "b")
         self.assertRaisesRegex(AssertionError, "not authori", run, "mosquitto_pub", "-t", "a", "-m", "b")
         self.stop(broker)

@@ -9,7 +9,6 @@
 #include "codecs/amqp10/conversion.hpp"
 #include "codecs/amqp10/filters.hpp"
 #include "codecs/amqp10/frames.hpp"
-#include "codecs/amqp10/sql.hpp"
 
 using namespace braid;
 using namespace braid::amqp10;
@@ -20,10 +19,10 @@ void require(bool condition) {
   if (!condition) std::abort();
 }
 
-void evaluate(const Expression& condition, const Message& message) {
+void evaluate(const braid::rules::Selector& condition, const Message& message) {
   std::uint64_t steps = 0;
-  condition.matches(message, 0, steps);
-  require(steps < 2 * Expression::most_steps);
+  condition.matches(SelectedMessage(message, message.payload), 0, steps);
+  require(steps < 2 * braid::rules::Budget().steps + 64 * message.payload.size());
 }
 
 /// What is written of it is understood, and written the same way again.
@@ -91,8 +90,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                .properties = bytes,
                .envelope = bytes,
                .was_dead_lettered = size % 2 == 1});
-  for (const Dialect dialect : {Dialect::jms, Dialect::amqp})
-    if (Expression condition; parse_sql(bytes, dialect, condition).empty()) evaluate(condition, message);
+  for (const auto dialect : {braid::rules::Dialect::jms, braid::rules::Dialect::amqp})
+    if (braid::rules::Selector condition; !condition.require_sql(bytes, dialect, selected_by))
+      evaluate(condition, message);
   if (const auto node = parse_address(bytes, false)) {
     const auto again = parse_address(address_of(*node), false);
     require(again && again->exchange == node->exchange && again->key == node->key);

@@ -1,14 +1,14 @@
 // Braid, Apache-2.0.
 //
-// What comes from an object store: keys, lists, indexes, blocks, descriptions. The input gets a right checksum, since
-// whoever can write to the store can compute one.
+// What comes from an object store: keys, lists, indexes, blocks, tables, descriptions. The input gets a right checksum,
+// since whoever can write to the store can compute one.
 #include <cstdlib>
 
 #include "objects/ahead_object.hpp"
 #include "objects/description.hpp"
 #include "objects/envelope.hpp"
 #include "objects/http.hpp"
-#include "objects/log_object.hpp"
+#include "objects/pack.hpp"
 
 using namespace braid;
 using namespace braid::objects;
@@ -42,12 +42,23 @@ void try_block(const Bytes& input) {
   require(!places || places->back().behind == input.size());
 }
 
+void try_pack_table(const Bytes& input) {
+  ByteReader in(input);
+  const std::uint64_t section_bytes = in.u32();
+  const Bytes table = sealed("BraidPk1", input.slice(4));
+  const auto sections = read_pack_table(table, {{}, {}, 0, in.u32()}, "", section_bytes + table.size());
+  require(!sections || sections->back().position() + sections->back().bytes == section_bytes);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const Bytes input = Bytes::copy(std::span(data, size));
   if (const auto name = parse_object_key(input.view())) require(key_of(*name) == input.view());
   if (const auto name = parse_serial_key(input.view())) require(key_of(*name) == input.view());
+  if (const auto name = parse_pack_key(input.view())) require(key_of(*name) == input.view());
+  if (const auto place = read_reference(input)) require(place->position < place->object_bytes);
+  try_pack_table(input);
   for (std::string_view xml = input.view(); next_element(xml, "Key");) require(xml.size() < size);
   require(HttpAnswer{500, input, {}}.refusal().text.size() < 300);
   try_index(input);

@@ -19,6 +19,10 @@ const SECTIONS = [
   'groups',
   'queues',
   'exchanges',
+  'connectors',
+  'connectors?view=new',
+  'rules',
+  'rules?view=new',
   'clients',
   'clients?view=sessions',
   'cluster',
@@ -146,8 +150,26 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.press('Resume');
     assert.match((await rows())[0], /MQTTsensors\/dooropen\u2028wide/);
 
-    await tab.enter({ Filter: 'key:sensors/+/temperature header:unit=C 19.25' });
+    await tab.enter({ Containing: '19.25', Filter: "topic =~ 'sensors/+/temperature' AND headers.unit = 'C'" });
     await eventually(async () => /^[^,]*sensors\/hall[^,]*$/.test(await rows()), 'one row');
+  });
+
+  test('a value is shown and filtered as its schema reads it, and a mistake in the filter is pointed at', async () => {
+    const schema = { type: 'record', name: 'Heat', fields: [{ name: 't', type: 'int' }] };
+    const { id } = await api('POST', '/subjects/sensors-value/versions', { schema: JSON.stringify(schema) });
+    await clients.producer.send({
+      topic: 'sensors',
+      messages: [20, 40].map((t) => ({ key: 'sensors/kiln', value: Buffer.from([0, 0, 0, 0, id, 2 * t]) })),
+    });
+    await tab.visit('data?topic=sensors');
+    await tab.enter({ Containing: '', Filter: 'payload.t > 30' });
+    await eventually(async () => /^[^,]*sensors\/kiln\{"t":40\}$/.test(await rows()), 'one row');
+    await choose('sensors/kiln');
+    assert.deepEqual(await tab.texts('.message pre'), ['{\n  "t": 40\n}']);
+    await tab.sees(`Avro, schema ${id} of the registry.`);
+    await tab.enter({ Filter: 'payload.t > 30 AND tpic = 1' });
+    await tab.sees("column 20: there is no field 'tpic'");
+    assert.deepEqual(await tab.texts('.problem .place'), [`payload.t > 30 AND tpic = 1\n${' '.repeat(19)}^^^^`]);
   });
 
   test('a topic is read from its start in pages, and from an offset', async () => {
@@ -283,6 +305,75 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.enter({ 'Find settings': 'retention_bytes' });
     await eventually(async () => (await tab.texts('tbody tr')).length === 1, 'one setting');
     await tab.act('Change', { Value: '1GiB' }, 'Change', '1GiB');
+  });
+
+  test('a rule is written, tried, applied, disabled and deleted; the bench says which line said no', async () => {
+    await tab.visit('rules?view=new');
+    await tab.press('Test');
+    await tab.sees('"name":"alarms/pump-7"');
+    await tab.enter({ Payload: '{"t": 21}' });
+    await tab.press('Test');
+    await tab.sees('line 3, column 7: payload.t > 30 says no: payload.t is 21');
+    for (const look of ['narrow', 'wide']) {
+      await tab.look(look);
+      await tab.isSound('rule');
+    }
+    await tab.isAccessible('rule');
+
+    const text = (field) =>
+      `name: loud\nsql: |\n  SELECT upper(${field}) AS loud\n  FROM "say"\nactions:\n  - publish: {name: heard}\n`;
+    await tab.enter({ 'Rule, in YAML': text('paylod') });
+    await tab.press('Test');
+    await tab.sees("3, column 16: there is no field 'paylod'");
+    const selected = ({ value, selectionStart, selectionEnd }) => value.slice(selectionStart, selectionEnd);
+    assert.equal(await tab.page.locator('textarea').first().evaluate(selected), '  SELECT upper(paylod) AS loud');
+
+    await tab.enter({ 'Rule, in YAML': text('payload') });
+    await tab.act('Apply', {}, 'Apply', 'The rule loud is created.');
+    await clients.sensor.subscribeAsync('heard');
+    const heard = once(clients.sensor, 'message');
+    await clients.sensor.publishAsync('say', 'hello', { qos: 1 });
+    assert.equal(`${(await heard)[1]}`, '{"loud":"HELLO"}');
+    await clients.sensor.unsubscribeAsync('heard');
+
+    await tab.visit('rules');
+    await eventually(async () => `${await tab.texts('main tbody td')}` === 'loud,say,enabled,1,0', 'its row');
+    await tab.visit('rules?name=loud');
+    assert.equal(await tab.page.locator('textarea').first().inputValue(), text('payload'));
+    await tab.act('Disable', {}, 'Disable', 'The rule loud is disabled.');
+    await tab.act('Delete', {}, 'Delete', 'There are no rules.');
+  });
+
+  test('a connector is probed, applied, paused, reset and deleted; a mistake is said with its line', async () => {
+    const source = 'name: hook\ntype: webhook\nurl: http://127.0.0.1:1\nfrom.topics: orders\npassword: not-shown\nuser: ada\n';
+    await tab.visit('connectors?view=new');
+    await tab.enter({ 'Find plugins': 'webhook' });
+    await tab.page.getByRole('link', { name: 'webhook', exact: true }).click();
+    await tab.sees('dead_statuses');
+    await tab.enter({ 'Connector, in YAML': `${source}mehtod: PUT` });
+    await tab.press('Probe');
+    await tab.sees("line 7, column 1: mehtod: webhook has no such option, did you mean 'method'?");
+    await tab.enter({ 'Connector, in YAML': source });
+    await tab.press('Probe');
+    await tab.sees('failed', '[role=status]');
+    await tab.act('Apply', {}, 'Apply', 'The connector hook is created.');
+    await tab.sees('retrying');
+    await tab.sees('will try again');
+    assert.match(await tab.page.locator('textarea').inputValue(), /password: "\[hidden\]"/);
+    for (const look of ['narrow', 'wide']) {
+      await tab.look(look);
+      await tab.isSound('connectors?name=hook');
+    }
+    await tab.isAccessible('a connector');
+    await tab.act('Pause', {}, 'Pause', 'hook is paused.');
+    await tab.act('Reset', { To: { choice: 'latest' } }, 'Reset', 'hook is reset.');
+    const { state, lag } = await api('GET', '/ext/connect/v1/connectors/hook');
+    assert.deepEqual([state, lag], ['paused', 0]);
+    await tab.visit('connectors');
+    await tab.sees('paused', 'main');
+    await tab.visit('connectors?name=hook');
+    await tab.act('Delete', {}, 'Delete', 'Deleted hook.');
+    await tab.sees('There are no connectors.');
   });
 
   test('by keyboard alone: a client is found and disconnected, and messages are gone through', async () => {

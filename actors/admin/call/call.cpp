@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "actors/access/access.hpp"
+#include "actors/admin/call/hooked.hpp"
 
 namespace braid {
 
@@ -69,12 +70,7 @@ bool AdminCall::allow(Verb verb, const Resource& resource) {
   return false;
 }
 
-bool AdminCall::may_pass_by(const Hooks* hooks) {
-  return !hooks || allow(Verb::alter, kCluster);
-}
-
 bool AdminCall::has_room_to_publish() {
-  if (!may_pass_by(services.store_hooks)) return false;
   // Quotas delay the answer, for which a client need not wait.
   if (const ClientQuotasRef& all = services.directory.quotas(); !all->empty()) {
     SessionQuotas own;
@@ -92,6 +88,7 @@ bool AdminCall::has_room_to_publish() {
 }
 
 void AdminCall::pay(ConnectionAccess& by, bool for_publishing, std::size_t bytes, const Then& then) {
+  if (held) return after_holds(*this, [=, this, &by] { pay(by, for_publishing, bytes, then); });
   const Direction direction = for_publishing ? Direction::produce : Direction::consume;
   by.charge(this, direction, bytes, then);
   if (!by.is_over_quota(direction)) then();

@@ -11,6 +11,7 @@
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/paging.hpp"
 #include "actors/admin/routes.hpp"
+#include "actors/hooks/fate.hpp"
 
 namespace braid {
 
@@ -68,12 +69,13 @@ class AdminCall final : public AdminAgent {
 
   /// False: it is denied, and that is answered.
   bool allow(Verb verb, const Resource& resource);
-  /// Messages of this port pass no hooks, so where there are any they are for administrators. Else that is answered.
-  bool may_pass_by(const Hooks* hooks);
   /// Messages may be published now. Else that is answered.
   bool has_room_to_publish();
-  /// Draws from the user's quota, and goes on when that allows it.
+  /// Draws from the user's quota, and goes on when that allows it, and hooks have released what was published.
   void pay(ConnectionAccess& by, bool for_publishing, std::size_t bytes, const Then& then);
+
+  std::shared_ptr<Gate> gate;        ///< for hooked.hpp: a call publishes or reads
+  std::shared_ptr<HeldAnswer> held;  ///< likewise
 
   // Each of these ends the call.
   void answer(AdminResponse response);

@@ -42,19 +42,93 @@ struct PropertiesAsJson {
   }
 };
 
+class FilteredMessage final : public rules::Message, public rules::Surroundings {
+ public:
+  FilteredMessage(const SeenMessage& message, std::int64_t now_ms) : message_(message), now_ms_(now_ms) {}
+
+  rules::Value field(rules::Field field, rules::Evaluation& evaluation) const override {
+    using rules::Value;
+    const auto text = [](std::optional<std::string_view> bytes) { return bytes ? Value::of_text(*bytes) : Value(); };
+    const auto known = [&](std::string_view name) {
+      for (const auto& [its, value] : message_.whereabouts)
+        if (its == name) return evaluation.from_json(value);
+      return Value();
+    };
+    switch (field) {
+      case rules::Field::payload:
+        return text(is_decoded() ? message_.decoded.json : message_.value);
+      case rules::Field::topic:
+        return message_.name.empty() ? known("topic") : text(message_.name);
+      case rules::Field::key:
+        return text(message_.key);
+      case rules::Field::headers:
+        return headers(evaluation);
+      case rules::Field::timestamp:
+        return message_.timestamp.value < 0 ? Value() : Value::of_integer(message_.timestamp.value);
+      case rules::Field::protocol:
+        return message_.protocol.empty() ? Value() : text(message_.protocol);
+      case rules::Field::partition:
+        return known("partition");
+      case rules::Field::offset:
+        return known("offset");
+      case rules::Field::qos:
+        return known("qos");
+      case rules::Field::retain:
+        return known("retain");
+      case rules::Field::exchange:
+        return known("exchange");
+      default:
+        return {};
+    }
+  }
+  std::optional<std::int64_t> time_ms() const override { return now_ms_; }
+
+ private:
+  bool is_decoded() const { return message_.decoded.is == schemas::Reading::Is::fits; }
+  rules::Value headers(rules::Evaluation& evaluation) const {
+    const std::span<rules::Member> members = evaluation.new_map(message_.headers.size());
+    rules::Member* next = members.data();
+    for (const auto& [name, value] : message_.headers)
+      *next++ = {name, value ? rules::Value::of_text(*value) : rules::Value::null()};
+    return rules::Value::of_map(members);
+  }
+
+  const SeenMessage& message_;
+  const std::int64_t now_ms_;
+};
+
+Json decoded_json(const schemas::Reading& decoded, std::size_t most_bytes) {
+  if (decoded.is != schemas::Reading::Is::fits) return Json::Object{{"error", decoded.reason}};
+  Json::Object object{{"schema_id", decoded.id}, {"schema_type", to_string(decoded.language)}};
+  if (decoded.json.size() <= most_bytes)
+    object.emplace_back("json", decoded.json);
+  else
+    object.emplace_back("error", "decoded it is longer than max_value_bytes");
+  return object;
+}
+
 }  // namespace
 
 std::optional<MessageFilter> MessageFilter::of(AdminCall& call) {
-  if (!call.may_pass_by(call.services.delivery_hooks)) return std::nullopt;
   const std::string name = call.given.text("name");
   MessageFilter filter{call.given.text("contains"), name, call.given.text("header"), mqtt::valid_topic_filter(name),
                        static_cast<std::size_t>(call.given.number("max_value_bytes", 64 << 10))};
+  filter.now_ms = call.loop().wall_clock().value;
+  if (const std::string where = call.given.text("where"); !where.empty()) {
+    auto compiled = rules::Expression::compile(where);
+    if (!compiled) {
+      call.fail(400, "bad_expression", rules::describe(compiled.error(), where),
+                rules::point_at(compiled.error().place, where));
+      return std::nullopt;
+    }
+    filter.where = std::move(*compiled);
+  }
   if (filter.name_is_filter || !mqtt::has_wildcard(name)) return filter;
   call.invalid(fmt::format("'name' is no filter: {}", to_string(mqtt::check_topic_filter(name))));
   return std::nullopt;
 }
 
-bool MessageFilter::takes(const SeenMessage& message) const {
+bool MessageFilter::takes(const SeenMessage& message, std::uint64_t& spent_ns) const {
   if (!name.empty() && message.key != name &&
       !(name_is_filter && !message.name.empty() && mqtt::matches(name, message.name)))
     return false;
@@ -62,10 +136,19 @@ bool MessageFilter::takes(const SeenMessage& message) const {
     return header == one.first || (one.second && header == one.first + '=' + *one.second);
   };
   if (!header.empty() && std::ranges::none_of(message.headers, is_wanted)) return false;
+  if (where) {
+    const FilteredMessage seen(message, now_ms);
+    const std::size_t bytes = message.value.value_or("").size() + message.decoded.json.size();
+    rules::Evaluation evaluation(seen, {rules::Budget().steps + 50 * bytes, rules::budget_off_loop.bytes}, &seen);
+    const bool is_true = where->is_true(evaluation).value_or(false);
+    spent_ns += evaluation.steps();
+    if (!is_true) return false;
+  }
   const auto has = [this](std::string_view text) { return text.find(contains) != std::string_view::npos; };
   return has(message.value.value_or("")) || has(message.key.value_or("")) || has(message.name) ||
-         std::ranges::any_of(message.headers,
-                             [&](const auto& one) { return has(one.first) || has(one.second.value_or("")); });
+         has(message.decoded.json) || std::ranges::any_of(message.headers, [&](const auto& one) {
+           return has(one.first) || has(one.second.value_or(""));
+         });
 }
 
 std::string message_text(SeenMessage message, const MessageFilter& filter) {
@@ -87,6 +170,8 @@ std::string message_text(SeenMessage message, const MessageFilter& filter) {
     headers.push_back(std::move(one));
   }
   object.emplace_back("headers", std::move(headers));
+  if (message.decoded.is != schemas::Reading::Is::plain)
+    object.emplace_back("decoded", decoded_json(message.decoded, filter.max_value_bytes));
   return to_json(Json(std::move(object)));
 }
 
@@ -139,8 +224,46 @@ ShownMessages::ShownMessages(MessageFilter wanted, const CallArguments& given, b
       streams_(streams),
       left_(limit) {}
 
-void ShownMessages::offer(SeenMessage message) {
-  if (filter.takes(message)) add(message_text(std::move(message), filter));
+bool ShownMessages::offer(SeenMessage message) {
+  if (!decode(message)) return false;
+  if (takes(message)) add(message_text(std::move(message), filter));
+  return true;
+}
+
+bool ShownMessages::decode(SeenMessage& message) {
+  constexpr std::uint64_t ns_of_step = 100;
+  const Topic* topic = message.kept_in.get();
+  if (!topic || !message.value || !schemas::may_have_schema(topic->settings.schemas, *message.value)) return true;
+  const schemas::Question question{
+      schemas::Question::Is::decode, topic->name, topic->settings.schemas, {}, message.value};
+  TopicSchemas::KnownRef& known = known_[topic->name];
+  const schemas::Known nothing;
+  schemas::Work work = schemas::work_for(question);
+  const std::size_t steps = work.left();
+  message.decoded = schemas::read_payload(question, known ? *known : nothing, work);
+  spent_ns_ += ns_of_step * (steps - work.left());
+  if (message.decoded.is != schemas::Reading::Is::wants) return true;
+  lacking_ = message.kept_in;
+  wanted_ = message.decoded.wanted;
+  return false;
+}
+
+void ShownMessages::work_elsewhere(AdminCall& call, const std::shared_ptr<ShownMessages>& self,
+                                   std::function<void()> work, AdminAgent::Then then) {
+  call.elsewhere(work, [&call, self, work, then] {
+    const TopicRef topic = std::exchange(self->lacking_, nullptr);
+    if (!topic) {
+      self->known_.clear();
+      self->spent_ns_ = 0;
+      return then();
+    }
+    if (!call.services.schemas) return call.fail(Errc::shutting_down, "the broker stops");
+    call.services.schemas->learn(topic->name, self->known_[topic->name], self->wanted_,
+                                 call.guard([=, &call](TopicSchemas::KnownRef known) {
+                                   self->known_[topic->name] = std::move(known);
+                                   work_elsewhere(call, self, work, then);
+                                 }));
+  });
 }
 
 void ShownMessages::add(std::string text) {
@@ -150,7 +273,7 @@ void ShownMessages::add(std::string text) {
 }
 
 void ShownMessages::seal(std::string_view id) {
-  if (!streams_) return;
+  if (!streams_ || lacking_) return;
   std::string events;
   for (const std::string& text : std::exchange(texts_, {})) events.append("data: ").append(text).append("\n\n");
   if (!id.empty() && !events.empty()) events.insert(events.size() - 1, fmt::format("id: {}\n", id));

@@ -5,8 +5,10 @@
 #pragma once
 
 #include "actors/admin/call/call.hpp"
+#include "actors/registry/topic_schemas.hpp"
 #include "codecs/amqp/properties.hpp"
 #include "model/batch_walker.hpp"
+#include "rules/expression.hpp"
 
 namespace braid {
 
@@ -21,16 +23,21 @@ struct SeenMessage {
   std::string name;  ///< as MQTT would call it; empty: it could not
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
   Json::Object whereabouts;
+  TopicRef kept_in = {};          ///< whose schemas it may have
+  schemas::Reading decoded = {};  ///< by ShownMessages::decode
 };
 
 struct MessageFilter {
   /// Nothing: something is wrong with the call's parameters, and that is answered.
   static std::optional<MessageFilter> of(AdminCall& call);
-  bool takes(const SeenMessage& message) const;
+  /// Adds what `where` has cost to `spent_ns`.
+  bool takes(const SeenMessage& message, std::uint64_t& spent_ns) const;
 
   std::string contains, name, header;
   bool name_is_filter = false;
   std::size_t max_value_bytes = 0;
+  std::optional<rules::Expression> where = {};
+  std::int64_t now_ms = 0;
 };
 
 /// One line of JSON.
@@ -52,7 +59,13 @@ class ShownMessages {
   ShownMessages(MessageFilter wanted, const CallArguments& given, bool streams);
 
   // For another thread, one at a time.
-  void offer(SeenMessage message);
+  /// False: a schema is missing. Then the work has to end, and to go on with this message when it is run again.
+  bool offer(SeenMessage message);
+  /// The two steps of that, for who keeps the texts by itself.
+  bool decode(SeenMessage& message);
+  bool takes(const SeenMessage& message) { return filter.takes(message, spent_ns_); }
+  /// Small messages may be much work each.
+  bool has_worked_long() const { return spent_ns_ > 200'000'000; }
   void add(std::string text);
   std::uint64_t left() const { return left_; }
   /// No more are to be offered before `flush`.
@@ -60,6 +73,9 @@ class ShownMessages {
   /// Of a stream: makes events of what was offered. `id`: where a client that loses the stream goes on.
   void seal(std::string_view id = {});
 
+  /// Runs `work` on another thread, and again whenever it has lacked a schema; `self` is this.
+  static void work_elsewhere(AdminCall& call, const std::shared_ptr<ShownMessages>& self, std::function<void()> work,
+                             AdminAgent::Then then);
   /// Of a stream: sends what was sealed, and goes on when the client has room and wants more. Of a page: goes on.
   void flush(AdminCall& call, AdminAgent::Then then);
   /// Of a page; `self` is this.
@@ -76,6 +92,10 @@ class ShownMessages {
   std::vector<std::string> texts_;
   std::size_t bytes_ = 0;
   Bytes sealed_;
+  std::uint64_t spent_ns_ = 0;                           ///< these of the present `work_elsewhere`
+  std::map<std::string, TopicSchemas::KnownRef> known_;  ///< by topic
+  TopicRef lacking_;
+  schemas::Wanted wanted_;
 };
 
 }  // namespace braid

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "actors/access/mqtt_access.hpp"
+#include "actors/admin/call/hooked.hpp"
 #include "actors/admin/call/messages.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/sessions/pinned_blocks.hpp"
@@ -38,14 +39,15 @@ mqtt::Access* open_filter(AdminCall& call, const std::string& filter) {
 struct Received {
   std::shared_ptr<const Publication> message;
   std::string name, topic;
+  TopicRef kept_in;
 };
 
 std::optional<Received> receive(AdminCall& call, mqtt::Access& access, std::shared_ptr<const Publication> message) {
   std::string_view name = message->topic.view();
   const TopicRef topic = call.services.routes.topic_for(name, call.services.directory);
   if (!access.receive(name)) return std::nullopt;
-  return Received{message, std::string(name),
-                  std::string(topic ? name_within(access.tenant(), topic->name).value_or("") : "")};
+  const std::string_view said = topic ? name_within(access.tenant(), topic->name).value_or("") : "";
+  return Received{message, std::string(name), std::string(said), said.empty() ? nullptr : topic};
 }
 
 SeenMessage see_publication(const Received& received) {
@@ -60,6 +62,7 @@ SeenMessage see_publication(const Received& received) {
                    received.name,
                    {},
                    {{"name", received.name}, {"qos", std::int32_t{message.qos}}, {"retain", message.retain}}};
+  seen.kept_in = received.kept_in;
   if (!received.topic.empty()) seen.whereabouts.emplace_back("topic", received.topic);
   for (const auto& property : mqtt::PropertyRange(message.properties.view())) {
     using enum mqtt::PropertyId;
@@ -141,6 +144,30 @@ void list_names(AdminCall& call) {
   gather_names(call, *access, *wish, level);
 }
 
+std::function<void()> offering(std::shared_ptr<ShownMessages> shown, std::vector<Received> all) {
+  return [shown, left = std::make_shared<std::deque<Received>>(all.begin(), all.end())] {
+    while (!left->empty() && shown->left() != 0 && shown->offer(see_publication(left->front()))) left->pop_front();
+    shown->seal();
+  };
+}
+
+/// Offers them as hooks let who asks have them.
+void show_received(AdminCall& call, const std::shared_ptr<ShownMessages>& shown, std::vector<Received> received,
+                   const AdminAgent::Then& then) {
+  const auto all = std::make_shared<std::vector<Received>>(std::move(received));
+  const auto parts = [all](std::size_t i) {
+    const Received& one = (*all)[i];
+    return hooked_mqtt({one.message, one.message->qos, one.message->retain, {}, 0}, one.name);
+  };
+  const auto take = [all](std::size_t i, const HookedMessage& judged) {
+    (*all)[i].message = judged.fate() == Fate::passed ? revised((*all)[i].message, judged) : nullptr;
+  };
+  judge_deliveries(call, all->size(), parts, take, [=, &call] {
+    std::erase_if(*all, [](const Received& one) { return !one.message; });
+    ShownMessages::work_elsewhere(call, shown, offering(shown, std::move(*all)), then);
+  });
+}
+
 void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request,
                      const std::shared_ptr<ShownMessages>& shown) {
   constexpr std::int64_t search_ms = 2000;
@@ -157,11 +184,7 @@ void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request
       if (more) rest.emplace_back("next", to_cursor(request.position.view()));
       ShownMessages::answer(call, shown, std::move(rest));
     };
-    call.elsewhere(
-        [shown, received = std::move(received)] {
-          for (const Received& one : received) shown->offer(see_publication(one));
-        },
-        [&call, shown, go_on] { shown->flush(call, go_on); });
+    show_received(call, shown, std::move(received), [&call, shown, go_on] { shown->flush(call, go_on); });
   });
 }
 
@@ -217,13 +240,9 @@ class NameTail {
       bytes += some.emplace_back(std::move(waiting_.front().second)).message->payload.size();
     }
     memory_.set(blocks_.bytes());
-    call_.elsewhere(
-        [shown = shown_, some = std::move(some)] {
-          for (const Received& one : some)
-            if (shown->left() != 0) shown->offer(see_publication(one));
-          shown->seal();
-        },
-        [this, bytes] { call_.pay(access_, false, bytes, [this] { shown_->flush(call_, [this] { send_some(); }); }); });
+    show_received(call_, shown_, std::move(some), [this, bytes] {
+      call_.pay(access_, false, bytes, [this] { shown_->flush(call_, [this] { send_some(); }); });
+    });
   }
 
   AdminCall& call_;
@@ -267,17 +286,44 @@ bool write_property(mqtt::PropertyWriter& to, const std::string& name, const std
   return true;
 }
 
-void answer_publish(AdminCall& call, mqtt::Access& access, mqtt::ReasonCode reason, std::size_t bytes) {
+void answer_publish(AdminCall& call, mqtt::Access& access, const std::string& name, mqtt::ReasonCode reason,
+                    std::size_t bytes) {
   using enum mqtt::ReasonCode;
   if (reason == packet_too_large) return call.fail(413, "too_large", "the message is larger than its topic takes");
   if (is_failure(reason))
     return call.fail(503, "not_stored", fmt::format("the message was not taken: {}", to_string(reason)));
-  const std::string name = call.given.text("name");
   const TopicRef topic =
       call.services.routes.topic_for(whole_mqtt_name(access.tenant(), name), call.services.directory);
   Json::Object said{{"name", name}, {"reached", reason != no_matching_subscribers}, {"topic", Json()}};
   if (topic) said.back().second = name_within(access.tenant(), topic->name).value_or("");
   call.pay(access, true, bytes, [&call, said] { call.answer(said, 201); });
+}
+
+void store_named(AdminCall& call, mqtt::Access& access, const HookedMessage& judged, std::size_t bytes) {
+  const std::string name(judged.topic());
+  const Bytes properties = judged.mqtt_properties();
+  mqtt::Publish message;
+  message.payload = judged.value();
+  message.qos = static_cast<mqtt::QoS>(judged.qos());
+  message.retain = judged.is_retained();
+  if (!is_routable_name(name, call.services.settings.mqtt_protocol) ||
+      parse_properties(properties.view(), place(mqtt::PacketType::publish), mqtt::Sender::client, UINT16_MAX,
+                       message.properties))
+    return call.fail(422, "refused", "MQTT cannot carry what an extension has made of the message");
+  auto& acknowledger = call.keep<mqtt::Acknowledger>();
+  const auto receipt = acknowledger.open(PacketId{1}, message.qos);
+  if (!access.publish(name, message, acknowledger, receipt, call.loop().wall_clock(), {}))
+    return call.deny(Verb::write, {Kind::mqtt, name});
+  ++call.services.metrics.mqtt_published;
+  const auto finished = [&call, &access, &acknowledger, name, bytes](
+                            const std::vector<mqtt::Acknowledger::Receipt>& parts, mqtt::ReasonCode reason) {
+    for (const auto part : parts) acknowledger.finish(part, reason);
+    acknowledger.drain(
+        [&](const mqtt::Acknowledger::Ready& ready) { answer_publish(call, access, name, ready.reason, bytes); });
+  };
+  call.on_stored = [&access, finished](const MessagesStored& stored) { access.publisher()->stored(stored, finished); };
+  access.publisher()->flush(&call, finished);
+  finished({receipt}, mqtt::ReasonCode::success);
 }
 
 void publish_to_name(AdminCall& call) {
@@ -307,20 +353,12 @@ void publish_to_name(AdminCall& call) {
     return call.fail(413, "too_large", "the message is larger than mqtt.max_packet_bytes");
   if (!call.has_room_to_publish()) return;
   mqtt::Access& access = connect_over_mqtt(call);
-  auto& acknowledger = call.keep<mqtt::Acknowledger>();
-  const auto receipt = acknowledger.open(PacketId{1}, message.qos);
-  if (!access.publish(name, message, acknowledger, receipt, call.loop().wall_clock(), {}))
-    return call.deny(Verb::write, {Kind::mqtt, name});
-  ++call.services.metrics.mqtt_published;
-  const auto finished = [&call, &access, &acknowledger, bytes](const std::vector<mqtt::Acknowledger::Receipt>& parts,
-                                                               mqtt::ReasonCode reason) {
-    for (const auto part : parts) acknowledger.finish(part, reason);
-    acknowledger.drain(
-        [&](const mqtt::Acknowledger::Ready& ready) { answer_publish(call, access, ready.reason, bytes); });
-  };
-  call.on_stored = [&access, finished](const MessagesStored& stored) { access.publisher()->stored(stored, finished); };
-  access.publisher()->flush(&call, finished);
-  finished({receipt}, mqtt::ReasonCode::success);
+  if (std::string_view whole = name; !access.allow_publish(whole)) return call.deny(Verb::write, {Kind::mqtt, name});
+  judge_publish(
+      call,
+      hooked_mqtt(name, message.payload, properties.view(), static_cast<std::uint8_t>(message.qos), message.retain),
+      {201, Json::Object{{"name", name}, {"reached", false}, {"topic", Json()}}, {}},
+      [&call, &access, bytes](const HookedMessage& judged) { store_named(call, access, judged, bytes); });
 }
 
 constexpr AdminRoute kMqttRoutes[] = {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "actors/access/kafka_access.hpp"
+#include "actors/admin/call/hooked.hpp"
 #include "actors/admin/call/messages.hpp"
 #include "actors/admin/call/positions.hpp"
 #include "actors/core/inflation.hpp"
@@ -50,6 +51,7 @@ struct TopicScan {
 
 SeenMessage TopicScan::see(const TopicPlace& place, const BatchHeader& batch, const RecordView& record) const {
   SeenMessage message{"kafka", record.timestamp, record.key, record.value, said, {}, {}};
+  message.kept_in = place.topic;
   const bool is_named =
       record.key && mqtt::valid_topic_name(*record.key) &&
       (routes->belongs(*record.key, *place.topic) || routes->belongs_within(*record.key, *place.topic));
@@ -75,10 +77,15 @@ void TopicScan::take(std::size_t index, const BatchesRead& read) {
         auto walker = BatchWalker::open(batches.batch(), most_inflated_bytes);
         for (RecordView record; walker && walker->next(record);) {
           if (record.offset < place.at) continue;
-          if (streams && shown->is_full()) return;
+          if ((streams && shown->is_full()) || shown->has_worked_long()) return;
+          SeenMessage message = see(place, batch, record);
+          if (!shown->decode(message)) return;
           ++scanned;
           place.at = Offset(record.offset.value + 1);
-          streams ? shown->offer(see(place, batch, record)) : keep(index, record, see(place, batch, record));
+          if (!streams)
+            keep(index, record, std::move(message));
+          else if (shown->takes(message))
+            shown->add(message_text(std::move(message), shown->filter));
           if (is_past_page) return;
         }
       }
@@ -88,7 +95,7 @@ void TopicScan::take(std::size_t index, const BatchesRead& read) {
 
 void TopicScan::keep(std::size_t index, const RecordView& record, SeenMessage message) {
   latest = std::max(latest, record.timestamp.value);
-  if (!shown->filter.takes(message)) return;
+  if (!shown->takes(message)) return;
   page_bytes += page.emplace(Order{latest, index, record.offset}, message_text(std::move(message), shown->filter))
                     .first->second.size();
   while (page.size() > most || (page.size() > 1 && page_bytes > ShownMessages::kPageBytes)) {
@@ -186,13 +193,24 @@ class TopicReader {
       if (found.error == Errc::unknown_partition) return call_.fail(Errc::unknown_topic, "the topic was deleted");
       if (found.error != Errc::none) return call_.fail(found.error, {});
       if (found.batches.empty()) return then(true);
-      call_.elsewhere(
-          [scan = scan_, index, found] {
-            scan->take(index, found);
-            if (scan->streams) scan->shown->seal(scan->cursor());
-          },
-          [this, then, bytes = found.bytes] { call_.pay(access_, false, bytes, [then] { then(false); }); });
+      if (scan_->places[index].topic->internal) return take(index, found, then);
+      const auto batches = std::make_shared<std::vector<Bytes>>(found.batches);
+      judge_batches(call_, {scan_->said, scan_->most_inflated_bytes, at, true}, batches,
+                    [=, this, shown = found]() mutable {
+                      shown.batches = std::move(*batches);
+                      take(index, shown, then);
+                    });
     });
+  }
+
+  void take(std::size_t index, const BatchesRead& found, const std::function<void(bool)>& then) {
+    ShownMessages::work_elsewhere(
+        call_, scan_->shown,
+        [scan = scan_, index, found] {
+          scan->take(index, found);
+          if (scan->streams) scan->shown->seal(scan->cursor());
+        },
+        [this, then, bytes = found.bytes] { call_.pay(access_, false, bytes, [then] { then(false); }); });
   }
 
   AdminCall& call_;
@@ -241,17 +259,44 @@ void read_topic(AdminCall& call) {
   locate(call, scan->places, *position, [&reader] { streams ? reader.follow() : reader.read_page(0); });
 }
 
+void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message, bool has_key, bool has_value) {
+  const std::string name(message.topic());
+  if (message.is_routed() && (!call.allow(Verb::write, {Kind::topic, name}) || !(topic = find_topic(call, name))))
+    return;
+  if (topic->internal) return call.invalid("an extension routes it to a topic of the broker's");
+  auto& access = call.access<kafka::Access>();
+  if (topic->settings.min_in_sync_replicas > 1 && access.has_fewer_in_sync(*topic))
+    return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
+  if (!has_key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
+  BatchBuilder builder;
+  builder.add(call.loop().wall_clock(), has_key ? std::optional(message.key()) : std::nullopt,
+              has_value || message.has_other_value() ? std::optional(message.value()) : std::nullopt,
+              message.kafka_headers());
+  const auto count = static_cast<std::int32_t>(topic->partitions.size());
+  const std::int32_t chosen = has_key ? partition_for_key(message.key(), count).value
+                                      : static_cast<std::int32_t>(call.loop().random() % topic->partitions.size());
+  const auto partition =
+      message.is_routed() ? chosen : static_cast<std::int32_t>(call.given.number("partition", chosen));
+  AppendBatch append;
+  append.batch = builder.finish();
+  const std::size_t bytes = append.batch.size();
+  call.inquire_partition(
+      TopicPlace{topic, partition}.id(), std::move(append), [=, &call, &access](const Appended& appended) {
+        if (appended.error != Errc::none) return call.fail(appended.error, appended.reason);
+        ++call.services.metrics.kafka_produced;
+        call.pay(access, true, bytes, [&call, name, partition, offset = appended.base_offset.value] {
+          call.answer(Json::Object{{"topic", name}, {"partition", partition}, {"offset", offset}}, 201);
+        });
+      });
+}
+
 void produce_to_topic(AdminCall& call) {
   const TopicRef topic = find_topic(call, call.names[0]);
   if (!topic || (call.given.has("partition") && !places_of(call, topic, 1)) || !call.has_room_to_publish()) return;
   if (topic->internal) return call.invalid("the topic belongs to the broker");
-  auto& access = call.access<kafka::Access>();
-  if (topic->settings.min_in_sync_replicas > 1 && access.has_fewer_in_sync(*topic))
-    return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
   const Json& body = call.given.body();
   const auto key = read_bytes(body, "key", "key_encoding"), value = read_bytes(body, "value", "value_encoding");
   if (!key || !value) return call.invalid(key ? value.error() : key.error());
-  if (!*key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
   std::deque<std::pair<std::string, std::optional<std::string>>> texts;
   std::vector<HeaderView> headers;
   for (const Json& each : body.items("headers")) {
@@ -260,23 +305,14 @@ void produce_to_topic(AdminCall& call) {
     texts.emplace_back(each.text("name"), std::move(*bytes));
     headers.push_back({texts.back().first, texts.back().second});
   }
-  BatchBuilder builder;
-  builder.add(call.loop().wall_clock(), *key, *value, headers);
-  const auto count = static_cast<std::int32_t>(topic->partitions.size());
-  const auto partition = static_cast<std::int32_t>(call.given.number(
-      "partition", *key ? partition_for_key(**key, count).value
-                        : static_cast<std::int32_t>(call.loop().random() % topic->partitions.size())));
-  AppendBatch append;
-  append.batch = builder.finish();
-  const std::size_t bytes = append.batch.size();
-  call.inquire_partition(
-      TopicPlace{topic, partition}.id(), std::move(append), [=, &call, &access](const Appended& appended) {
-        if (appended.error != Errc::none) return call.fail(appended.error, appended.reason);
-        ++call.services.metrics.kafka_produced;
-        call.pay(access, true, bytes, [&call, partition, offset = appended.base_offset.value] {
-          call.answer(Json::Object{{"topic", call.names[0]}, {"partition", partition}, {"offset", offset}}, 201);
-        });
-      });
+  Bytes room;
+  judge_publish(call,
+                {HookedMessage::Named::by_topic, call.names[0], *key ? **key : std::string_view(),
+                 *value ? **value : std::string_view(), encode_headers(headers, room)},
+                {201, Json::Object{{"topic", call.names[0]}, {"partition", -1}, {"offset", -1}}, {}},
+                [&call, topic, has_key = key->has_value(), has_value = value->has_value()](const HookedMessage& it) {
+                  store_record(call, topic, it, has_key, has_value);
+                });
 }
 
 constexpr AdminRoute kTopicMessageRoutes[] = {

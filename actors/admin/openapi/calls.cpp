@@ -24,7 +24,7 @@ constexpr NamedShape kNamedShapes[] = {
      "Of a message, or of a batch, on its way through the broker"},
     {"Paging", "{limit?:int(1..1000) after?:text search?:text prefix?:text}", "The parameters of a list"},
     {"Page", "{total:int next?:text}", "How many match, and the cursor of the next page unless this is the last"},
-    {"Picking", "{contains?:text name?:text header?:text max_value_bytes?:int(0..16777216)}",
+    {"Picking", "{where?:text contains?:text name?:text header?:text max_value_bytes?:int(0..16777216)}",
      "The parameters that pick messages"},
     {"Listing",
      "{columns?:text sort?:text sort_reverse?:bool page?:int(1..1000000000) page_size?:int(1..500) name?:text "
@@ -42,8 +42,9 @@ constexpr NamedShape kNamedShapes[] = {
      "{protocol:'mqtt'|'kafka'|'amqp'|null timestamp:int|null key:text|null key_encoding:Encoding value:text|null "
      "value_encoding:Encoding value_bytes:int truncated:bool headers:[Header] topic?:text partition?:int offset?:int "
      "name?:text qos?:int retain?:bool exchange?:text routing_key?:text properties?:object id?:text redelivered?:bool "
-     "deliveries?:int death?:{queue:text reason:text count:int exchange:text routing_key:text time:int}}",
-     "The same wherever it lay, with what that place knows of it"},
+     "deliveries?:int death?:{queue:text reason:text count:int exchange:text routing_key:text time:int} "
+     "decoded?:{schema_id?:int schema_type?:text json?:text error?:text}}",
+     "The same wherever it lay, with what that place knows of it. decoded: its value as its schema reads it"},
     {"Topic", "{name:text id:text partitions:int internal:bool config:map(text) records?:int bytes?:int appended?:int}",
      "config: what was set on it. appended: all records that it ever got"},
     {"Group",
@@ -99,6 +100,7 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"from", "A position (start, end, an offset, -N, +N, @ and a time); of a rule, a range of addresses"},
     {"before", "A position: start, end, an offset, -N from the end, +N from the start, @ and a time"},
     {"to", "Of a seek a position, where -N and +N count from the committed offset; of a redrive a queue"},
+    {"where", "Only messages of which this expression is true, as behind WHERE of a rule: payload.t > 30"},
     {"contains", "Only messages with this text in their key, name, value or headers"},
     {"header", "Only messages with the header NAME, or NAME=VALUE"},
     {"max_value_bytes", "Longer values are cut; 65536 unless it is given"},
@@ -403,7 +405,8 @@ constexpr CallText kUpkeepCalls[] = {
      "waiting_bytes:int monthly_writes:int monthly_reads:int monthly_put_bytes:int monthly_got_bytes:int}] "
      "cache_bytes:int loose_objects:int}"},
     {"POST /api/v1/storage/check", "Compares manifests and object stores, and may mend what differs",
-     "{objects:int bytes:int found:int mended:bool findings:[{problem:'missing'|'wrong_size'|'unlisted'|'stray' "
+     "{objects:int bytes:int found:int mended:bool findings:[{problem:'missing'|'wrong_size'|'unlisted'|'stray'|"
+     "'unreadable'|'damaged_manifest'|'unfinished_restore'|'copy_of_a_cluster' "
      "topic:text partition:int first:int end:int remedy:text store:text key:text}]}",
      "", "{mend?:bool}"},
     {"POST /api/v1/storage/restore", "Takes over the topics and groups that a lost cluster has left in an object store",

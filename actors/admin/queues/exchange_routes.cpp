@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "actors/admin/amqp_table.hpp"
+#include "actors/admin/call/hooked.hpp"
 #include "actors/admin/call/messages.hpp"
 #include "actors/admin/http_response.hpp"
 #include "actors/admin/queues/listing.hpp"
@@ -243,6 +244,28 @@ std::string publish_problem(const AdminCall& call, const PropertiesOfJson& read,
   return amqp::check_sender_selected(properties).value_or(amqp::TopologyError{}).text;
 }
 
+void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, const HookedMessage& judged) {
+  const std::string_view key = judged.topic(), body = judged.value();
+  const Bytes encoded = judged.amqp_properties();
+  amqp::BasicProperties properties;
+  if (key.size() > UINT8_MAX || decode_properties(encoded.view(), amqp::stored_limits, properties))
+    return call.fail(422, "refused", "AMQP cannot carry the message as it is now");
+  if (judged.is_routed() && !access.allow_exchange(judged.exchange(), key, properties))
+    return refuse(call, access.refusal());
+  const auto exchange = vhost.topology().publishable(judged.exchange());
+  if (!exchange) return refuse(call, exchange.error());
+  const amqp::Routed routed = vhost.topology().route(*exchange, {key, properties});
+  if (!access.publish(key, routed)) return refuse(call, access.refusal());
+  amqp::MessageRecordEncoder::Publish message{
+      judged.exchange(), key, encoded.view(), properties.expiration, {&body, 1}};
+  std::string scratch;
+  if (const auto bcc = properties.headers.find("BCC")) {
+    message.bcc = bcc->as_array();
+    message.properties = amqp::without_header(message.properties, "BCC", scratch);
+  }
+  send_routed(call, access, vhost, routed, message, properties);
+}
+
 void publish_to_exchange(AdminCall& call) {
   open_vhost(call, [&call](amqp::Access& access, amqp::VhostView& vhost) {
     const std::string name = exchange_named(call.names[1]), key = call.given.text("routing_key");
@@ -260,17 +283,11 @@ void publish_to_exchange(AdminCall& call) {
     const auto exchange = vhost.topology().publishable(name);
     if (!exchange) return refuse(call, exchange.error());
     if (!call.has_room_to_publish()) return;
-    const amqp::Routed routed = vhost.topology().route(*exchange, {key, properties});
-    if (!access.publish(key, routed)) return refuse(call, access.refusal());
     ByteWriter encoded;
     encode_properties(encoded, properties);
-    amqp::MessageRecordEncoder::Publish message{name, key, encoded.view(), properties.expiration, {&body, 1}};
-    std::string scratch;
-    if (const auto bcc = properties.headers.find("BCC")) {
-      message.bcc = bcc->as_array();
-      message.properties = amqp::without_header(message.properties, "BCC", scratch);
-    }
-    send_routed(call, access, vhost, routed, message, properties);
+    judge_publish(call, hooked_amqp(vhost.name(), name, key, properties, encoded.view(), body, true),
+                  {200, Json::Object{{"routed", true}}, {}},
+                  [&call, &access, &vhost](const HookedMessage& judged) { route_judged(call, access, vhost, judged); });
   });
 }
 

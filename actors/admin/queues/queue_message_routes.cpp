@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The messages of a queue: looking at those that are ready, watching those that arrive, and taking some.
+#include "actors/admin/call/hooked.hpp"
 #include "actors/admin/queues/queue_rows.hpp"
 #include "actors/admin/queues/queued_message.hpp"
 #include "model/utf8.hpp"
@@ -72,19 +73,23 @@ class QueueLook {
     call_.inquire<QueuePeeked>(call_.services.queues[place_.loop], request, [this, then](QueuePeeked& peeked) {
       if (peeked.error != QueueErrc::none) return fail_at_queue(call_, peeked.error);
       const auto found = std::make_shared<QueuePeeked>(std::move(peeked));
-      std::size_t bytes = 0;
-      for (const MessageRun& run : found->runs) bytes += run.records.size();
-      call_.elsewhere(
-          [found, shown = shown_] {
-            std::size_t offered = 0;
-            while (offered < found->runs.size() && !shown->is_full())
-              shown->offer(QueuedMessage(found->runs[offered++]).seen());
-            if (offered < found->runs.size()) found->next = found->runs[offered].first;
-            found->runs.resize(offered);
-            shown->seal();
-          },
-          [=, this] { call_.pay(access_, false, bytes, [=, this] { shown_->flush(call_, [=] { then(*found); }); }); });
+      judge_runs(call_, call_.names[1], {found, &found->runs}, [=, this] { offer(found, then); });
     });
+  }
+
+  void offer(const std::shared_ptr<QueuePeeked>& found, const std::function<void(const QueuePeeked&)>& then) {
+    std::size_t bytes = 0;
+    for (const MessageRun& run : found->runs) bytes += run.records.size();
+    call_.elsewhere(
+        [found, shown = shown_] {
+          std::size_t offered = 0;
+          for (; offered < found->runs.size() && !shown->is_full(); ++offered)
+            if (!found->runs[offered].records.empty()) shown->offer(QueuedMessage(found->runs[offered]).seen());
+          if (offered < found->runs.size()) found->next = found->runs[offered].first;
+          found->runs.resize(offered);
+          shown->seal();
+        },
+        [=, this] { call_.pay(access_, false, bytes, [=, this] { shown_->flush(call_, [=] { then(*found); }); }); });
   }
 
   AdminCall& call_;
@@ -153,9 +158,19 @@ void settle_taken(AdminCall& call, const amqp::QueuePlace& place, const std::sha
   call.inquire<SettlementsSynced>(host, SyncSettlements{}, [&call, taken](const SettlementsSynced&) {
     call.answer(made_elsewhere([taken, given = call.given] {
       Json::Array list;
-      for (const MessageGot& got : taken->got) list.push_back(taken_json(got, given));
+      for (const MessageGot& got : taken->got)
+        if (!got.runs[0].records.empty()) list.push_back(taken_json(got, given));
       return list;
     }));
+  });
+}
+
+void judge_taken(AdminCall& call, const amqp::QueuePlace& place, const std::shared_ptr<TakenMessages>& taken) {
+  const auto runs = std::make_shared<std::vector<MessageRun>>();
+  for (const MessageGot& got : taken->got) runs->push_back(got.runs[0]);
+  judge_runs(call, call.names[1], runs, [=, &call] {
+    for (std::size_t i = 0; i < runs->size(); ++i) taken->got[i].runs[0] = (*runs)[i];
+    settle_taken(call, place, taken);
   });
 }
 
@@ -172,12 +187,11 @@ void take_more(AdminCall& call, amqp::Access& access, const amqp::QueuePlace& pl
         taken->bytes < ShownMessages::kPageBytes)
       return take_more(call, access, place, taken);
     if (call.count_memory(taken->bytes))
-      call.pay(access, false, taken->bytes, [=, &call] { settle_taken(call, place, taken); });
+      call.pay(access, false, taken->bytes, [=, &call] { judge_taken(call, place, taken); });
   });
 }
 
 void take_from_queue(AdminCall& call) {
-  if (!call.may_pass_by(call.services.delivery_hooks)) return;
   open_vhost(call, [&call](amqp::Access& access, const amqp::VhostView& vhost) {
     if (const auto place = find_queue_to_read(call, access, vhost))
       take_more(call, access, *place, call.share<TakenMessages>());

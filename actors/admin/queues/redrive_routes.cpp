@@ -196,6 +196,10 @@ void redrive_queue(AdminCall& call) {
   open_vhost(call, [&call](amqp::Access& access, amqp::VhostView& vhost) {
     const auto source = find_queue_to_read(call, access, vhost);
     if (!source) return;
+    // What is moved passes no hook again, and would get around those that go by the names of queues.
+    const Services& services = call.services;
+    if (services.hooks && (services.store_hooks || services.delivery_hooks) && !call.allow(Verb::alter, kCluster))
+      return;
     if (!access.allow_exchange("", call.given.text("to"), {})) return refuse(call, access.refusal());
     if (call.given.has("to") && !find_queue(call, vhost, call.given.text("to"))) return;
     if (!call.given.flag("dry_run")) {

@@ -7,6 +7,7 @@
 
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
@@ -16,12 +17,20 @@
 namespace braid {
 namespace {
 
+std::optional<Extension::Responder> responder_of(const LoopServices& services, std::string_view extension) {
+  if (services.hooks)
+    for (const auto& each : services.hooks->extensions())
+      if (each->name == extension) return each->find_responder(services.loop.index().value, std::nullopt);
+  return std::nullopt;
+}
+
 class MessageTrace {
  public:
   explicit MessageTrace(AdminCall& call) : call_(call) {}
 
   void from_mqtt(const std::string& name) {
     name_ = name;
+    if (!is_from_amqp_) for_rules_["topic"] = name;
     if (!mqtt::is_open_to_clients(name))
       step("name", name, false, "clients may not publish under $SYS; this is for the broker's own");
     const TopicRef topic = call_.services.routes.topic_for(name, call_.services.directory);
@@ -45,13 +54,14 @@ class MessageTrace {
 
   void from_amqp(const std::string& vhost, const std::string& exchange, const std::string& key) {
     is_from_amqp_ = true;
-    if (!through_exchange(vhost, exchange, key)) return answer();
+    for_rules_ = {{"topic", key}, {"exchange", exchange}};
+    if (!through_exchange(vhost, exchange, key)) return ask_rules();
     if (const auto name = amqp::to_topic_name(key)) {
       step("name", *name, true, "is what amq.topic makes of it for topics and MQTT");
       return from_mqtt(*name);
     }
     step("name", key, false, "stands for no name of MQTT, so it stays within AMQP");
-    answer();
+    ask_rules();
   }
 
  private:
@@ -64,6 +74,29 @@ class MessageTrace {
     return call_.caller.rights().decide(Verb::describe, resource).is_forbidden();
   }
   void answer() { call_.answer(Json::Object{{"steps", std::move(steps_)}, {"complete", is_complete_}}); }
+
+  /// A message meets them before all else, so their steps come first.
+  void ask_rules() {
+    const auto responder = responder_of(call_.caller.loop_services(), "rules");
+    if (!responder) return answer();
+    for (const Json& each : steps_)
+      if (is_from_amqp_ && each.text("kind") == "queue" && *each.find("gets") == Json(true))
+        for_rules_["queues"] += each.text("name") + "\n";
+    const std::function<void(const ext::Response&)> answered = call_.guard([this](const ext::Response& response) {
+      is_complete_ = is_complete_ && response.status == 200;
+      const Json said = parse_json(response.body).value_or({});
+      const Json::Array others = std::exchange(steps_, {});
+      for (const Json& each : said.items("rules"))
+        step("rule", each.text("rule"), *each.find("gets") == Json(true), each.text("why"));
+      steps_.insert(steps_.end(), others.begin(), others.end());
+      answer();
+    });
+    responder->loop->post(
+        [ask = responder->answer, query = for_rules_, &home = call_.caller.loop_services().loop, answered] {
+          ask({"GET", "/v1/explain", query, {}, {}},
+              [&home, answered](const ext::Response& response) { home.post([=] { answered(response); }); });
+        });
+  }
 
   void name_groups(const GroupLags& lags, const std::string& topic, std::int32_t partition) {
     std::map<std::string_view, const GroupLag*> groups;
@@ -133,7 +166,7 @@ class MessageTrace {
       through_exchange(std::string(amqp::default_vhost), std::string(amqp::bridge_exchange), *key);
     else if (!is_from_amqp_)
       step("exchange", std::string(amqp::bridge_exchange), false, "the name is too long for a routing key");
-    answer();
+    ask_rules();
   }
 
   /// Whether it reaches the bridge to topics and MQTT.
@@ -184,6 +217,7 @@ class MessageTrace {
 
   AdminCall& call_;
   std::string name_;
+  std::map<std::string, std::string> for_rules_;
   bool is_from_amqp_ = false, is_complete_ = true;
   std::vector<SubscribersListed::Match> matches_;
   std::vector<std::uint64_t> numbers_;

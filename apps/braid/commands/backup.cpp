@@ -9,6 +9,7 @@
 #include "actors/node/broker.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/files.hpp"
+#include "objects/backup_mark.hpp"
 #include "runtime/this_machine.hpp"
 
 namespace braid::cli {
@@ -174,6 +175,8 @@ void restore(Call& call) {
   }
   const bool was_in_cluster = exists(data + "/catalog.log");
   if (const auto left = was_in_cluster ? leave_lost_cluster(settings) : ok; !left) fail(left.error());
+  NewFile(data + "/" + std::string(objects::kBackupMark)).sync();
+  sync_directory(data);
   remove_path(mark);
   sync_directory(data);
   call.say(Json::Object{{"directory", data}, {"time", member_of(manifest, "time")}, {"was_in_cluster", was_in_cluster}},

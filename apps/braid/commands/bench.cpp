@@ -7,9 +7,9 @@
 #include <thread>
 
 #include "apps/braid/commands.hpp"
-#include "apps/braid/protocols/amqp_client.hpp"
 #include "apps/braid/protocols/kafka_client.hpp"
-#include "apps/braid/protocols/mqtt_client.hpp"
+#include "clients/amqp_client.hpp"
+#include "clients/mqtt_client.hpp"
 #include "security/crypto.hpp"
 
 namespace braid::cli {
@@ -25,19 +25,24 @@ BenchClients connect_for_bench(Call& call, const std::string& name) {
   const std::string& protocol = call.operands[0];
   const Endpoint endpoint = find_endpoint(call, protocol);
   if (protocol == "mqtt") {
-    const auto writer = std::make_shared<MqttClient>(endpoint, ""), reader = std::make_shared<MqttClient>(endpoint, "");
+    const auto writer = std::make_shared<clients::MqttClient>(endpoint),
+               reader = std::make_shared<clients::MqttClient>(endpoint);
     reader->subscribe({&name, 1}, 1);
     return {{name},
-            [writer](const Records& records) { writer->publish(records, 1, false); },
-            [reader](std::int64_t wait_ms, const TakeRecord& take) { reader->receive(wait_ms, take); }};
+            [writer](const Records& records) { check_sent(writer->publish(records, 1, false)); },
+            [reader](std::int64_t wait_ms, const TakeRecord& take) {
+              reader->receive(wait_ms, take), reader->acknowledge();
+            }};
   }
   if (protocol == "amqp") {
-    const auto writer = std::make_shared<AmqpClient>(endpoint, "/"),
-               reader = std::make_shared<AmqpClient>(endpoint, "/");
+    const auto writer = std::make_shared<clients::AmqpClient>(endpoint, "/"),
+               reader = std::make_shared<clients::AmqpClient>(endpoint, "/");
     reader->consume(name);
     return {{"", name},
-            [writer](const Records& records) { writer->publish(records); },
-            [reader](std::int64_t wait_ms, const TakeRecord& take) { reader->receive(wait_ms, take); }};
+            [writer](const Records& records) { check_sent(writer->publish(records)); },
+            [reader](std::int64_t wait_ms, const TakeRecord& take) {
+              reader->receive(wait_ms, take), reader->acknowledge();
+            }};
   }
   const auto writer = std::make_shared<KafkaClient>(endpoint), reader = std::make_shared<KafkaClient>(endpoint);
   writer->open_topic(name, false);
@@ -50,6 +55,7 @@ BenchClients connect_for_bench(Call& call, const std::string& name) {
 
 Json measure(BenchClients clients, std::int64_t messages, std::int64_t bytes, std::int64_t in_flight) {
   constexpr std::int64_t most_behind = 50000;  // less than a subscriber's queue holds
+  constexpr std::int64_t most_silent_us = 30'000'000;
   std::vector<std::int64_t> latencies_us;
   std::optional<Failure> unread;
   std::atomic<std::int64_t> delivered = 0, last_us = 0;
@@ -63,8 +69,7 @@ Json measure(BenchClients clients, std::int64_t messages, std::int64_t bytes, st
           latencies_us.push_back((last_us = monotonic_us()) - made_us);
           return ++delivered < messages;
         });
-        if (monotonic_us() - last_us > Socket::patience_ms * 1000)
-          fail("only " + std::to_string(delivered) + " have arrived");
+        if (monotonic_us() - last_us > most_silent_us) fail("only " + std::to_string(delivered) + " have arrived");
       }
     } catch (const Failure& failure) {
       unread = failure;

@@ -6,9 +6,9 @@
 #include <thread>
 
 #include "apps/braid/commands.hpp"
-#include "apps/braid/protocols/amqp_client.hpp"
 #include "apps/braid/protocols/kafka_client.hpp"
-#include "apps/braid/protocols/mqtt_client.hpp"
+#include "clients/amqp_client.hpp"
+#include "clients/mqtt_client.hpp"
 #include "config/check.hpp"
 #include "runtime/stream.hpp"
 
@@ -47,9 +47,10 @@ void build_plant(Call& call) {
 
 void run_plant(Call& call, const std::stop_token& stop) {
   constexpr const char* kRooms[] = {"kitchen", "cellar", "hall"};
-  MqttClient sensor(find_endpoint(call, "mqtt"), "sensor-0412"), display(find_endpoint(call, "mqtt"), "display-hall");
+  clients::MqttClient sensor(find_endpoint(call, "mqtt"), {"sensor-0412"}),
+      display(find_endpoint(call, "mqtt"), {"display-hall"});
   KafkaClient shop(find_endpoint(call, "kafka")), analyst(find_endpoint(call, "kafka"));
-  AmqpClient office(find_endpoint(call, "amqp"), "/"), printer(find_endpoint(call, "amqp"), "/");
+  clients::AmqpClient office(find_endpoint(call, "amqp"), "/"), printer(find_endpoint(call, "amqp"), "/");
   const std::string shown = "sensors/hall/#";
   display.subscribe({&shown, 1}, 1);
   shop.open_topic("orders", false);
@@ -71,8 +72,8 @@ void run_plant(Call& call, const std::stop_token& stop) {
     if (beat % 4 == 0) office.publish({{"", "invoices", R"({"order":)" + number + "}"}});
     // It catches up once a minute.
     if (beat % 240 == 239) call.ask("POST", "/api/v1/groups/billing/seek", Json::Object{{"to", "end"}});
-    display.receive(0, ignore);
-    printer.receive(0, ignore);
+    display.receive(0, ignore), display.acknowledge();
+    printer.receive(0, ignore), printer.acknowledge();
     analyst.fetch(read, 0, ignore);
   }
 }

@@ -25,7 +25,7 @@ Finding compare_clocks(std::int64_t before_ms, std::int64_t theirs_ms, std::int6
 
 Finding follow_advertised(const Endpoint& dialled, const std::string& cluster_id, std::int32_t node,
                           const HostPort& address) {
-  const Endpoint told{address, dialled.is_encrypted, dialled.place};
+  const Endpoint told = dialled.at(address);
   const std::string says = "Kafka's clients are sent to " + told.text() + " for node " + std::to_string(node);
   try {
     if (KafkaClient(told).describe_cluster().id != cluster_id) fail("another cluster answers there");

@@ -2,9 +2,10 @@
 //
 // Messages in and out, over the protocols themselves, and over the admin port where only that shows them.
 #include "apps/braid/commands.hpp"
-#include "apps/braid/protocols/amqp_client.hpp"
 #include "apps/braid/protocols/kafka_client.hpp"
-#include "apps/braid/protocols/mqtt_client.hpp"
+#include "apps/braid/protocols/value_decoder.hpp"
+#include "clients/amqp_client.hpp"
+#include "clients/mqtt_client.hpp"
 #include "config/units.hpp"
 #include "model/compression.hpp"
 #include "security/crypto.hpp"
@@ -44,6 +45,7 @@ std::optional<std::string> bytes_in(const Json& object, const char* name, const 
 Record record_in(const Json& message, const char* named_by) {
   Record record{message.text(named_by), bytes_in(message, "key", "key_encoding"),
                 bytes_in(message, "value", "value_encoding")};
+  if (const Json* json = member_of(message, "decoded").find("json")) record.value = *json->get<std::string>();
   for (const Json& header : message.items("headers"))
     record.headers.emplace_back(header.text("name"), bytes_in(header, "value", "encoding"));
   if (message.find("timestamp")) record.timestamp_ms = number_of(message, "timestamp");
@@ -51,6 +53,7 @@ Record record_in(const Json& message, const char* named_by) {
   record.more.emplace_back("protocol", message.text("protocol"));
   if (message.find("name") && !message.text("topic").empty())
     record.more.emplace_back("kept_in", message.text("topic"));
+  if (const Json* id = member_of(message, "decoded").find("schema_id")) record.more.emplace_back("schema_id", *id);
   for (const char* name : {"truncated", "retain"})
     if (member_of(message, name) == Json(true)) record.more.emplace_back(name, true);
   if (message.find("death")) record.more.emplace_back("death", member_of(message, "death"));
@@ -106,6 +109,8 @@ void consume(Call& call) {
   const std::size_t colon = range.find(':');
   KafkaClient client(find_endpoint(call, "kafka"));
   client.open_topic(call.operands[0], false);
+  std::optional<ValueDecoder> decoder;
+  if (call.has("decode")) decoder.emplace(call, call.operands[0]);
   auto next = find_offsets(client, colon == 0 ? "start" : range.substr(0, colon));
   auto until = colon == std::string::npos ? KafkaClient::Offsets() : find_offsets(client, range.substr(colon + 1));
   if (const std::int64_t only = call.number("partition", -1, 0); only >= 0) {
@@ -118,8 +123,9 @@ void consume(Call& call) {
   do {
     std::erase_if(next, [&](const auto& each) { return is_beyond(each.first, each.second); });
     client.fetch(next, printer.wait_ms(), [&](const Record& record) {
-      return is_beyond(record.partition, record.offset) || printer.print(record);
+      return is_beyond(record.partition, record.offset) || printer.print(decoder ? decoder->decoded(record) : record);
     });
+    if (decoder) decoder->forget_subjects();
   } while (printer.flush() && !next.empty());
 }
 
@@ -142,18 +148,19 @@ void tail(Call& call) {
 
 void mqtt_pub(Call& call) {
   const std::uint8_t qos = qos_of(call);
-  MqttClient client(find_endpoint(call, "mqtt"), call.text("client-id"));
+  clients::MqttClient client(find_endpoint(call, "mqtt"), {call.text("client-id")});
   say_sent(call, read_records(call, {call.operands[0]},
-                              [&](Records& records) { client.publish(records, qos, call.has("retain")); }));
+                              [&](Records& records) { check_sent(client.publish(records, qos, call.has("retain"))); }));
   client.disconnect();
 }
 
 void mqtt_sub(Call& call) {
   RecordPrinter printer(call, "%t %v\n");
-  MqttClient client(find_endpoint(call, "mqtt"), call.text("client-id"));
+  clients::MqttClient client(find_endpoint(call, "mqtt"), {call.text("client-id")});
   client.subscribe(call.operands, qos_of(call));
   do {
     client.receive(printer.wait_ms(), [&](const Record& record) { return printer.print(record); });
+    client.acknowledge();
   } while (printer.flush());
   client.disconnect();
 }
@@ -163,15 +170,15 @@ void mqtt_retained(Call& call) {
 }
 
 void amqp_publish(Call& call) {
-  AmqpClient client(find_endpoint(call, "amqp"), call.text("vhost", "/"));
+  clients::AmqpClient client(find_endpoint(call, "amqp"), call.text("vhost", "/"));
   say_sent(call, read_records(call, {call.text("exchange"), call.operands[0]},
-                              [&](Records& records) { client.publish(records); }));
+                              [&](Records& records) { check_sent(client.publish(records)); }));
   client.close();
 }
 
 void amqp_get(Call& call) {
   RecordPrinter printer(call, "%v\n");
-  AmqpClient client(find_endpoint(call, "amqp"), call.text("vhost", "/"));
+  clients::AmqpClient client(find_endpoint(call, "amqp"), call.text("vhost", "/"));
   const auto print = [&](const Record& record) {
     printer.print(record);
     printer.flush();  // it is acknowledged only when it is written

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // `braid serve`, `braid settings ...` and `braid log ...`.
+#include <algorithm>
+
 #include <unistd.h>
 #include <cerrno>
 #include <cstring>

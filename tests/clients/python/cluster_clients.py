@@ -14,7 +14,7 @@ AMQP_ENDS = (pika.exceptions.AMQPError, OSError)
 
 def kafka_settings(nodes, **more):
     return {"bootstrap.servers": ",".join(f"{node.host}:{node.ports['kafka']}" for node in nodes), "log_level": 0,
-            **{name.replace("_", "."): value for name, value in more.items()}}
+            **{name if name.endswith("_cb") else name.replace("_", "."): value for name, value in more.items()}}
 
 
 def amqp_channel(*nodes, heartbeat=0, socket_timeout=PATIENCE_S, stack_timeout=PATIENCE_S):

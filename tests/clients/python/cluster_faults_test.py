@@ -36,7 +36,7 @@ class Upgrades(LoadCase):
 
     def test_node_by_node_with_a_way_back_until_the_last(self):
         one, two, three = nodes = self.formed(*self.SETTINGS)
-        own, next_one = one.binary, one.binary_of("05 to 06")
+        own, next_one = one.binary, one.binary_of("06 to 07")
 
         def step(node, binary, version, behind):
             def check():
@@ -50,8 +50,8 @@ class Upgrades(LoadCase):
 
             return upgrade
 
-        self.under_load(nodes, [step(one, next_one, 5, [two, three]), step(one, own, 5, []), step(two, next_one, 5, [one, three]),
-                                step(three, next_one, 5, [one]), step(one, next_one, 6, [])])
+        self.under_load(nodes, [step(one, next_one, 6, [two, three]), step(one, own, 6, []), step(two, next_one, 6, [one, three]),
+                                step(three, next_one, 6, [one]), step(one, next_one, 7, [])])
         self.restart(two, own)
         two.says("there is no way back")
 
@@ -61,11 +61,12 @@ class Upgrades(LoadCase):
         self.whole(*self.start(*nodes))
         self.assertIn("first upgrade all nodes", one.tries("settings", "set", "cluster.replicas", 5).stderr)
         self.assertIn("first upgrade all nodes", one.tries("node", "drain", two.id, "-y").stderr)
+        self.assertIn("first upgrade all nodes", one.tries("topic", "create", "t", "--config", "confluent.value.schema.validation=true").stderr)
         self.assertIn("first upgrade all nodes", one.tries("ban", "add", "--client", "eve").stderr)
         self.assertRaises(Exception, amqp_channel, two)
         two.says("until all nodes are upgraded")
         self.restart(three, own)
-        eventually(lambda: two.tells("cluster", "status")["version"] == 5)
+        eventually(lambda: two.tells("cluster", "status")["version"] == 6)
         amqp_channel(two).queue_declare("work")
         origin = lambda: {each["setting"]: each["from"] for each in two.braid("settings", "list")["settings"]}["cluster.replicas"]
         eventually(lambda: origin() == "cluster")

@@ -43,6 +43,14 @@ PRINTS = {
     "policy set": "set", "policy list": "max-length: 100000", "policy delete": "deleted", "vhost create": "created",
     "vhost list": "^/\ntests\n$", "vhost delete": "deleted", "client list": "mqtt +pump-7", "client describe": "reads +sensors/#",
     "client kick": "kicked", "session list": "pump-7", "session describe": "sensors/# +1", "session delete": "deleted",
+    "connect plugins": "\npostgresql +sink", ("connect plugins", 1): "\nbatch.count +integer", "connect validate": "archive +valid",
+    "connect probe": "archive +reached", "connect apply": "archive +created", "connect list": "archive +file ",
+    "connect describe": "\nsensors +0 ", "connect pause": "is paused", "connect reset": "is reset", "connect resume": "is resumed",
+    "connect restart": "is restarted", "connect logs": "it is paused", "connect replay": "without dead letters",
+    "connect discard": "are deleted", "connect delete": "is deleted", "connect reference": "Options of all sinks",
+    "rule apply": "hot +created", "rule list": "hot +enabled +sensors/#", "rule show": "WHERE payload.t > 30", "rule test": r"hot +\d+ +true",
+    ("rule test", 1): "says no: payload.t is 21", ("rule test", 2): '"loud":"HELLO"', "rule explain": "hot +true +1 row; then publish",
+    "rule disable": "disabled", "rule enable": "enabled", "rule delete": "deleted",
     "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
     "user delete": "deleted", "user reset": "administrator", "acl allow": "added", "acl deny": "added", "acl test": "^allowed",
     "acl remove": "removed", "acl list": "role:devices", "acl import": "took",
@@ -71,10 +79,13 @@ class Table(CommandCase):
     def prepare_the_world_of_the_examples(self):
         self.held = launch.Ports()
         self.held_for_nodes = launch.Ports()
-        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}")
+        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}", "extensions=[connect, rules]",
+                   f"extensions.connect.files={self.here}")
+        (self.here / "archive.yaml").write_text("{name: archive, type: file, from: {topics: [sensors]}}")
         for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), self.held.numbers):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
+        (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
         (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
@@ -203,11 +214,14 @@ class Messages(CommandCase):
             producer.produce("t", json.dumps({"n": {"i": i}}), f"k{i % 2}", timestamp=1_700_000_000_000 + 1000 * i, headers={"h": str(i)})
         producer.flush()
         for words, offsets in {"-o 2:4": "23", "-o -2:end": "45", "-o +1:-3": "12", "-o @1700000003000:end": "345", "-o @-1h:end": "",
-                               "-o 99:end": "", "-n 2": "01", "-o end --for 100ms": "", "-o :end --filter key=k1": "135",
-                               "-o :end --filter key!=k1 --filter header.h~4": "4", "-o :end --filter .n.i=5": "5"}.items():
+                               "-o 99:end": "", "-n 2": "01", "-o end --for 100ms": "", "-o :end --filter \"key = 'k1'\"": "135",
+                               "-o :end --filter \"key != 'k1'\" --filter \"headers.h LIKE '%4'\"": "4",
+                               "-o :end --filter 'payload.n.i = 5 OR offset < 1'": "05"}.items():
             self.assertEqual(self.sh(f"braid consume t -f %o {words}"), offsets, words)
         for wrong in ("-o soon", "--filter colour=red", "-f %z", "-o @-1"):
             self.sh(f"braid consume t {wrong}", 2)
+        self.assertIn("qos = 1 + ofset\n          ^^^^^\nbraid: --filter: line 1, column 11: there is no field 'ofset'; did you mean",
+                      self.sh("braid consume t --filter 'qos = 1 + ofset'", 2))
         self.sh("braid consume nothing", 4)
         self.sh(r"printf '\xff\n\0' | braid produce t --file -")
         self.assertEqual(self.json("braid consume t -o -1:end")["value_base64"], "/woA")

@@ -81,6 +81,14 @@ class Delays(MqttCase):
         producer.flush(PATIENCE_S)
         return errors
 
+    def test_the_next_batch_does_not_acknowledge_a_record_that_has_found_no_room(self):
+        self.start({"kafka.delayed_topics": "jobs", "limits.max_delayed_bytes": "1KiB"})
+        self.sh("braid topic create jobs")
+        patient = self.kafka(confluent_kafka.Producer, **{"enable.idempotence": True})
+        self.assertEqual([self.produce(patient, "jobs", ("x" * 600, "60000")) for _ in range(2)], [[None]] * 2)
+        producer = self.kafka(confluent_kafka.Producer, **{"enable.idempotence": True, "batch.num.messages": 1, "message.timeout.ms": 2000})
+        self.assertIsNotNone(self.produce(producer, "jobs", ("y" * 900, "60000"), ("behind it", None))[0])
+
     def test_a_kafka_record_waits_by_its_header(self):
         self.start({"kafka.delayed_topics": "jobs"})
         self.sh("braid topic create jobs; braid topic create plain")

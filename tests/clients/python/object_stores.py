@@ -33,6 +33,7 @@ class Proxy:
 
     def __init__(self, target, bytes_per_s=None):
         self.target, self.mood, self.bytes_per_s, self.free_at, self.troubled = target, "well", bytes_per_s, 0, 0
+        self.first_byte_s = 0
         self.listener, self.lock = socket.create_server((HOST, 0), backlog=128), threading.Lock()
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -70,6 +71,8 @@ class Proxy:
             while (data := server.recv(1 << 20)) and (self.mood != "cutting" or data.startswith(b"HTTP/1.1 100")):
                 if self.mood == "spoiling" and len(data) > 4096:
                     data = data[:-99] + bytes([data[-99] ^ 1]) + data[-98:]
+                if self.first_byte_s and data.startswith(b"HTTP/1.1 2"):
+                    time.sleep(self.first_byte_s)
                 if self.bytes_per_s:
                     with self.lock:
                         due = self.free_at = max(self.free_at, time.monotonic()) + len(data) / self.bytes_per_s

@@ -8,7 +8,7 @@ import pika
 from proton import UNDESCRIBED, Array, Data, Delivery, Link, Message, byte, int32, symbol, ulong
 from proton.handlers import MessagingHandler, TransactionHandler
 from proton.reactor import AtMostOnce, Container, Copy
-from proton.utils import ConnectionClosed
+from proton.utils import ConnectionClosed, LinkDetached
 
 from broker import AMQP, HOST, eventually, http, order, unique
 from proton_client import Option, ProtonCase, bodies, drained, filtered, send_all
@@ -272,6 +272,18 @@ class Filters(ProtonCase):
         self.assertEqual(list(said.get_object()), ["selector"])
         for wrong in ("n =", "n = 1 AND", "'open", "(" * 100 + "n" + ")" * 100, "n LIKE 1", "n = 1 " * 2):
             self.assert_refused("amqp:invalid-field", self.receiver, queue, filtered(selector=wrong))
+
+    def test_a_selector_looks_into_the_payload_and_has_the_functions_of_rules(self):
+        queue = self.queue()
+        self.fill(queue, [Message('{"t": 20}', properties={"room": "hall"}), Message('{"t": 40}', properties={"room": "oven"}),
+                          Message(b'{"t": 50, "tags": ["a"]}', inferred=True), Message("hot", properties={"payload": 1})])
+        for kind in ("selector", "sql"):
+            for condition, wanted in {"payload.t > 30": [1, 2], "NOT payload.t > 30": [0], "payload.tags[1] = 'a'": [2], "payload = 1": [3],
+                                      "upper(room) = 'OVEN' AND abs(payload.t - 45) = 5": [1]}.items():
+                copies = drained(self.receiver(queue, Copy(), filtered(**{kind: condition})))
+                self.assertEqual(bodies(copies), [['{"t": 20}', '{"t": 40}', b'{"t": 50, "tags": ["a"]}', "hot"][i] for i in wanted], condition)
+            with self.assertRaisesRegex(LinkDetached, "column 5: there is no function 'uper'"):
+                self.receiver(queue, filtered(**{kind: "1 = uper(room)"}))
 
     def test_what_a_selector_passes_over_stays_for_others(self):
         queue = self.queue(max_priority=5)

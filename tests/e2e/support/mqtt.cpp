@@ -92,6 +92,7 @@ MqttClient::MqttClient(std::uint16_t port, MqttOptions options) : version_(optio
   if (!handle_) throw std::runtime_error("mosquitto_new failed");
   std::unique_ptr<mosquitto, void (*)(mosquitto*)> unless_connected(handle_, mosquitto_destroy);
   mosquitto_int_option(handle_, MOSQ_OPT_PROTOCOL_VERSION, options.version);
+  mosquitto_int_option(handle_, MOSQ_OPT_TCP_NODELAY, 1);  // else a publish behind one at QoS 0 waits 40 ms
   mosquitto_int_option(handle_, MOSQ_OPT_SEND_MAXIMUM, static_cast<int>(options.max_inflight));
   mosquitto_connect_v5_callback_set(handle_, &MqttClient::on_connect);
   mosquitto_disconnect_v5_callback_set(handle_, &MqttClient::on_disconnect);

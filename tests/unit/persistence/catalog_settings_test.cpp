@@ -142,6 +142,15 @@ TEST_CASE("a group's settings change together, are limited in number, and are th
   CHECK_FALSE(open_store(directory.file())->load_topics());
 }
 
+TEST_CASE("beside a node of version 4 clients get the names that it lets them have, and no others") {
+  auto store = initialized(":memory:");
+  const std::vector commands{encode(create("__tier", 1)), encode(create("__extension.a", 2)),
+                             encode(create("__queues", 3)), encode(create("__extension.b", 4))};
+  const auto applied = store->apply(commands, {true, true, true, false});
+  for (std::size_t i = 0; i < commands.size(); ++i)
+    CHECK(applied->results[i].topics[0].error == (i < 2 ? Errc::none : Errc::invalid_topic_name));
+}
+
 TEST_CASE("the settings of the broker's own topics cannot be altered") {
   auto store = initialized(":memory:");
   auto internal = create("__internal", 1);

@@ -1,0 +1,15 @@
+# A row for each reading, and each once: the offsets are kept in the same transaction.
+#   CREATE TABLE readings (at timestamptz, device text, t float8);
+name: readings
+type: postgresql
+from: {topics: [sensors]}
+host: db.example.com
+database: metrics
+user: braid
+password: ${env:DB_PASSWORD}
+table: readings
+columns:
+  at: ${timestamp}
+  device: ${key}
+  t: ${payload.t}
+positions: braid_positions
