@@ -83,6 +83,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void claimed(const ClientClaimed& reply);
   void accept(bool resumed);
   void refuse(ReasonCode reason, std::string_view sentence);
+  void send_refusal(ReasonCode reason, std::string_view sentence);
   /// Where the client is to go, if it is sent away, and the sentence: as far as it takes a packet with them.
   PropertyWriter explain(ReasonCode reason, std::string_view sentence, std::size_t bytes_before) const;
   void watch_keep_alive();

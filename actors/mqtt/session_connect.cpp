@@ -20,6 +20,12 @@ void Session::refuse(ReasonCode reason, std::string_view sentence) {
                     describe(DecodeError{reason, sentence}));
   if (services_.settings.mqtt_protocol.client_events)
     tell_event("client/refused", {{"reason", to_string(reason)}, {"detail", sentence}});
+  send_refusal(reason, sentence);
+  phase_ = Phase::ended;
+  quit();
+}
+
+void Session::send_refusal(ReasonCode reason, std::string_view sentence) {
   // Before MQTT 5 some reasons have no return code; then the connection just closes. As it does when the client, if it
   // has come to say so, has no room for even the shortest CONNACK.
   const bool fits = client_max_packet_bytes_ == 0 || packet_bytes(kConnackBytes + 1) <= client_max_packet_bytes_;
@@ -31,8 +37,6 @@ void Session::refuse(ReasonCode reason, std::string_view sentence) {
     encode(out(), level_, connack);
     flush();
   }
-  phase_ = Phase::ended;
-  quit();
 }
 
 PropertyWriter Session::explain(ReasonCode reason, std::string_view sentence, std::size_t bytes_before) const {

@@ -86,6 +86,7 @@ void Session::end(ReasonCode reason, std::string_view sentence) {
   flush();
   if (phase_ == Phase::connected) return leave(to_string(reason));
   if (phase_ == Phase::claiming) {
+    if (reason == ReasonCode::quota_exceeded && !closed_early_) send_refusal(reason, sentence);
     // The registry's answer may bring a session, so it is waited for.
     closed_early_ = true;
     return stream().close();

@@ -122,15 +122,21 @@ TEST_CASE("subscribers that read or acknowledge nothing do not take more memory 
     std::size_t got = 0;  // nobody had to go
     CHECK(eventually([&] { return (got += silent.front().ping().size()) == 500; }));
   }
-  SECTION("they have wills and filters without end") {
+  const std::string text(60'000, 'w');
+  SECTION("they have wills without end") {
     std::deque<wire::Client> greedy;
-    const std::string text(60'000, 'w');
-    for (int i = 0; i < 1000; ++i)
-      greedy.emplace_back(broker.mqtt(), wire::Connect{.will = wire::Will{.payload = text}});
+    for (int i = 0; i < 1000; ++i) {
+      auto& client = greedy.emplace_back(broker.mqtt());
+      client.send(wire::encode(wire::Connect{.will = wire::Will{.payload = text}}));
+      const auto reason = client.expect_connack().reason;
+      REQUIRE((reason == 0 || reason == 0x97));
+    }
     canary.check();
+    CHECK(broker.logs("this client makes the broker keep more than others"));
     CHECK(resident_kib(broker) < before + allowed);
-    greedy.clear();
-    auto& client = greedy.emplace_back(broker.mqtt(), wire::Connect{});
+  }
+  SECTION("they have filters without end") {
+    wire::Client client(broker.mqtt(), {});
     for (unsigned i = 1; i <= 2000; ++i) client.send(wire::subscribe(5, i, {{std::to_string(i) + "/" + text}}));
     CHECK(eventually([&] {
       canary.check();
