@@ -62,8 +62,9 @@ std::uint32_t Session::allowance(const Channel& channel, const Consumer& consume
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(run.count, room(channel)));
 }
 
-std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consumer, const MessageRun& run,
-                                             std::uint32_t most) {
+// Flattened: else the compiler calls the walker for each message, which is a hundredth of a delivery.
+[[gnu::flatten]] std::optional<MessageRun> Session::write_run(Channel& channel, Consumer& consumer,
+                                                              const MessageRun& run, std::uint32_t most) {
   if (most == 0) return run;
   FrameWriter& frames = out();
   RunWalker walker(run);
