@@ -113,9 +113,11 @@ class ColdReads(LargeCase):
         self.addCleanup(tailing.wait)
         self.addCleanup(tailing.kill)
         eventually((node.directory / "tail").read_text)
-        # Store, network and reader stand for other machines: they are not to take the cores from the broker and its tail.
-        for thread in (thread for process in (os.getpid(), self.store.process.pid) for thread in os.listdir(f"/proc/{process}/task")):
-            self.tried(lambda: os.setpriority(os.PRIO_PROCESS, int(thread), 10))
+        # Store, network and reader stand for other machines: they have one core, the broker and its tail another.
+        cores = sorted(os.sched_getaffinity(0))
+        for core, processes in (cores[0], (node.process.pid, tailing.pid)), (cores[-1], (os.getpid(), self.store.process.pid)):
+            for thread in (thread for process in processes for thread in os.listdir(f"/proc/{process}/task")):
+                self.tried(lambda: os.sched_setaffinity(int(thread), {core}))
         turns = {"nothing": [], "curl": [], "reader": []}
         for topic in topics:
             turns["nothing"].append(self.timed("sleep", "3"))
