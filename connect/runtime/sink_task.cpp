@@ -269,7 +269,7 @@ class SinkTask final : public RunningTask {
   void commit_written() {
     is_committing_ = !written_.empty();
     if (!is_committing_) return;
-    // The positions of whole batches; of one with very many dead letters only some of these, for now.
+    // The positions of whole batches; of one with very many dead letters only some of these in this commit.
     std::size_t whole = 0, letters = 0, bytes = 0;
     for (const Job& job : written_) {
       std::size_t each = job.batch->dead_committed;
