@@ -5,6 +5,7 @@
 
 #include "cluster/catalog_backend.hpp"
 #include "cluster/catalog_service.hpp"
+#include "cluster/directory.hpp"
 #include "cluster/nodes/common_version.hpp"
 
 namespace braid {
@@ -12,8 +13,9 @@ namespace braid {
 /// The backend of a node alone.
 std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store);
 
+/// `topics` is the directory of that loop; without it a change is not held against what a topic has been.
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
                                 std::vector<DirectoryActor> directories, CatalogServiceOptions options,
-                                cluster::CommonVersion version = {});
+                                cluster::CommonVersion version = {}, const Directory* topics = nullptr);
 
 }  // namespace braid

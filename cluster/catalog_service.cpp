@@ -18,6 +18,9 @@ namespace braid {
 namespace {
 
 constexpr char kUpgradeFirst[] = ": first upgrade all nodes";
+constexpr char kObjectsWouldStay[] =
+    "a topic leaves the object store with remote.log.delete.on.disable=true, which deletes what only the store has; to "
+    "keep that and upload no more, set remote.storage.enable=true and remote.log.copy.disable=true";
 
 /// Kafka writes topic ids as base64url; a leading '-' reads like an option on a command line (KIP-516 avoids it too).
 TopicId new_topic_id(Loop& loop) {
@@ -75,12 +78,14 @@ using WaiterRef = std::unique_ptr<Waiter>;
 class CatalogService : public Pinned<CatalogActor::base> {
  public:
   CatalogService(caf::actor_config& config, Loop& loop, std::shared_ptr<CatalogBackend> backend,
-                 std::vector<DirectoryActor> directories, CatalogServiceOptions options, cluster::CommonVersion version)
+                 std::vector<DirectoryActor> directories, CatalogServiceOptions options, cluster::CommonVersion version,
+                 const Directory* topics)
       : Pinned(config, loop),
         backend_(std::move(backend)),
         directories_(std::move(directories)),
         options_(options),
-        version_(std::move(version)) {
+        version_(std::move(version)),
+        topics_(topics) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
   }
   const char* name() const override { return "catalog"; }
@@ -152,11 +157,24 @@ class CatalogService : public Pinned<CatalogActor::base> {
   }
 
   caf::result<TopicsApplied> alter(const AlterTopicConfig& request) {
-    for (const TopicConfigChange& topic : request.topics)
+    for (const TopicConfigChange& topic : request.topics) {
       for (const ConfigEdit& edit : topic.edits)
         if (auto why = refusal_of(edit.key, edit.value); !why.empty())
           return TopicsApplied{Errc::invalid_setting, why, {}};
+      if (would_keep_objects(topic)) return TopicsApplied{Errc::invalid_setting, kObjectsWouldStay, {}};
+    }
     return submit<TopicsApplied>(request);
+  }
+
+  /// A topic that is not tiered may be compacted, and objects are not (KIP-950 has the same rule).
+  bool would_keep_objects(const TopicConfigChange& change) const {
+    const TopicRef topic = topics_ ? topics_->find(change.name) : nullptr;
+    if (!topic || !topic->settings.is_tiered()) return false;
+    TopicConfig config = change.replace ? TopicConfig() : topic->config;
+    for (const ConfigEdit& edit : change.edits)
+      edit.value ? void(config[edit.key] = *edit.value) : void(config.erase(edit.key));
+    const auto wanted = parse_topic_config(config, {});
+    return wanted && !wanted->is_tiered() && !wanted->remote_delete_on_disable;
   }
 
   caf::result<ClusterSettingsApplied> set_settings(const SetClusterSettings& request) {
@@ -315,6 +333,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   std::vector<DirectoryActor> directories_;
   CatalogServiceOptions options_;
   const cluster::CommonVersion version_;
+  const Directory* const topics_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
   ClusterSettings settings_;
   std::optional<DefinedMemory> memory_;
@@ -330,8 +349,9 @@ class CatalogService : public Pinned<CatalogActor::base> {
 
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
                                 std::vector<DirectoryActor> directories, CatalogServiceOptions options,
-                                cluster::CommonVersion version) {
-  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options, std::move(version));
+                                cluster::CommonVersion version, const Directory* topics) {
+  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options, std::move(version),
+                                  topics);
 }
 
 }  // namespace braid

@@ -212,7 +212,7 @@ constexpr std::array<Row, 30> rows{{
      [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_copy_disabled, text); },
      [](const TopicSettings& s) { return flag_text(s.remote_copy_disabled); }},
     {{"remote.log.delete.on.disable", Type::boolean, "`true`, `false`", "`false`",
-      "When the topic is tiered no more its objects are deleted; else they stay as long as retention says."},
+      "When the topic is tiered no more its objects are deleted. Without it a topic stays tiered."},
      [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_delete_on_disable, text); },
      [](const TopicSettings& s) { return flag_text(s.remote_delete_on_disable); }},
     {{"remote.storage.enable", Type::boolean, "`true`, `false`", "`false`",

@@ -4,7 +4,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <system_error>
+
+#include "objects/steps.hpp"
 
 namespace braid::objects {
 namespace {
@@ -16,6 +19,10 @@ struct Descriptor {
   }
 };
 
+std::size_t step_of(std::size_t left) {
+  return between_steps ? std::min(left, kStepBytes) : left;
+}
+
 }  // namespace
 
 StoreError file_error(const std::string& path) {
@@ -24,14 +31,16 @@ StoreError file_error(const std::string& path) {
 }
 
 Outcome<StoreError> write_file(const std::string& path, std::span<const Bytes> parts, bool is_synced) {
-  const Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
+  const Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
   if (file.number < 0) return Unexpected{file_error(path)};
   for (const Bytes& part : parts)
-    for (std::string_view rest = part.view(); !rest.empty();) {
-      const ssize_t written = ::write(file.number, rest.data(), rest.size());
+    for (std::string_view rest = part.view(); !rest.empty(); end_step()) {
+      const ssize_t written = ::write(file.number, rest.data(), step_of(rest.size()));
       if (written < 0 && errno != EINTR) return Unexpected{file_error(path)};
       if (written > 0) rest.remove_prefix(static_cast<std::size_t>(written));
     }
+  // Not before: the pages of a file that was there are written over.
+  if (::ftruncate(file.number, ::lseek(file.number, 0, SEEK_CUR)) != 0) return Unexpected{file_error(path)};
   if (is_synced && ::fsync(file.number) != 0) return Unexpected{file_error(path)};
   return ok;
 }
@@ -41,8 +50,8 @@ StoreResult<Bytes> read_file(const std::string& path, std::uint64_t position, st
   if (file.number < 0) return Unexpected{file_error(path)};
   BlockRef block = BlockRef::make(length);
   std::uint8_t* const data = block->data();
-  for (std::size_t have = 0; have < length;) {
-    const ssize_t got = ::pread(file.number, data + have, length - have, static_cast<off_t>(position + have));
+  for (std::size_t have = 0; have < length; end_step()) {
+    const ssize_t got = ::pread(file.number, data + have, step_of(length - have), static_cast<off_t>(position + have));
     if (got < 0 && errno != EINTR) return Unexpected{file_error(path)};
     if (got == 0) return Unexpected{StoreError{"it has another size than it had", true}};
     if (got > 0) have += static_cast<std::size_t>(got);

@@ -9,6 +9,7 @@
 
 #include "model/byte_io.hpp"
 #include "model/shared_library.hpp"
+#include "objects/steps.hpp"
 
 namespace braid::objects {
 namespace {
@@ -56,6 +57,7 @@ std::size_t take_body(char* from, std::size_t, std::size_t size, void* context) 
   Transfer& it = *static_cast<Transfer*>(context);
   if (it.received.size() + size > it.most_bytes) return 0;
   it.received.raw(from, size);
+  end_step();
   return size;
 } catch (const std::bad_alloc&) {
   return 0;
@@ -70,7 +72,7 @@ void set_connection(const Curl& curl, CURL* handle, Patience patience) {
   curl.curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(patience.timeout_ms));
   curl.curl_easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, kLeastBytesPerSecond);
   curl.curl_easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, static_cast<long>(patience.timeout_ms / 1000));
-  curl.curl_easy_setopt(handle, CURLOPT_BUFFERSIZE, kSocketBufferBytes);
+  curl.curl_easy_setopt(handle, CURLOPT_BUFFERSIZE, between_steps ? long{2 * kStepBytes} : kSocketBufferBytes);
   curl.curl_easy_setopt(handle, CURLOPT_UPLOAD_BUFFERSIZE, kSocketBufferBytes);
   if (patience.is_for_whole) curl.curl_easy_setopt(handle, CURLOPT_TIMEOUT_MS, static_cast<long>(patience.timeout_ms));
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "objects/envelope.hpp"
+#include "objects/steps.hpp"
 
 namespace braid::objects {
 namespace {
@@ -12,6 +13,13 @@ constexpr std::string_view kIndexMagic = "BraidIx1";
 
 bool sorts_before(const AbortedTransaction& a, const AbortedTransaction& b) {
   return std::pair(a.producer, a.marker) < std::pair(b.producer, b.marker);
+}
+
+std::uint32_t checksum_in_steps(std::string_view bytes) {
+  std::uint32_t checksum = 0;
+  for (std::size_t at = 0; at < bytes.size(); at += kStepBytes, end_step())
+    checksum = crc32c(bytes.substr(at, kStepBytes), checksum);
+  return checksum;
 }
 
 }  // namespace
@@ -90,7 +98,7 @@ std::optional<ObjectIndex> read_index(const Bytes& bytes, const ObjectName& name
 }
 
 std::optional<std::vector<BatchPlace>> read_block(const Bytes& bytes, const ObjectIndex::Block& block) {
-  if (bytes.size() != block.bytes || crc32c(bytes.view()) != block.checksum) return std::nullopt;
+  if (bytes.size() != block.bytes || checksum_in_steps(bytes.view()) != block.checksum) return std::nullopt;
   std::vector<BatchPlace> places;
   BatchSequence batches(bytes);
   while (batches.next()) {

@@ -136,7 +136,8 @@ CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
   }
   CatalogServiceOptions options{.budget = &budget_};
   for (const StoreSetting& store : settings_.tier.stores) options.stores.push_back(store.name);
-  return spawn_catalog_door(home, backend, std::move(directories), std::move(options), common_version_at(start_.link));
+  return spawn_catalog_door(home, backend, std::move(directories), std::move(options), common_version_at(start_.link),
+                            &services_.front()->directory);
 }
 
 }  // namespace braid

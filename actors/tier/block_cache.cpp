@@ -1,12 +1,13 @@
 // Braid, Apache-2.0.
 #include "actors/tier/block_cache.hpp"
 
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <filesystem>
 
 #include "objects/files.hpp"
+#include "objects/steps.hpp"
+#include "runtime/giving_way.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::tier {
@@ -19,6 +20,10 @@ std::string name_of(const PartWish& wish) {
   if (wish.block) name += "@" + std::to_string(wish.block->position);
   std::ranges::replace(name, '/', '-');
   return name;
+}
+
+bool is_of_block(const std::string& name) {
+  return name.find('@') != name.npos;
 }
 
 std::uint32_t length_of(const PartWish& wish) {
@@ -128,7 +133,8 @@ std::list<BlockCache::Recent::Entry> BlockCache::remember(const std::string& nam
 
 void BlockCache::bring(const PartWish& wish, const std::string& name) {
   // Who reads at the tail comes first.
-  [[maybe_unused]] thread_local const int is_lowered = ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
+  GivingWay::begin_job();
+  objects::between_steps = GivingWay::offer_core;
   PartRef stored, part;
   bool is_fetched = false;
   try {
@@ -175,6 +181,22 @@ PartRef BlockCache::read_from_disk(const PartWish& wish, const std::string& name
   return bytes ? part_of(wish, std::move(*bytes)) : nullptr;
 }
 
+/// A block's file that has to go becomes `path`: to write over its pages costs a fraction of what new ones do. Who
+/// still reads it finds that its index's checksum does not match; the other parts have only checksums of their own.
+void BlockCache::make_room(const std::string& path, std::uint64_t bytes) {
+  std::unique_lock lock(mutex_);
+  const auto gone = on_disk_.shrink(limits_.disk_bytes - bytes);
+  lock.unlock();
+  bool is_reused = false;
+  for (const Recent::Entry& entry : gone) {
+    const std::string old = directory_ + "/" + entry.name;
+    if (!is_reused && is_of_block(entry.name) && ::rename(old.c_str(), path.c_str()) == 0)
+      is_reused = true;
+    else
+      ::unlink(old.c_str());
+  }
+}
+
 void BlockCache::write_to_disk(const std::string& name, const Bytes& bytes) {
   if (bytes.size() > limits_.disk_bytes) return;
   prepare_directory();
@@ -183,6 +205,7 @@ void BlockCache::write_to_disk(const std::string& name, const Bytes& bytes) {
   const std::filesystem::space_info space = std::filesystem::space(directory_, error);
   const bool has_room = !error && space.available > std::min<std::uint64_t>(space.capacity / 10, 2ull << 30);
   const std::string path = directory_ + "/" + name;
+  if (has_room) make_room(path, bytes.size());
   const bool is_written = has_room && objects::write_file(path, {&bytes, 1}, false);
   if (!is_written) ::unlink(path.c_str());
   std::unique_lock lock(mutex_);

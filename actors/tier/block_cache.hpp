@@ -81,6 +81,7 @@ class BlockCache {
   std::list<Recent::Entry> remember(const std::string& name, const PartRef& part);
   void bring(const PartWish& wish, const std::string& name);
   PartRef read_from_disk(const PartWish& wish, const std::string& name);
+  void make_room(const std::string& path, std::uint64_t bytes);
   void write_to_disk(const std::string& name, const Bytes& bytes);
 
   Stores& stores_;

@@ -137,10 +137,12 @@ class Tidiness(TierCase):
         self.assertReads("size", values(self.offset("size", -2), 2000))
         self.configure("time", {"retention.ms": "1"})
         eventually(lambda: self.offset("time", -2) == 2000)
-        self.configure("off", {"remote.storage.enable": "false"})
-        self.produce("off", [b"stays"])
+        compacted = {"remote.storage.enable": "false", "cleanup.policy": "compact"}
+        self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_CONFIG.*delete.on.disable", self.configure, "off", compacted)
+        self.configure("off", {"remote.log.copy.disable": "true"})
+        self.produce("off", [b"stays"], key=b"key")
         self.assertReads("off", values(0, 2000) + [b"stays"])
-        self.configure("off", {"remote.log.delete.on.disable": "true"})
+        self.configure("off", compacted | {"remote.log.delete.on.disable": "true"})
         eventually(lambda: self.offset("off", -2) == 2000)
         self.assertReads("off", [b"stays"])
         for each in self.admin().delete_topics(["size", "time", "quick"]).values():
@@ -307,7 +309,7 @@ class WithoutDisks(TierCase):
         node = self.alone("tier.upload_interval=1h")
         self.create("t", {"storage": "object"})
         self.produce("t", [b"in the store"])
-        self.configure("t", {"storage": "disk"})
+        self.configure("t", {"storage": "disk", "remote.storage.enable": "true"})
         self.produce("t", [b"on the disks"])
         eventually(lambda: self.offset("t", -4) > 0)
         node.restart(by_force=True)
@@ -566,31 +568,39 @@ class Trouble(TierCase):
 
     def test_every_acknowledged_record_is_read_once_whatever_nodes_and_store_do(self):
         self.nodes = self.formed(self.stores, *HASTY)
-        self.create("t", partitions=4)
-        self.create("quick", {"storage": "object"}, 3)
-        places = [("t", partition) for partition in range(4)] + [("quick", partition) for partition in range(3)]
+        self.create("t", partitions=5)
+        self.create("quick", {"storage": "object"}, 4)
+        # When the lead changes, one thread of librdkafka may send a batch before another has put back the one in front of it. Told of that
+        # gap it begins a new epoch, and what it sends again is new to any broker. With one record under way there is no gap.
+        one_by_one, hasty = [("t", 0), ("t", 1), ("t", 2), ("quick", 0), ("quick", 1)], [("t", 3), ("t", 4), ("quick", 2), ("quick", 3)]
+        places = one_by_one + hasty
         seed = int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
         print(f"BRAID_TEST_SEED={seed}")
-        chance, sent, acknowledged, failures, ends = random.Random(seed), [0], [0], [], threading.Event()
-        epochs = []
-        producer = self.kafka(confluent_kafka.Producer, enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000,
-                              socket_connection_setup_timeout_ms=3000, topic_metadata_refresh_interval_ms=500,
-                              statistics_interval_ms=500, stats_cb=lambda text: epochs.append(json.loads(text)["eos"]["producer_epoch"]))
+        chance, failures, epochs, ends = random.Random(seed), [], [], threading.Event()
+        sent, offsets = dict.fromkeys(places, 0), {place: [] for place in places}
+        settings = dict(enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000, socket_connection_setup_timeout_ms=3000,
+                        topic_metadata_refresh_interval_ms=500)
+        careful = self.kafka(confluent_kafka.Producer, linger_ms=0, **settings)
+        producer = self.kafka(confluent_kafka.Producer, statistics_interval_ms=500, **settings,
+                              stats_cb=lambda text: epochs.append(json.loads(text)["eos"]["producer_epoch"]))
 
         def delivered(error, message):
             failures.extend([error] if error else [])
-            acknowledged[0] += message.topic() == "t"
+            offsets[message.topic(), message.partition()].append((message.offset(), message.value()))
 
         def write():
-            while not ends.wait(0.05):
-                for (topic, partition), value in itertools.product(places, values(sent[0], sent[0] + 10)):
-                    producer.produce(topic, value, partition=partition, on_delivery=delivered)
-                sent[0] += 10
+            while not ends.wait(0.01):
+                for place in places:
+                    if place in hasty or len(offsets[place]) == sent[place]:
+                        for value in values(sent[place], sent[place] + (3 if place in hasty else 1)):
+                            (producer if place in hasty else careful).produce(place[0], value, partition=place[1], on_delivery=delivered)
+                            sent[place] += 1
                 producer.poll(0)
+                careful.poll(0)
 
         def goes_on():
-            wanted = acknowledged[0] + 400
-            eventually(lambda: acknowledged[0] > wanted, "writes go on", 90)
+            wanted = {place: len(offsets[place]) + (100 if place in hasty else 1) for place in places if place[0] == "t"}
+            eventually(lambda: all(len(offsets[place]) >= wanted[place] for place in wanted), "writes go on", 90)
 
         writer = threading.Thread(target=write)
         writer.start()
@@ -617,7 +627,7 @@ class Trouble(TierCase):
             self.whole(*self.nodes)
         ends.set()
         writer.join()
-        self.assertEqual((producer.flush(120), failures), (0, []))
+        self.assertEqual((producer.flush(120), careful.flush(120), failures), (0, 0, []))
         self.assertTrue(not self.proxy or self.proxy.troubled)
         producer.poll(0)
         told = len(epochs)
@@ -645,12 +655,11 @@ class Trouble(TierCase):
             eventually(lambda: "does not match its checksum" in new.text())
         self.set_mood("well")
         jumps = lambda numbers: [pair for pair in zip([-1] + numbers, numbers + [None]) if pair[1] != pair[0] + 1]
-        wanted = [values(0, sent[0]) + values(0, 8000)] + [values(0, sent[0])] * 6
-        read = [self.to_end(reader) for reader in readers]
-        if max(epochs) > 0:
-            # When the lead changes, one thread of librdkafka may send a batch before another has put back the one in front of it.
-            # Told of that gap it begins a new epoch, and what it sends again is new to any broker.
-            print("the producer has begun a new epoch: its own repetitions are not counted")
-            read = [list(dict.fromkeys(each[:len(each) - more])) + each[len(each) - more:] for each, more in zip(read, [8000] + [0] * 6)]
-        self.assertTrue(read == wanted, f"{sent[0]} were sent: {[jumps(list(map(int, each))) for each in read]}")
+        for place, read in zip(places, [self.to_end(reader) for reader in readers]):
+            moved = [(offset, int(value)) for offset, value in offsets[place] if offset is not None and read[offset:offset + 1] != [value]]
+            self.assertEqual(moved, [], f"{place}: not where they were acknowledged")
+            if place in hasty and max(epochs) > 0:
+                read = list(dict.fromkeys(read))
+            wanted = values(0, sent[place]) + values(0, 8000) * (place == ("t", 0))
+            self.assertTrue(read == wanted, f"{sent[place]} were sent to {place}: {jumps(list(map(int, read)))}")
         eventually(lambda: self.is_tidy(new), lambda: new.tries("storage", "check").stdout)
