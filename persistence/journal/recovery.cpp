@@ -113,10 +113,11 @@ class Recovery {
 
   void read_synced_note() {
     const std::string path = options_.directory + "/" + std::string(kSyncedNoteName);
-    auto file = disk_.open(path, Disk::Open::existing);
+    auto file = patiently([&] { return disk_.open(path, Disk::Open::existing); });
     if (!file && file.error().code == IoErrc::not_found) file = disk_.open(path, Disk::Open::create_new);
     if (!file) return;
-    if (const auto bytes = (*file)->read_now(0, SyncedNote::kBytes)) synced_note_ = decode_synced_note(bytes->span());
+    if (const auto bytes = read_patiently(**file, 0, SyncedNote::kBytes))
+      synced_note_ = decode_synced_note(bytes->span());
     result_.synced_note = std::move(*file);
   }
 
@@ -140,11 +141,11 @@ class Recovery {
   }
 
   std::optional<Bytes> read_whole(const std::string& path) {
-    auto file = disk_.open(path, Disk::Open::existing);
+    auto file = patiently([&] { return disk_.open(path, Disk::Open::existing); });
     if (!file) return std::nullopt;
-    auto size = (*file)->size_now();
+    auto size = patiently([&] { return (*file)->size_now(); });
     if (!size) return std::nullopt;
-    auto bytes = (*file)->read_now(0, *size);
+    auto bytes = read_patiently(**file, 0, *size);
     if (!bytes || bytes->size() != *size) return std::nullopt;
     return std::move(*bytes);
   }
@@ -194,7 +195,7 @@ class Recovery {
       file.handle = std::move(*handle);
       if (auto changed = file.handle->changed_now(); changed && file.arrivals.ranges().empty())
         file.arrivals.add(0, *changed);
-      if (auto size = file.handle->size_now()) {
+      if (auto size = patiently([&handle = *file.handle] { return handle.size_now(); })) {
         file.disk_bytes = *size;
         file.extent = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(*size, file.end, UINT32_MAX - kAlignment));
         if (*size < file.end)  // it was on the disk when the checkpoint was written
@@ -445,7 +446,7 @@ class Recovery {
     const std::uint32_t end = file.sealed ? source.size : std::min(file.end, source.size);
     for (std::uint32_t position = begin; position < end;) {
       const std::uint32_t length = std::min(end - position, 1u << 20);
-      auto bytes = file.handle->read_now(position, length);
+      auto bytes = read_patiently(*file.handle, position, length);
       if (!bytes) return Unexpected{bytes.error()};
       if (bytes->size() != length) return Unexpected{IoError{IoErrc::too_short, 0, "read " + file.path}};
       if (auto written = file.handle->write_now(position, *bytes); !written) return written;

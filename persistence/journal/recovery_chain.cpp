@@ -19,7 +19,7 @@ bool is_blank(ChainFile& file) {
 std::optional<FooterTrailer> find_trailer(const ChainFile& file) {
   if (file.size < kFileHeaderBytes + kTrailerBytes) return std::nullopt;
   const std::uint32_t position = file.size - kTrailerBytes;
-  const auto bytes = file.handle->read_now(position, kTrailerBytes);
+  const auto bytes = read_patiently(*file.handle, position, kTrailerBytes);
   if (!bytes) return std::nullopt;
   const auto trailer = decode_trailer(bytes->span());
   if (!trailer || trailer->id != file.id ||

@@ -16,7 +16,7 @@ constexpr std::uint32_t kPageBytes = 4096;
 }  // namespace
 
 std::optional<FileHeader> read_file_header(File& file) {
-  const auto bytes = file.read_now(0, kFileHeaderBytes);
+  const auto bytes = read_patiently(file, 0, kFileHeaderBytes);
   return bytes ? decode_file_header(bytes->span()) : std::nullopt;
 }
 
@@ -36,13 +36,13 @@ std::span<const std::uint8_t> FileScan::view(std::uint32_t position, std::uint32
 
 Bytes FileScan::read_tolerantly(std::uint32_t position, std::uint32_t length) {
   bytes_read_ += length;
-  if (auto read = file_.read_now(position, length); read && read->size() == length) return std::move(*read);
+  if (auto read = read_patiently(file_, position, length); read && read->size() == length) return std::move(*read);
   // A bad sector must not hide what lies around it.
   BlockRef block = BlockRef::make(length);
   std::memset(block->data(), 0, length);
   for (std::uint32_t done = 0; done < length;) {
     const std::uint32_t piece = std::min(length - done, kPageBytes - (position + done) % kPageBytes);
-    if (auto read = file_.read_now(position + done, piece); read && read->size() == piece)
+    if (auto read = read_patiently(file_, position + done, piece); read && read->size() == piece)
       std::memcpy(block->data() + done, read->data(), piece);
     else
       unreadable_.emplace_back(position + done, position + done + piece);

@@ -15,6 +15,19 @@
 
 namespace braid::journal {
 
+/// What recovery cannot read is damage, and may be given up for good; so an error has to come so often to count.
+inline constexpr int kRecoveryTries = 10;
+template <class Operation>
+auto patiently(const Operation& operation) {
+  auto result = operation();
+  for (int tries = 1; tries < kRecoveryTries && !result && result.error().code == IoErrc::failed; ++tries)
+    result = operation();
+  return result;
+}
+inline IoResult<Bytes> read_patiently(File& file, std::uint64_t position, std::size_t length) {
+  return patiently([&] { return file.read_now(position, length); });
+}
+
 /// Nothing if it cannot be read, or is none.
 std::optional<FileHeader> read_file_header(File&);
 

@@ -265,8 +265,8 @@ TEST_CASE("A region that cannot be read is reported and never taken for a torn t
   auto fixture = ten_batches();
   fixture->kill();
   // The scan reads the header, the note of the last sync, the header again, the trailer's place, and then everything in
-  // one piece, which fails, and so in pages.
-  fixture->disk.fail(SimDisk::Operation::read, 7, 2);
+  // one piece, which fails ten times, and so in pages.
+  fixture->disk.fail(SimDisk::Operation::read, 7, 20);
   const RecoveryReport report = fixture->open();
   CHECK_FALSE(report.damages.empty());
   CHECK(report.torn_bytes == 0);
@@ -276,6 +276,19 @@ TEST_CASE("A region that cannot be read is reported and never taken for a torn t
   fixture->kill();
   fixture->open();
   CHECK(fixture->read_all(kFirst).size() == 5);
+}
+
+TEST_CASE("Reads that fail for a moment are no damage") {
+  // The third is of the file's size, without which the start is refused; the fourth of its time.
+  for (const std::uint64_t nth : {1, 2, 5, 6, 7}) {
+    auto fixture = ten_batches();
+    fixture->kill();
+    fixture->disk.fail(SimDisk::Operation::read, nth, 5);
+    const RecoveryReport report = fixture->open();
+    CHECK(report.damages.empty());
+    CHECK(report.is_whole);
+    CHECK(fixture->read_all(kFirst).size() == 5);
+  }
 }
 
 TEST_CASE("Entries of one file mean nothing in another, nor at another place") {
