@@ -3,8 +3,6 @@
 // Which memberships there can be, and the steps between them.
 #include "cluster/raft/membership.hpp"
 
-#include <set>
-
 namespace braid::raft {
 
 std::vector<ReplicaId> Membership::everybody() const {
@@ -14,9 +12,12 @@ std::vector<ReplicaId> Membership::everybody() const {
 }
 
 bool Membership::is_valid() const {
-  std::set<NodeId> nodes;
-  for (const auto id : everybody())
-    if (!nodes.insert(id.node).second) return false;
+  for (const auto* some : {&voters, &learners})
+    for (const auto id : *some)
+      if (std::ranges::count(voters, id.node, &ReplicaId::node) +
+              std::ranges::count(learners, id.node, &ReplicaId::node) >
+          1)
+        return false;
   return !voters.empty();
 }
 

@@ -3,28 +3,21 @@
 
 #include <algorithm>
 
-#include "model/byte_io.hpp"
-#include "model/crc32c.hpp"
-#include "model/record_batch.hpp"
+#include "model/empty_batch.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid::cluster {
 namespace {
 
-constexpr std::uint32_t piece_bytes = 1 << 20;
+constexpr std::uint32_t large_piece_bytes = 1 << 20, small_piece_bytes = 128 << 10;
+/// Beside clients copies have this part of the budget, or so many times what the clients write.
+constexpr std::uint64_t budget_parts = 4, times_written = 6;
+/// A follower asks again after half a second, so no piece may wait that long: under this rate its own budget decides.
+constexpr std::uint64_t least_paced_per_second = 16 << 20;
+constexpr std::int64_t longest_delay_us = 200'000;
 /// So many fit into a piece, and into a handler's time.
 constexpr std::size_t most_past_batches = 8192;
-
-Bytes batch_without_records(BatchHeader header) {
-  constexpr std::size_t checksum_at = 17, checked_from = 21;
-  ByteWriter out(kBatchHeaderBytes);
-  std::uint8_t* bytes = out.grow(kBatchHeaderBytes);
-  header.batch_length = kBatchHeaderBytes - kBatchPrefixBytes;
-  write_batch_header(bytes, header);
-  out.patch(checksum_at, crc32c(out.view().substr(checked_from)));
-  return out.finish();
-}
 
 /// The newest that producers are known by before `start`, without their records. A follower writes them before its
 /// start moves there, and so knows a retry as the leader does, also after a crash.
@@ -75,7 +68,8 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
   return logs;
 }
 
-void read_piece(Journal& journal, const LogRange& wanted, std::function<void(CopyPiece)> done) {
+void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
+                std::function<void(CopyPiece)> done) {
   // A log that was dropped since is as one whose start has passed all.
   const Offset start = journal.knows(wanted.partition) ? journal.state(wanted.partition).log_start : wanted.end;
   if (start > wanted.start)
@@ -83,12 +77,12 @@ void read_piece(Journal& journal, const LogRange& wanted, std::function<void(Cop
   journal.read({.partition = wanted.partition,
                 .from = wanted.start,
                 .limit = wanted.end,
-                .max_bytes = piece_bytes,
+                .max_bytes = most_bytes,
                 .with_base_offsets = true},
-               [&journal, wanted, start, done = std::move(done)](ReadResult read) {
+               [&journal, wanted, most_bytes, start, done = std::move(done)](ReadResult read) {
                  // The start has moved meanwhile; a read that is cut short by that does not look like an end.
                  if (!journal.knows(wanted.partition) || journal.state(wanted.partition).log_start > wanted.start)
-                   return read_piece(journal, wanted, done);
+                   return read_piece(journal, wanted, most_bytes, done);
                  CopyPiece piece{wanted, start, {}, {}};
                  for (std::size_t i = 0; i < read.batches.size(); ++i)
                    piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
@@ -96,6 +90,24 @@ void read_piece(Journal& journal, const LogRange& wanted, std::function<void(Cop
                    piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
                  done(std::move(piece));
                });
+}
+
+std::uint32_t CopyPace::piece_bytes(std::int64_t now_us) {
+  if (const std::int64_t ms = (now_us - counted_since_us_) / 1000; ms >= 1000) {
+    written_per_second_ = 1000 * std::exchange(written_bytes_, 0) / static_cast<std::uint64_t>(ms);
+    counted_since_us_ = now_us;
+  }
+  return written_per_second_ > 0 ? small_piece_bytes : large_piece_bytes;
+}
+
+std::int64_t CopyPace::delay_ms(std::size_t bytes, std::uint64_t budget_per_second, std::int64_t now_us) {
+  if (written_per_second_ == 0) return 0;
+  const std::uint64_t per_second =
+      std::max(least_paced_per_second,
+               std::clamp(times_written * written_per_second_, budget_per_second / budget_parts, budget_per_second));
+  const std::int64_t due_us = std::clamp(next_piece_us_, now_us, now_us + longest_delay_us);
+  next_piece_us_ = due_us + static_cast<std::int64_t>(1'000'000 * bytes / per_second);
+  return (due_us - now_us) / 1000;
 }
 
 ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write)

@@ -12,8 +12,24 @@ namespace braid::cluster {
 
 /// The leader's side: a shard's logs as the journal has them, ascending.
 std::vector<LogRange> list_logs(const Journal& journal, ShardId shard);
-/// `done` with about a megabyte of them.
-void read_piece(Journal& journal, const LogRange& wanted, std::function<void(CopyPiece)> done);
+/// `done` with so many bytes of them, or with one batch.
+void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
+                std::function<void(CopyPiece)> done);
+
+/// Pieces share a leader's core, disk and connections with what its clients write. So while they do, pieces are small
+/// and evenly spaced, and take a part of the budget only, or as much as it needs to gain on the clients quickly.
+class CopyPace {
+ public:
+  void count_written(std::size_t bytes) { written_bytes_ += bytes; }
+  /// For the next one.
+  std::uint32_t piece_bytes(std::int64_t now_us);
+  /// How long a piece that has been read is to wait.
+  std::int64_t delay_ms(std::size_t bytes, std::uint64_t budget_per_second, std::int64_t now_us);
+
+ private:
+  std::uint64_t written_bytes_ = 0, written_per_second_ = 0;
+  std::int64_t counted_since_us_ = 0, next_piece_us_ = 0;
+};
 
 class ShardCopy {
  public:

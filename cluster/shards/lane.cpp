@@ -13,7 +13,7 @@ constexpr std::uint32_t hung_journal_ticks = 40;
 constexpr std::size_t parcel_bytes = 1 << 20;
 /// Each has a megabyte on its way at most.
 constexpr std::size_t most_open_offers = 8;
-constexpr std::size_t answers_at_once = 2000;
+constexpr std::size_t answers_at_once = 2000, few_messages = 8;
 
 std::size_t weight_of(const ShardMessage& message) {
   std::size_t bytes = 100;
@@ -182,6 +182,8 @@ void Lane::send(NodeId to, ShardMessage message) {
   Outbox& outbox = outboxes_[to];
   const std::size_t bytes = weight_of(message);
   if (outbox.bytes + bytes > parcel_bytes) send_parcel(to, outbox);
+  // Mostly a few shards have something to say, or all.
+  if (outbox.messages.size() == few_messages) outbox.messages.reserve(replicas_.size());
   outbox.messages.push_back(std::move(message));
   outbox.bytes += bytes;
   schedule();
@@ -304,7 +306,7 @@ void Lane::make_offers() {
 void Lane::report() {
   if (!order_) return;
   LaneStatus status = replicas_.front()->status();
-  for (std::size_t i = 1; i < replicas_.size(); ++i) status.add(replicas_[i]->status());
+  for (std::size_t i = 1; i < replicas_.size(); ++i) replicas_[i]->add_status_to(status);
   status.generation = order_->generation;
   for (const Journal* journal : journals_)
     std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));

@@ -88,6 +88,7 @@ class Lane {
   void status_changed();
   std::size_t tail_bytes = 0;
   std::uint64_t terms_won = 0;
+  CopyPace copy_pace;
 
  private:
   struct Remembered {

@@ -160,8 +160,9 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
 
 void ShardReplica::tick() {
   if (!raft_) return;
-  lane_.wake(*this);
   raft_->tick(lane_.loop().random());
+  // A follower has only counted. A leader that has just given up has no leader.
+  if (raft_->leadership() || !raft_->leader()) lane_.wake(*this);
   ticks_as_candidate_ = raft_->role() == raft::Role::candidate ? ticks_as_candidate_ + 1 : 0;
   if (lane_.is_wanted_as_leader() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
   if (raft_->leadership()) count_silence();

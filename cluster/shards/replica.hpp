@@ -54,6 +54,8 @@ class ShardReplica final : public Quorum {
   /// It leads, and has applied all that others committed.
   bool leads() const { return led_term_.has_value(); }
   LaneStatus status() const;
+  /// As `all.add(status())`, without making a set: it is done for every shard at every tick.
+  void add_status_to(LaneStatus& all) const;
   /// Of copies that are on their way from here.
   std::size_t open_offers() const;
   /// To a follower that waits for one; false if there is none.
@@ -112,8 +114,13 @@ class ShardReplica final : public Quorum {
   void forget_applied(const ShardChange& change);
 
   void lead();
+  bool are_members_as_wanted() const;
   void steer_members();
+  bool lacks_copy() const;
+  /// Of a voter, while this replica leads.
+  bool is_in_sync(raft::ReplicaId voter) const;
   void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
+  void send_piece(raft::ReplicaId follower, CopyPiece piece);
   void end_offer(raft::ReplicaId follower);
   void count_silence();
 

@@ -20,7 +20,7 @@ constexpr std::uint32_t reads_before_loss = 10;
 
 void ShardReplica::lead() {
   if (!std::exchange(is_steering_due_, false) || !leads()) return;
-  if (!lane_.order().keepers.empty()) steer_members();
+  if (!lane_.order().keepers.empty() && !are_members_as_wanted()) steer_members();
   if (lane_.is_wanted_as_leader()) return;
   bool is_cut_off = false;
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
@@ -31,6 +31,19 @@ void ShardReplica::lead() {
   }
   // A third that reaches both would stand by this leader for ever.
   if (is_cut_off) raft_->resign();
+}
+
+/// As nearly always; to find out that no step leads anywhere was most of what an idle shard cost.
+bool ShardReplica::are_members_as_wanted() const {
+  const raft::Membership& members = raft_->log().members();
+  const std::set<NodeId>& keepers = lane_.order().keepers;
+  const auto is_wanted = [&](raft::ReplicaId member) {
+    const auto said = incarnations_.find(member.node);
+    return keepers.contains(member.node) && (said == incarnations_.end() || said->second == member.incarnation);
+  };
+  return members.voters.size() + members.learners.size() == keepers.size() &&
+         members.voters.size() >= voters_among_keepers(keepers.size()) &&
+         std::ranges::all_of(members.voters, is_wanted) && std::ranges::all_of(members.learners, is_wanted);
 }
 
 void ShardReplica::steer_members() {
@@ -69,7 +82,8 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (!fetch) return end_offer(from);
   offer->second.silent_ticks = 0;
   if (fetch->wanted.start == fetch->wanted.end) return;
-  read_piece(journal_, fetch->wanted, [this, from](CopyPiece piece) {
+  const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
+  read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece) {
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
     if (piece.lost_until > piece.wanted.start) {
@@ -84,7 +98,18 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
                         "partition {}, offsets {} to {} cannot be read here: the copy is made without them",
                         piece.wanted.partition.value, piece.wanted.start.value, piece.lost_until.value - 1);
     }
-    send(from, std::move(piece));
+    send_piece(from, std::move(piece));
+  });
+}
+
+void ShardReplica::send_piece(raft::ReplicaId follower, CopyPiece piece) {
+  std::size_t bytes = 0;
+  for (const CopiedBatch& batch : piece.batches) bytes += batch.bytes.size();
+  const std::int64_t delay_ms =
+      lane_.copy_pace.delay_ms(bytes, lane_.order().copy_bytes_per_second, lane_.loop().now_us());
+  if (delay_ms == 0) return send(follower, std::move(piece));
+  lane_.loop().after(delay_ms, [this, follower, piece = std::move(piece)] {
+    if (offers_.contains(follower)) send(follower, piece);
   });
 }
 
@@ -129,22 +154,42 @@ void ShardReplica::count_silence() {
   if (!offers_.empty()) lane_.offers_changed();
 }
 
+bool ShardReplica::lacks_copy() const {
+  return mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
+}
+
+bool ShardReplica::is_in_sync(raft::ReplicaId voter) const {
+  if (const auto said = incarnations_.find(voter.node);
+      said != incarnations_.end() && said->second != voter.incarnation)
+    return false;
+  const raft::Leadership& leadership = *raft_->leadership();
+  const auto progress = leadership.followers().find(voter);
+  if (progress == leadership.followers().end()) return voter == id();
+  return progress->second.is_alive(answers_soon) && !offers_.contains(voter) &&
+         progress->second.match() >= std::max(leadership.first_index(), raft_->log().base().index);
+}
+
 LaneStatus ShardReplica::status() const {
-  LaneStatus status{.leads_all = leads() && raft_->leadership()};
-  status.without_copy = mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
-  if (!status.leads_all) return status;
-  const auto& followers = raft_->leadership()->followers();
-  for (const auto member : mark_.members.everybody()) status.members.insert(member.node);
-  for (const auto voter : mark_.members.voters) {
-    status.voters.insert(voter.node);
-    if (incarnations_.contains(voter.node) && incarnations_.at(voter.node) != voter.incarnation) continue;
-    const auto progress = followers.find(voter);
-    if (voter == id() || (progress != followers.end() && progress->second.is_alive(answers_soon) &&
-                          !offers_.contains(voter) && progress->second.match() >= raft_->leadership()->first_index() &&
-                          progress->second.match() >= raft_->log().base().index))
-      status.in_sync.insert(voter.node);
-  }
+  LaneStatus status{.leads_all = true};
+  for (const auto voter : mark_.members.voters) status.voters.insert(voter.node);
+  status.in_sync = status.voters;
+  add_status_to(status);
   return status;
+}
+
+void ShardReplica::add_status_to(LaneStatus& all) const {
+  all.without_copy += lacks_copy();
+  if (!leads() || !raft_->leadership()) {
+    all.leads_all = false;
+    all.voters.clear();
+    return all.in_sync.clear();
+  }
+  const auto& voters = mark_.members.voters;
+  for (const auto* members : {&voters, &mark_.members.learners})
+    for (const auto member : *members) all.members.insert(member.node);
+  const auto voter_on = [&](NodeId node) { return std::ranges::find(voters, node, &raft::ReplicaId::node); };
+  std::erase_if(all.voters, [&](NodeId node) { return voter_on(node) == voters.end(); });
+  std::erase_if(all.in_sync, [&](NodeId node) { return !all.voters.contains(node) || !is_in_sync(*voter_on(node)); });
 }
 
 }  // namespace braid::cluster

@@ -68,6 +68,7 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
 void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
   // What was on its way to a queue that has ended. Behind the drop it would be there on some nodes only.
   std::erase_if(batch.targets, [this](const ShardBatch::Target& it) { return dropping_.contains(it.partition); });
+  lane_.copy_pace.count_written(batch.batch.size());
   batch.targets.empty() ? answer_in_turn(std::move(done)) : propose(std::move(batch), std::move(done));
 }
 

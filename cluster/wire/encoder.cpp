@@ -78,12 +78,50 @@ struct FieldsOf {
   }
 };
 
+/// A builder fills its buffer from the end. This one lies in a block, with room for the seal in front of it.
+class BlockAllocator final : public flatbuffers::Allocator {
+ public:
+  std::uint8_t* allocate(std::size_t size) override {
+    outgrown_ = std::exchange(block_, BlockRef::make(seal_bytes + size));
+    return block_->data() + seal_bytes;
+  }
+  void deallocate(std::uint8_t*, std::size_t) override { outgrown_ = {}; }
+
+  /// What `seal` makes, without its copy.
+  Bytes sealed_in_place(std::uint8_t* content, std::size_t size) const {
+    const std::uint64_t seal = size << 32 | crc32c(std::span<const std::uint8_t>(content, size));
+    for (std::size_t i = 0; i < seal_bytes; ++i) *(content - 1 - i) = static_cast<std::uint8_t>(seal >> 8 * i);
+    return {block_, content - seal_bytes, seal_bytes + size};
+  }
+
+ private:
+  BlockRef block_, outgrown_;
+};
+
+/// Rather more than it takes: a builder that has to grow copies all that it has.
+std::size_t expected_bytes(const Frame& frame) {
+  constexpr std::size_t around = 128;
+  std::size_t bytes = 4 * around;
+  if (const auto* parcel = std::get_if<Parcel>(&frame.body))
+    for (const ShardMessage& message : parcel->messages) {
+      bytes += around;
+      if (const auto* piece = std::get_if<CopyPiece>(&message.body))
+        for (const CopiedBatch& batch : piece->batches) bytes += around + batch.bytes.size();
+      if (const auto* raft = std::get_if<RaftFrame>(&message.body))
+        if (const auto* append = std::get_if<raft::Append>(&raft->payload))
+          for (const raft::Entry& entry : append->entries) bytes += around + entry.body.size();
+    }
+  return bytes;
+}
+
 class Packer {
  public:
+  explicit Packer(std::size_t expected_bytes = 512) : out_(expected_bytes, &allocator_) {}
+
   template <class Root>
   Bytes sealed(const Root& root) {
     out_.Finish(pack(root));
-    return seal({out_.GetBufferPointer(), out_.GetSize()});
+    return allocator_.sealed_in_place(out_.GetBufferPointer(), out_.GetSize()).compact();
   }
 
  private:
@@ -221,13 +259,14 @@ class Packer {
                                   structs(it.sightings));
   }
 
+  BlockAllocator allocator_;
   flatbuffers::FlatBufferBuilder out_;
 };
 
 }  // namespace
 
 Bytes encode_frame(const Frame& frame) {
-  return Packer().sealed(frame);
+  return Packer(expected_bytes(frame)).sealed(frame);
 }
 Bytes encode_proposal(const Proposal& proposal) {
   return Packer().sealed(proposal);

@@ -32,12 +32,12 @@ void SimCore::purge(const SimLoop& loop) {
 }
 
 bool SimCore::step(std::int64_t until_us) {
-  std::vector<SimLoop*> ready;
+  std::size_t ready = 0;
   SimLoop* timer_loop = nullptr;
   std::int64_t timer_us = INT64_MAX;
   for (SimLoop* const loop : loops) {
     if (loop->paused()) continue;
-    if (loop->ready()) ready.push_back(loop);
+    ready += loop->ready();
     if (const std::int64_t due = loop->next_timer_us(); due < timer_us) {
       timer_us = due;
       timer_loop = loop;
@@ -48,13 +48,16 @@ bool SimCore::step(std::int64_t until_us) {
   const std::int64_t event_us = event == events_.end() ? INT64_MAX : event->first.time_us;
   const std::int64_t next_us = std::min(event_us, timer_us);
 
-  if (ready.empty() && (next_us == INT64_MAX || next_us > until_us)) return false;
+  if (ready == 0 && (next_us == INT64_MAX || next_us > until_us)) return false;
   ++steps_;
   const bool due = next_us <= now_us;
-  const std::size_t choices = ready.size() + (due ? 1 : 0);
+  const std::size_t choices = ready + (due ? 1 : 0);
   const std::size_t choice = choices == 0 ? 0 : static_cast<std::size_t>(random.below(choices));
-  if (choice < ready.size()) {
-    SimLoop& loop = *ready[choice];
+  if (choice < ready) {
+    const auto is_chosen = [before = choice](const SimLoop* it) mutable {
+      return !it->paused() && it->ready() && before-- == 0;
+    };
+    SimLoop& loop = **std::find_if(loops.begin(), loops.end(), is_chosen);
     fold(SimEvent::turn, loop.number(), static_cast<std::uint64_t>(now_us));
     loop.turn();
     now_us += random.between(kTurnLeastUs, kTurnMostUs);
