@@ -9,6 +9,12 @@
 
 namespace braid::cluster {
 
+bool MemberStatus::reaches_majority() const {
+  const auto& voters = replica.members.voters;
+  const auto is_in_reach = [this](ReplicaId it) { return it == replica.replica || replica.peers.contains(it.node); };
+  return voters.empty() || 2 * std::ranges::count_if(voters, is_in_reach) > std::ssize(voters);
+}
+
 std::vector<NodeId> MemberStatus::possible_keepers() const {
   auto nodes = replica.roster.with_role(&Traits::is_journal);
   std::erase_if(nodes, [&](NodeId node) { return wishes.drained.contains(node); });
@@ -39,9 +45,13 @@ std::vector<std::string> MemberStatus::problems() const {
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
                     "`braid node remove {0} --force`",
                     data_node()->value));
-  if (data && wanted_copies() >= 3 && data->in_sync.size() < wanted_copies())
+  if (data && wanted_copies() >= 3 && data->in_sync.size() < wanted_copies()) {
     all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync",
                               data->in_sync.size(), wanted_copies()));
+    for (const auto* nodes : {&data->copies, &data->moving})
+      for (const NodeId node : *nodes)
+        if (!data->in_sync.contains(node)) all.back() += fmt::format("; node {} is behind", node.value);
+  }
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
     const auto is_there = [&](const RosterRow& row) { return row.card.address == each.first; };

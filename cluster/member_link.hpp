@@ -85,6 +85,8 @@ struct MemberStatus {
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.
   bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
+  /// Whether most of the catalog's voters are in reach now, this node included. Sooner known than `lacks_majority`.
+  bool reaches_majority() const;
   /// So many nodes are to keep the shards.
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
   /// Those with the role that are not drained.

@@ -40,6 +40,7 @@ OpenGroup Access::open_group(Verb verb, std::string_view name) {
   if (!allow(verb, {Kind::group, name})) return {{}, {}, ErrorCode::group_authorization_failed};
   OpenGroup group{whole_name(tenant(), name), {}};
   if (group.name.size() > INT16_MAX) return {{}, {}, ErrorCode::invalid_group_id};  // its records could not be written
+  if (services_.data_elsewhere) return {std::move(group.name), {}, ErrorCode::not_coordinator};
   group.coordinator = coordinator_of(services_, services_.coordinators, group.name);
   return group;
 }

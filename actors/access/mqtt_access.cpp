@@ -100,7 +100,7 @@ Access::Subscriber Access::subscribe(std::string_view filter) {
         !note(Verb::read, {Kind::mqtt, filter}, decide_filter(shared ? shared->filter : filter, shared.has_value())))
       return {};
   }
-  return {&services_.routers, &own_registry()};
+  return {&services_.routers, services_.clients.empty() ? nullptr : &own_registry()};
 }
 
 bool Access::may_keep_shared(std::string_view whole) {

@@ -72,12 +72,14 @@ class Access final : public ConnectionAccess {
   /// Where subscriptions are made: by a session that ends with its connection, and by one that lasts.
   struct Subscriber {
     const std::vector<RouterActor>* routers = nullptr;
-    const ClientRegistry* registry = nullptr;
+    const ClientRegistry* registry = nullptr;  ///< null on a node that has none
     explicit operator bool() const { return routers != nullptr; }
   };
   /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
   /// nobody gets.
   Subscriber subscribe(std::string_view filter);
+  /// For filters that were granted on another node. What comes of them passes `receive`.
+  const std::vector<RouterActor>& subscribe_again() const { return services_.routers; }
   bool may_keep_shared(std::string_view whole_filter);
   const ClientRegistry& unsubscribe() const { return own_registry(); }
   Bytes whole_filter(std::string_view filter) const;

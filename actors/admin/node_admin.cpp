@@ -24,6 +24,12 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
+bool lacks_leader_of_shards(const Services& services) {
+  const auto status = services.member->status();
+  if (!status || services.duty == cluster::Duty::data) return false;
+  return !services.data_elsewhere || !status->leads_in_reach(services.data_elsewhere->node);
+}
+
 AdminError error_of(Errc code, std::string text) {
   return {code, text.empty() ? std::string(to_string(code)) : text};
 }
@@ -263,12 +269,14 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
     const bool counts = probe == Probe::healthy || !status->awaited.empty();
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
-    if (probe == Probe::ready && !counts && status->lacks_majority)
+    if (probe == Probe::ready && !counts && (status->lacks_majority || !status->reaches_majority()))
       report.checks.back().problems.emplace_back("this node has no majority in reach");
     if (const auto data = status->data_node(); probe == Probe::ready && !counts && data &&
                                                *data != status->replica.replica.node &&
                                                !status->replica.peers.contains(*data))
       report.checks.back().problems.emplace_back("the node that leads the shards is not in reach");
+    if (probe == Probe::healthy && lacks_leader_of_shards(services_))
+      report.checks.back().problems.emplace_back("the shards are leaderless: no node in reach serves them");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
   }
@@ -305,6 +313,13 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       node.nodes = cluster.items("nodes").size();
       for (const Json& each : cluster.items("nodes")) node.nodes_unreachable += each.text("state") == "unreachable";
       node.has_leader = *cluster.find("leader") != Json();
+      if (const auto status = services_.member->status(); status && status->data) {
+        node.catalog_term = status->replica.term.value;
+        for (const NodeId id : status->data->copies)
+          node.is_behind.emplace_back(id, !status->data->in_sync.contains(id));
+        for (const NodeId id : status->data->moving) node.is_behind.emplace_back(id, true);
+      }
+      if (lacks_leader_of_shards(services_)) node.leaderless_shards = services_.shard_homes.size();
       probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });
       done(node);
     }));

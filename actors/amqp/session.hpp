@@ -39,6 +39,7 @@
 #include "actors/amqp/channel.hpp"
 #include "actors/amqp/direct_reply.hpp"
 #include "actors/core/connected_client.hpp"
+#include "actors/core/idle_connection.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/traffic/settlements.hpp"
 #include "codecs/amqp/codec.hpp"
@@ -62,6 +63,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
+  bool strand() override;
 
  protected:
   behavior_type make_behavior() override;
@@ -147,6 +149,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_time.cpp
   void watch_handshake();
+  /// What its client gets from a node without a majority.
+  Idling idling() const;
   void watch();
   void tick();
   void check_consumer_timeouts();

@@ -156,6 +156,9 @@ void Connection::take_open(const Open& open) {
       ++services_.metrics.amqp_connections;
       write_open();
       watch();
+      if (!stream().is_relayed()) return;
+      flush();
+      brief_idling(stream(), idling());
     });
   };
   ++waits_;
@@ -204,6 +207,22 @@ void Connection::watch() {
   if (peer_idle_ms_ != 0) period_ms = std::min<std::int64_t>(period_ms, peer_idle_ms_ / 3);
   if (settings().heartbeat_s != 0) period_ms = std::min<std::int64_t>(period_ms, settings().heartbeat_s * 500);
   timer_ = after(period_ms, [this] { go_on([this] { tick(); }); });
+}
+
+Idling Connection::idling() const {
+  ByteWriter empty_frame;
+  end_frame(empty_frame, begin_frame(empty_frame, FrameType::amqp, 0));
+  return {{}, std::string(empty_frame.view()), peer_idle_ms_ / 3};
+}
+
+bool Connection::strand() {
+  if (phase_ != Phase::running || is_lost_) return false;
+  enter([&] {
+    flush();
+    leave_idle(services_, stream(), access_.give_up_admission(), idling());
+    end();
+  });
+  return true;
 }
 
 void Connection::tick() {

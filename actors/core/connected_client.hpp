@@ -63,6 +63,8 @@ class ConnectedClient {
   virtual void kick(std::string_view reason) = 0;
   /// Settings have changed that say who may be connected: it ends if it may not.
   virtual void reconsider() {}
+  /// The node has lost its residents, and has no majority. True if the connection stays, and is promised nothing more.
+  virtual bool strand() { return false; }
 
  protected:
   ~ConnectedClient() = default;

@@ -8,6 +8,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/log.hpp"
 #include "runtime/memory_budget.hpp"
+#include "runtime/take_over.hpp"
 
 namespace braid {
 
@@ -26,8 +27,11 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
 
   void start(StreamHandler& handler) {
     handler_ = &handler;
-    tcp_->start(*this);
+    if (!std::exchange(is_started_, true)) return tcp_->start(*this);
+    later([](WebSocket& self) { self.reason_ ? self.on_closed(*self.reason_) : self.offer(); });
   }
+  /// Until the next one starts.
+  void forget_handler() { handler_ = nullptr; }
 
   void write(std::vector<Bytes> chunks) {
     std::size_t bytes = 0;
@@ -41,10 +45,8 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     tcp_->set_marks(low_bytes, high_bytes);
   }
 
-  void limit_backlog(MemoryBudget& budget, std::int64_t stalled_after_ms) {
-    kept_.emplace(budget);
-    tcp_->limit_backlog(budget, stalled_after_ms);
-  }
+  /// The stream behind it has a limit of its own.
+  void limit_backlog(MemoryBudget& budget) { kept_.emplace(budget); }
 
   void pause() {
     paused_ = true;
@@ -93,6 +95,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   void on_closed(CloseReason reason) override {
     const auto alive = shared_from_this();
     phase_ = Phase::ended;
+    reason_ = reason;
     if (auto* handler = std::exchange(handler_, nullptr)) handler->on_closed(reason);
   }
 
@@ -180,18 +183,27 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   std::optional<websocket::Frames> frames_;
   ReceiveBuffer payload_;
   std::optional<KeptMemory> kept_;
+  std::optional<CloseReason> reason_;
   std::size_t high_mark_ = 256 << 10;
+  bool is_started_ = false;
   bool paused_ = false;  ///< by the session
   bool choked_ = false;  ///< too much is unsent
   bool tcp_paused_ = false;
 };
 
-class WebSocketStream final : public Stream {
+class WebSocketStream final : public TransferableStream {
  public:
   explicit WebSocketStream(std::shared_ptr<WebSocket> socket)
       : socket_(std::move(socket)), peer_(tcp().peer()), local_(tcp().local_address()) {}
-  ~WebSocketStream() override { socket_->let_go(); }
+  ~WebSocketStream() override {
+    if (is_owner_) socket_->let_go();
+  }
 
+  std::unique_ptr<Stream> take_over() override {
+    is_owner_ = false;
+    socket_->forget_handler();
+    return std::make_unique<WebSocketStream>(socket_);
+  }
   void start(StreamHandler& handler) override { socket_->start(handler); }
   void write(Bytes bytes) override {
     std::vector<Bytes> one;
@@ -201,9 +213,7 @@ class WebSocketStream final : public Stream {
   void write(std::vector<Bytes> chunks) override { socket_->write(std::move(chunks)); }
   std::size_t unsent_bytes() const override { return tcp().unsent_bytes(); }
   void set_marks(std::size_t low_bytes, std::size_t high_bytes) override { socket_->set_marks(low_bytes, high_bytes); }
-  void limit_backlog(MemoryBudget& budget, std::int64_t stalled_after_ms) override {
-    socket_->limit_backlog(budget, stalled_after_ms);
-  }
+  void limit_backlog(MemoryBudget& budget, std::int64_t) override { socket_->limit_backlog(budget); }
   void pause_reading() override { socket_->pause(); }
   void resume_reading() override { socket_->resume(); }
   void close(std::int64_t deadline_ms) override {
@@ -211,6 +221,7 @@ class WebSocketStream final : public Stream {
     tcp().close(deadline_ms);
   }
   void close_and_forget(std::int64_t deadline_ms) override {
+    if (!is_owner_) return;
     socket_->say_goodbye();
     tcp().close_and_forget(deadline_ms);
   }
@@ -224,6 +235,7 @@ class WebSocketStream final : public Stream {
   Stream& tcp() const { return *socket_->tcp(); }
   const std::shared_ptr<WebSocket> socket_;
   const Address peer_, local_;
+  bool is_owner_ = true;
 };
 
 }  // namespace

@@ -98,6 +98,10 @@ bool Caller::enter_unnamed() {
   return takes_anonymous() && adopt({Login::accepted}) == Login::accepted;
 }
 
+bool Caller::enter_again(const std::optional<security::Principal>& proved) {
+  return proved ? adopt({Login::accepted, {}, *proved}) == Login::accepted : (unlimited_ = !needs_login());
+}
+
 void Caller::note_unnamed() {
   ++loop_services().metrics.logins_refused;
   door_.audit().note({{}, address().text(), protocol_, "login_refused", "log in", "the client does not say who it is"});

@@ -52,6 +52,8 @@ class Caller {
   bool enter_unnamed();
   /// For a connection that the broker has made to itself.
   void enter_as_broker() { unlimited_ = true; }
+  /// For a connection that has logged in at another node: as whom, or without limits. False if that user is no more.
+  bool enter_again(const std::optional<security::Principal>& proved);
   /// Counts and audits that the client is sent away because that has failed.
   void note_unnamed();
   /// `done(Login)` runs in the context of `self`, the session, at once or later. Who is in already has to be the same.

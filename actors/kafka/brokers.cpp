@@ -22,7 +22,8 @@ Brokers::Brokers(const Session& session) : leader(session.node_id()) {
     const cluster::NodeCard* card = status ? status->replica.roster.card_of(node) : nullptr;
     return card ? card->traits.rack : status ? "" : session.services().settings.rack;
   };
-  reached = {{leader, session.endpoint().host, session.endpoint().port, rack_of(NodeId{leader})}};
+  if (const Endpoint at = session.endpoint(); !at.host.empty())
+    reached = {{leader, at.host, at.port, rack_of(NodeId{leader})}};
   all = replicas = in_sync = {leader};
   if (!status) return;
   const cluster::DataNode data = status->data.value_or(cluster::DataNode{});

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
-// listener which the client has dialled. All partitions have the same leader and replicas.
+// listener which the client has dialled. All partitions have the same leader, and those that are stored the same
+// replicas.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 
 #include "cluster/member_link.hpp"
 #include "codecs/kafka/errors.hpp"
+#include "config/topic_settings.hpp"
 
 namespace braid::kafka {
 
@@ -29,6 +31,10 @@ struct Brokers {
   bool can_hold(const std::vector<std::int32_t>& wished) const;
   /// "the only broker is 1", "the brokers are 1, 2, 3"
   std::string sentence() const;
+  /// Of `replicas` or `in_sync`, those that count for such a topic: what is in memory is the leader's alone.
+  std::vector<std::int32_t> keeping(const TopicSettings& topic, const std::vector<std::int32_t>& nodes) const {
+    return topic.durability == Durability::memory ? std::vector{leader} : nodes;
+  }
 
   std::vector<Broker> reached;    ///< the leader first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too

@@ -19,6 +19,9 @@ constexpr std::size_t max_decoded_on_loop = std::is_same_v<Request, ProduceReque
 template <MayRepeat Request>
 constexpr std::size_t max_decoded_on_loop<Request> = 16u << 10;
 
+/// Longer than it takes, and with a read index less than the five seconds that tools give a request.
+constexpr std::int64_t kChangeOfLeaderMs = 2500;
+
 /// Makes a Handler of a function that takes the decoded request. All handlers go the same way: decode (here), work,
 /// respond.
 template <class Request, void (*Work)(Session&, const Call&, Request)>
@@ -42,6 +45,39 @@ constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
   return serve<Request, Work>(first, last, first);
 }
 
+/// The node that led last is gone, or has made way, and the next one is about to serve.
+bool is_leader_changing(const Session& session) {
+  const auto& led_last = session.services().data_elsewhere;
+  if (!led_last || session.draining()) return false;
+  const auto status = session.access().member_status();
+  if (led_last->node != status->data_node()) return true;
+  const auto reached = status->reached_at_ms.find(led_last->node);
+  return !status->replica.peers.contains(led_last->node) && reached != status->reached_at_ms.end() &&
+         session.services().loop.now_ms() < reached->second + kChangeOfLeaderMs;
+}
+
+void await_leader(Session& session, std::int64_t until_ms, std::function<void()> then) {
+  constexpr std::int64_t look_again_ms = 20;
+  if (session.loop().now_ms() >= until_ms || !is_leader_changing(session)) {
+    then();
+    return session.release_requests();
+  }
+  session.loop().after(look_again_ms,
+                       session.guard([&session, until_ms, then] { await_leader(session, until_ms, then); }));
+}
+
+/// For a request whose answer names the leader. Told one that is gone, librdkafka asks again only after a second, and
+/// kafkajs spends one of its five tries.
+template <class Request, void (*Work)(Session&, const Call&, Request)>
+void when_led(Session& session, const Call& call, Request request) {
+  if (!is_leader_changing(session)) return Work(session, call, std::move(request));
+  session.hold_requests();
+  await_leader(session, session.loop().now_ms() + kChangeOfLeaderMs,
+               [&session, call, held = std::make_shared<Request>(std::move(request))] {
+                 Work(session, call, std::move(*held));
+               });
+}
+
 /// For a request that must find what was created through another node.
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void caught_up(Session& session, const Call& call, Request request) {
@@ -56,11 +92,12 @@ constexpr std::array kServed = {
     serve<ProduceRequest, produce>(3, 13, 0),
     serve<FetchRequest, fetch>(4, 18),
     serve<ListOffsetsRequest, list_offsets>(1, 11),
-    serve<MetadataRequest, caught_up<MetadataRequest, metadata>>(0, 13),
+    serve<MetadataRequest, caught_up<MetadataRequest, when_led<MetadataRequest, metadata>>>(0, 13),
     serve<OffsetCommitRequest, offset_commit>(1, 10),
     serve<OffsetFetchRequest, in_parts<&OffsetFetchRequest::groups, &OffsetFetchResponse::groups, offset_fetch>>(1, 10),
-    serve<FindCoordinatorRequest, in_parts<&FindCoordinatorRequest::coordinator_keys,
-                                           &FindCoordinatorResponse::coordinators, find_coordinator>>(0, 6),
+    serve<FindCoordinatorRequest,
+          when_led<FindCoordinatorRequest, in_parts<&FindCoordinatorRequest::coordinator_keys,
+                                                    &FindCoordinatorResponse::coordinators, find_coordinator>>>(0, 6),
     serve<JoinGroupRequest, join_group>(0, 9),
     serve<HeartbeatRequest, heartbeat>(0, 4),
     serve<LeaveGroupRequest, in_parts<&LeaveGroupRequest::members, &LeaveGroupResponse::members, leave_group>>(0, 5),

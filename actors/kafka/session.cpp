@@ -42,6 +42,21 @@ std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
   }
 }
 
+/// Those that have NOT_LEADER_OR_FOLLOWER for an answer.
+bool is_for_leader(ApiKey key) {
+  using enum ApiKey;
+  return key == produce || key == fetch || key == list_offsets || key == offset_for_leader_epoch ||
+         key == delete_records;
+}
+
+/// What members of a group send. kafkajs looks for another coordinator when it is told to, not when a connection ends.
+/// Not OffsetFetch: librdkafka would pass the error on to who asks for committed offsets.
+bool is_for_coordinator(ApiKey key) {
+  using enum ApiKey;
+  return key == join_group || key == sync_group || key == heartbeat || key == leave_group || key == offset_commit ||
+         key == consumer_group_heartbeat;
+}
+
 /// KIP-511: whoever asks in a version that we do not know is told, in the oldest one, which ones we know.
 ApiVersionsResponse unknown_api_versions() {
   ApiVersionsResponse response;
@@ -185,13 +200,33 @@ bool Session::has_room_for(std::string_view frame) {
   return false;
 }
 
-/// This node leads no partition and coordinates nothing. Who asks it all the same finds the connection closed, and asks
-/// for metadata.
+Endpoint Session::endpoint() const {
+  const auto& data = services_.data_elsewhere;
+  if (!data) return endpoint_;
+  const auto there = parse_host_port(is_encrypted_ ? data->tls : data->plain);
+  return there ? Endpoint{there->host, there->port} : Endpoint{};
+}
+
+bool Session::has_gap_lasted() {
+  constexpr std::int64_t lasts_after_ms = 1000, forgotten_after_ms = 60'000;
+  if (!gap_found_ms_ || loop().now_ms() - *gap_found_ms_ > forgotten_after_ms) gap_found_ms_ = loop().now_ms();
+  return loop().now_ms() - *gap_found_ms_ >= lasts_after_ms;
+}
+
+/// This node leads no partition and coordinates nothing. Who asks for a partition is told the leader, if one is in
+/// reach. Else the connection is closed: that makes a client ask other nodes too, which may know more.
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
-  const auto there = parse_host_port(stream().tls() ? data.tls : data.plain);
-  if (there) leader_endpoint_ = {there->host, there->port};
-  if (there && needs_only_catalog(key)) return true;
+  const auto status = access_.member_status();
+  if ((key == ApiKey::metadata || key == ApiKey::find_coordinator) && !status->reaches_majority() &&
+      !status->leads_in_reach(data.node)) {
+    disconnect("this node reaches no majority, and does not know who leads");
+    return false;
+  }
+  const bool there = !endpoint().host.empty();
+  if (there &&
+      (needs_only_catalog(key) || is_for_coordinator(key) || (is_for_leader(key) && status->leads_in_reach(data.node))))
+    return true;
   end_after_protocol_error(fmt::format("{} is for node {}, which leads the shards{}", to_string(key), data.node.value,
                                        there ? "" : " and has no such port as this"));
   return false;

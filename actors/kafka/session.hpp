@@ -74,7 +74,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::int32_t node_id() const {
     return services_.data_elsewhere ? services_.data_elsewhere->node.value : services_.settings.node_id;
   }
-  const Endpoint& endpoint() const { return services_.data_elsewhere ? leader_endpoint_ : endpoint_; }
+  /// Its address, as of now: the leader may change while a request waits. No host if it lacks this listener.
+  Endpoint endpoint() const;
   /// The address that the client dialled, unless the settings name another.
   const Endpoint& own_endpoint() const { return endpoint_; }
   bool is_encrypted() const { return is_encrypted_; }
@@ -91,6 +92,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// What the client called itself in the request that is being started.
   std::string_view client_id() const { return client_id_; }
   bool draining() const { return draining_; }
+  /// Whether a gap in a producer's sequence that has just been found may be told (handlers/produce.cpp).
+  bool has_gap_lasted();
 
   template <class Response>
   void respond(const Call& call, const Response& response) {
@@ -252,9 +255,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool is_outside() const { return first_frame_ || (!access_.is_in() && !access_.is_logging_in()); }
 
   bool take_frames(ReceiveBuffer& buffer);
-  /// False, and nothing is read for a moment, when others take the memory that the request needs.
   /// On a node without data; false when the connection has ended.
   bool points_to_data(ApiKey key);
+  /// False, and nothing is read for a moment, when others take the memory that the request needs.
   bool has_room_for(std::string_view frame);
   void start(Bytes frame);
   void answer(const Call& call, std::vector<Bytes> chunks);
@@ -276,7 +279,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Access access_;
   FetchSessions& fetch_sessions_;
   BudgetShare budget_;
-  Endpoint endpoint_, leader_endpoint_;
+  Endpoint endpoint_;
   bool is_encrypted_ = false;
   std::string peer_, peer_ip_, client_id_, software_name_, software_version_;
   ResponseQueue queue_;
@@ -289,6 +292,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   int share_fetches_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
+  std::optional<std::int64_t> gap_found_ms_;
   bool registered_ = false;
   bool first_frame_ = true;
   bool reading_frames_ = false;  ///< inside `received`: answers are written when it is through

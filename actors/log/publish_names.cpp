@@ -16,12 +16,20 @@ namespace {
 
 constexpr std::int64_t kMarkMs = 60'000;
 constexpr std::uint64_t kMarkNames = 4096;
+constexpr int kReadTries = 10;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
 /// Beside the queues of the shard's sessions, whose numbers begin at 1.
 PartitionId names_partition(ShardId shard) {
   return queue_partition(session_queue(shard, 0), 0);
+}
+
+void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const std::function<void(ReadResult)>& done) {
+  log.read(request, [=, &log](ReadResult read) {
+    read.error == Errc::storage_failed&& tries > 1 ? read_patiently(log, request, tries - 1, done)
+                                                   : done(std::move(read));
+  });
 }
 
 }  // namespace
@@ -100,19 +108,19 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, Offset from)
     log.set_log_start(partition, end, [](Errc) {});
     return reading->finished(std::move(reading->names));
   }
-  log.read({.partition = partition, .from = from, .limit = end, .with_base_offsets = true},
-           [this, reading, from](ReadResult read) {
-             Offset next = from;
-             for (std::size_t i = 0; i < read.batches.size(); ++i) {
-               take(*reading, read.batches[i]);
-               // Notes that the journal has moved are several in one batch.
-               const auto header = read_batch_header(read.batches[i]);
-               next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
-             }
-             // What cannot be read any more is passed over: these messages may come twice.
-             if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
-             read_on(reading, next);
-           });
+  read_patiently(log, {.partition = partition, .from = from, .limit = end, .with_base_offsets = true}, kReadTries,
+                 [this, reading, from](ReadResult read) {
+                   Offset next = from;
+                   for (std::size_t i = 0; i < read.batches.size(); ++i) {
+                     take(*reading, read.batches[i]);
+                     // Notes that the journal has moved are several in one batch.
+                     const auto header = read_batch_header(read.batches[i]);
+                     next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
+                   }
+                   // What cannot be read any more is passed over: these messages may come twice.
+                   if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
+                   read_on(reading, next);
+                 });
 }
 
 void PublishNames::take(Reading& reading, const Bytes& batch) {
@@ -137,8 +145,10 @@ void PublishNames::take(Reading& reading, const Bytes& batch) {
 }
 
 void PublishNames::know(std::span<const std::uint64_t> names, Timestamp now) {
-  known_.insert(known_.end(), names.begin(), names.end());
-  std::sort(known_.begin(), known_.end());
+  const auto added = known_.insert(known_.end(), names.begin(), names.end());
+  std::sort(added, known_.end());
+  std::inplace_merge(known_.begin(), added, known_.end());
+  known_.erase(std::unique(known_.begin(), known_.end()), known_.end());
   known_since_ = now;
 }
 

@@ -2,6 +2,7 @@
 #include "actors/log/services.hpp"
 
 #include "actors/log/health/node_health.hpp"
+#include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -37,7 +38,7 @@ Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& req
 
 std::optional<ShardId> LogServices::find_shard(PartitionId partition) const {
   if (is_queue_partition(partition)) return shard_of(queue_of(partition));
-  const auto place = directory.find_partition(partition);
+  const auto place = directory.find_partition(owner_of_log(partition));
   if (!place) return std::nullopt;
   return place->topic->partition(place->index)->shard;
 }

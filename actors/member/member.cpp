@@ -86,6 +86,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const auto before = std::exchange(noted_, facts_.data_node());
     brokers_ = facts_.brokers();
     wishes_ = facts_.wishes();
+    served_ = facts_.kafka();
+    has_authority_ = facts_.authority().has_value();
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     look_soon();
@@ -174,7 +176,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
   bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
   /// Somebody has served, or could.
-  bool have_shards_begun() const { return facts_.kafka() || (noted_ && noted_->copies.size() > 1); }
+  bool have_shards_begun() const { return served_ || (noted_ && noted_->copies.size() > 1); }
   /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
   bool is_founder() const {
     const bool is_there = data_node() && status_.roster.card_of(*data_node());
@@ -192,7 +194,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!takes && !noted_) return {};
     if (Bytes command = takes ? share_settings(own_, shared_, status_.roster.version()) : Bytes(); !command.empty())
       return command;
-    if (!facts_.authority()) return facts_.note(network_.drafted_authority());
+    if (!has_authority_) return facts_.note(network_.drafted_authority());
     if (options_.duty == Duty::waiting) {
       if (options_.reset) return options_.reset->command(accounts_).value_or({});
       if (!first_administrator_) first_administrator_ = Administrator::first(in_force_, accounts_);
@@ -223,8 +225,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   Bytes owed_endpoints() const {
     if (!endpoints_) return {};
-    if (is_noted_for_data() && endpoints_->epoch.value != 0 && endpoints_ != facts_.kafka())
-      return facts_.note(*endpoints_);
+    if (is_noted_for_data() && endpoints_->epoch.value != 0 && endpoints_ != served_) return facts_.note(*endpoints_);
     const cluster::KafkaEndpoints own{endpoints_->node, {}, endpoints_->plain, endpoints_->tls};
     if (std::ranges::count(brokers_, own) > 0) return {};
     const auto enrolled = status_.roster.enrolled();
@@ -256,16 +257,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const auto told = options_.link->lanes();
     return told ? told->ending : "";
   }
+  /// A start would gain nothing, and end the connections that the node keeps (actors/node/node_stranded.cpp).
+  bool is_stranded() const {
+    return options_.duty == Duty::data && is_noted_for_data() && !options_.link->status()->reaches_majority();
+  }
   bool is_start_due() const {
-    return options_.duty == Duty::waiting &&
-           (is_noted_for_data() || facts_.kafka() || (noted_ && !noted_->copies.empty()));
+    return options_.duty == Duty::waiting && (is_noted_for_data() || served_ || (noted_ && !noted_->copies.empty()));
   }
   bool is_promotion_due() const {
     const auto told = lanes();
     if (options_.duty != Duty::catalog || !is_noted_for_data() || !told || !told->leads_all || !told->ending.empty())
       return false;
     // The first message of a cluster that was formed of three is on a majority of them, too.
-    return facts_.kafka() || 2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
+    return served_ || 2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
   }
 
   /// A round lasts as long as a callback holds this.
@@ -288,8 +292,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
-    // This needs no majority, and must not wait behind a round that does.
-    if (!ending().empty()) start_anew();
+    // This must not wait behind a round.
+    if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
     if (!round_.expired() || !status_.leader || (owes_nothing && owed_command().empty())) return;
     const Round round = std::make_shared<char>();
@@ -413,9 +417,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!noted_ || has_majority_of_copies(status_.roster, *noted_, node)) return false;
     if (node == data_node()) return true;
     // Who has served last has all that was committed.
-    const auto served = facts_.kafka();
     return noted_->copies.contains(node) &&
-           !(served && served->node == data_node() && status_.roster.is_enrolled(noted_->replica));
+           !(served_ && served_->node == data_node() && status_.roster.is_enrolled(noted_->replica));
   }
 
   bool can_do_without(NodeId node) const {
@@ -460,8 +463,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->read(guard([=, this](const ApplyResult& read) {
       if (read.error != Errc::none) return reply({read.error, read.reason});
       // A node that has just grown founds its cluster first.
-      if (!facts_.kafka())
-        return void(loop().after(kRoundMs, guard([=, this] { make_join_token(lifetime_ms, reply); })));
+      if (!served_) return void(loop().after(kRoundMs, guard([=, this] { make_join_token(lifetime_ms, reply); })));
       const std::int64_t now_ms = loop().wall_clock().value;
       auto all = facts_.invitations();
       std::erase_if(all, [&](const cluster::Invitation& each) { return each.until_ms <= now_ms; });
@@ -517,9 +519,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   CatalogState state_;
   SharedSettings shared_;
   cluster::Facts facts_;
-  std::optional<cluster::DataNode> noted_;  ///< these three as the facts have them
+  std::optional<cluster::DataNode> noted_;  ///< these five as the facts have them, which each round would parse
   std::vector<cluster::KafkaEndpoints> brokers_;
   cluster::Wishes wishes_;
+  std::optional<cluster::KafkaEndpoints> served_;
+  bool has_authority_ = false;
   security::Accounts accounts_;  ///< only while the node waits
 
   std::optional<Administrator>

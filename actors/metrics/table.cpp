@@ -55,6 +55,10 @@ void write_of_shards(PrometheusText& text, const NodeFigures& node) {
   for (const LoopFigures& loop : node.loops) all += loop.shards.*figure;
   text.sample(all);
 }
+void write_behind(PrometheusText& text, const NodeFigures& node) {
+  for (const auto& [id, is_behind] : node.is_behind)
+    text.sample(is_behind, metric_label("node", std::to_string(id.value)));
+}
 /// Loops have the same filters, but for the moment of a change.
 template <std::uint64_t FilterCounts::*count>
 void write_of_filters(PrometheusText& text, const NodeFigures& node) {
@@ -102,6 +106,7 @@ const Metric kTable[] = {
      &NodeFigures::nodes_unreachable},
     {"cluster_has_leader", kNone, kGauge, "", "1 while this node knows who leads the catalog",
      &NodeFigures::has_leader},
+    {"cluster_term", kNone, kGauge, "", "Of the catalog: it grows with each election", &NodeFigures::catalog_term},
 
     {"open_connections", kNone, kGauge, "", "Connections of all protocols, those that have just begun included",
      &LoopMetrics::connections, "connections/count"},
@@ -389,6 +394,10 @@ const Metric kTable[] = {
      &write_of_shards<&cluster::LaneFigures::followed>},
     {"shards_without_copy", kNone, kGauge, "", "Shards that it is getting a copy of, or does not keep",
      &write_of_shards<&cluster::LaneFigures::without_copy>},
+    {"shards_leaderless", kNone, kGauge, "", "Shards that no node serves which this one reaches: all or none",
+     &NodeFigures::leaderless_shards},
+    {"shards_node_behind", kNone, kGauge, "node=\"2\"", "1 while that node is to keep the shards, and is not in sync",
+     &write_behind},
     {"shards_under_replicated", kNone, kGauge, "",
      "Of those that it leads among three nodes or more: with fewer than three replicas in sync",
      &write_of_shards<&cluster::LaneFigures::under_replicated>},

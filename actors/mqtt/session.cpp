@@ -18,14 +18,6 @@ constexpr std::size_t kMaxUnacknowledged = 1u << 17;
 /// left.
 constexpr std::size_t kMostCursors = 1000, kFewCursors = 500;
 
-DecodeLimits decode_limits(const MqttSettings& settings, bool needs_login) {
-  return {
-      .max_packet_bytes = std::min(settings.max_packet_bytes, needs_login ? security::kLoginFrameBytes : UINT32_MAX),
-      .max_topic_levels = settings.max_topic_levels,
-      .max_user_properties = settings.max_user_properties,
-      .topic_alias_maximum = settings.topic_alias_maximum};
-}
-
 /// What is answered by one packet, now or later.
 bool wants_answer(const Packet& packet) {
   switch (type_of(packet)) {
@@ -42,6 +34,14 @@ bool wants_answer(const Packet& packet) {
   }
 }
 }  // namespace
+
+DecodeLimits decode_limits(const MqttSettings& settings, bool needs_login) {
+  return {
+      .max_packet_bytes = std::min(settings.max_packet_bytes, needs_login ? security::kLoginFrameBytes : UINT32_MAX),
+      .max_topic_levels = settings.max_topic_levels,
+      .max_user_properties = settings.max_user_properties,
+      .topic_alias_maximum = settings.topic_alias_maximum};
+}
 
 Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
                  Extensions& extensions, const NamedListener* listener)
@@ -97,6 +97,9 @@ Session::behavior_type Session::make_behavior() {
 void Session::received(ReceiveBuffer& buffer) {
   last_received_ms_ = loop().now_ms();
   in_read_ = true;
+  // The node takes some turns to get round to all sessions.
+  if (services_.data_elsewhere && !is_stranded_) [[unlikely]]
+    strand();
   const std::size_t offered = buffer.size();
   const std::uint64_t published = services_.metrics.mqtt_published;
   while ((phase_ == Phase::handshake || phase_ == Phase::connected) && !said_goodbye_) {
@@ -173,7 +176,7 @@ std::string Session::peer() {
 }
 
 void Session::publish_read() {
-  if (!lasting_) return flush_publisher();
+  if (!lasting_ || is_stranded_) return flush_publisher();
   if (!lasting_->noting && !lasting_->begun.empty()) note_begun();
   if (!lasting_->noting) flush_publisher();
 }
@@ -196,6 +199,8 @@ void Session::flush_publisher() {
 void Session::handle_packet(const Packet& packet) {
   if (phase_ == Phase::handshake && type_of(packet) != PacketType::connect && type_of(packet) != PacketType::auth)
     return refuse(ReasonCode::protocol_error, "another packet than AUTH before the CONNACK [MQTT-3.1.2-30]");
+  if (is_stranded_ && !is_taken_while_stranded(type_of(packet))) [[unlikely]]
+    return;
   if (wants_answer(packet)) ++services_.metrics.mqtt_packets_sent;
   switch (type_of(packet)) {
     case PacketType::connect:
@@ -251,8 +256,8 @@ void Session::put_back_pressure() {
   const bool full = publishing_bytes() > most_bytes || budget_.should_wait() ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || phase_ == Phase::claiming ||
                     phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
-                    (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting) || said_goodbye_ ||
-                    routing_delayed_ != 0 || looking_up() || holds_enough() ||
+                    (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting && !is_stranded_) ||
+                    said_goodbye_ || routing_delayed_ != 0 || looking_up() || holds_enough() ||
                     acknowledger_.waiting() > kMaxUnacknowledged;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.

@@ -9,7 +9,8 @@
 // session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session
 // with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away, rates),
 // session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
-// Extensions see messages in session_hooks.cpp.
+// Extensions see messages in session_hooks.cpp. What is left of it on a node without a majority is in
+// session_stranded.cpp.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,7 @@
 #include "actors/hooks/fate.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/mqtt/stored_window.hpp"
+#include "actors/mqtt/understudy.hpp"
 #include "actors/sessions/acknowledger.hpp"
 #include "actors/sessions/clients.hpp"
 #include "actors/sessions/publisher.hpp"
@@ -51,6 +53,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
   void reconsider() override;
+  bool strand() override;
+  /// In the place of a handshake, at an entrance.
+  void step_in(const Briefing& briefing, Overheard heard);
   /// As routers know who has published something.
   PublishingActor source() { return this; }
 
@@ -82,6 +87,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   PropertyWriter connack_properties() const;
   void claimed(const ClientClaimed& reply);
   void accept(bool resumed);
+  void begin_connected();
   void refuse(ReasonCode reason, std::string_view sentence);
   void send_refusal(ReasonCode reason, std::string_view sentence);
   /// Where the client is to go, if it is sent away, and the sentence: as far as it takes a packet with them.
@@ -144,6 +150,15 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void inspect_delivery(const Publication& publication, const OutboundPublish& publish);
   void judge_probe();
   void note_slow();
+
+  // session_stranded.cpp
+  void brief_connection();
+  /// Without options: it is no more.
+  void brief_filter(std::string_view filter, const SubscribeOptions* options);
+  void brief_filters(const LastingSession& session);
+  void subscribe_again(const Briefing& briefing);
+  bool is_taken_while_stranded(PacketType type) const;
+  void publish_stranded(std::string_view topic, Publish publish);
 
   // session_login.cpp
   void log_in(const Connect& connect);
@@ -246,6 +261,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes& kept, std::string_view lines);
   template <class Request, class Take, class GoOn>
   bool take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on);
+  /// Says whose it is.
+  void sign(braid::Subscribe& request);
   void subscribed(Subscribing& work);
   void unsubscribed(Subscribing& work);
   /// Lines as a SUBSCRIBE has them, which get no SUBACK.
@@ -360,6 +377,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   };
   std::unique_ptr<Probe> probe_;
   Timestamp accepted_at_;
+  bool is_stranded_ = false, has_session_elsewhere_ = false;
   bool is_limited_ = false;      ///< in what it may publish, or how quickly
   bool awaits_hook_ = false;     ///< a publish does, and so all behind it
   bool delivery_waits_ = false;  ///< at its gate: what needs a place in the window stays where it is
@@ -373,7 +391,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   BudgetShare budget_;
   KeptMemory kept_;
   Acknowledger acknowledger_;
-  using TopicAliases = std::unordered_map<std::uint16_t, std::string>;
   std::unique_ptr<TopicAliases> topic_aliases_;      ///< that the client set
   std::size_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet
   bool takes_lines_ = false;                         ///< of a SUBSCRIBE or UNSUBSCRIBE with very many
@@ -426,6 +443,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
                                {id()});
   return true;
 }
+
+DecodeLimits decode_limits(const MqttSettings& settings, bool needs_login);
 
 /// `listener` outlives the session. It is null for the broker's own bridges, which nothing here turns away or limits.
 void spawn_session(Access access, std::unique_ptr<Stream> stream, Extensions& extensions,

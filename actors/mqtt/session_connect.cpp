@@ -13,6 +13,8 @@ namespace braid::mqtt {
 namespace {
 /// What stands before the properties.
 constexpr std::size_t kConnackBytes = 2;
+/// Of a session that is resumed through an entrance, which would not keep many more.
+constexpr std::size_t kMostBriefedFilters = 1000;
 }  // namespace
 
 void Session::refuse(ReasonCode reason, std::string_view sentence) {
@@ -136,7 +138,8 @@ void Session::claim_with_will(bool is_rewritten) {
   timer_ = Timer();
   ask(
       this, access_.registry(),
-      ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this))},
+      ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this)),
+                  find_briefed(stream()) ? kMostBriefedFilters : 0},
       [this](const ClientClaimed& reply) { claimed(reply); },
       [this](caf::error) { refuse(ReasonCode::server_unavailable, "the registry of clients is gone"); });
 }
@@ -174,7 +177,10 @@ void Session::claimed(const ClientClaimed& reply) {
   }
   state_.number = id();
   state_.router = static_cast<std::uint8_t>(loop().index().value);
-  if (reply.lasting) take_up(*reply.lasting);
+  if (reply.lasting) {
+    take_up(*reply.lasting);
+    brief_filters(*reply.lasting);
+  }
   if (closed_early_) {
     // Nobody was accepted: the session, if there is one, stays as it was.
     will_.reset();
@@ -190,14 +196,9 @@ void Session::accept(bool resumed) {
   const auto properties = connack_properties();
   connack.properties.block = properties.view();
   encode(out(), level_, connack);
-  phase_ = Phase::connected;
-  accepted_ = true;
-  ++services_.metrics.mqtt_connections;
   ++services_.metrics.mqtt_packets_sent;
-  last_received_ms_ = loop().now_ms();
-  accepted_at_ = loop().wall_clock();
+  begin_connected();
   access_.announce(client_id_);
-  if (keep_alive_s_ != 0) watch_keep_alive();
   if (services_.settings.mqtt_protocol.client_events)
     tell_event("client/connected", {{"version", to_string(level_)},
                                     {"keep_alive_s", std::int64_t{keep_alive_s_}},
@@ -210,9 +211,21 @@ void Session::accept(bool resumed) {
   work_on_queue();
   if (resumed && stream().is_relayed()) tell_standing();
   subscribe_automatically();
-  if (subscribing_ == 0) flush();  // else the CONNACK goes out when those are in force
+  if (subscribing_ == 0) {  // else the CONNACK goes out when those are in force
+    flush();
+    brief_connection();
+  }
   put_back_pressure();
   if (resumed) rights_changed();  // its subscriptions may be of another time, or of another user
+}
+
+void Session::begin_connected() {
+  phase_ = Phase::connected;
+  accepted_ = true;
+  ++services_.metrics.mqtt_connections;
+  last_received_ms_ = loop().now_ms();
+  accepted_at_ = loop().wall_clock();
+  keep_alive_s_ != 0 ? watch_keep_alive() : timer_.cancel();
 }
 
 void Session::watch_keep_alive() {

@@ -21,6 +21,8 @@ bool Session::may_send() const {
 
 void Session::deliver(const Delivery& delivery) {
   if (lasting_ && phase_ == Phase::leaving) return;
+  if (is_stranded_ && (delivery.qos != 0 || phase_ != Phase::connected)) [[unlikely]]
+    return;
   switch (phase_) {
     case Phase::connected:
       break;
@@ -32,7 +34,7 @@ void Session::deliver(const Delivery& delivery) {
     default:
       return;
   }
-  if (lasting_) {  // what is stored comes from the queue
+  if (lasting_ || is_stranded_) {  // what is stored comes from the queue
     if (may_send()) return write_publish(delivery);
     ++state_.dropped;
     ++services_.metrics.mqtt_dropped;
@@ -62,7 +64,7 @@ void Session::enqueue(const Delivery& delivery) {
 }
 
 void Session::work_on_queue() {
-  if (!state_.queue || phase_ != Phase::connected) return;
+  if (!state_.queue || phase_ != Phase::connected || is_stranded_) return;
   if (state_.queue->spilled() != busy_) tell_busy(!busy_);
   access_.work_on(*state_.queue, this, [this] {
     const auto lost = state_.queue ? state_.queue->take_lost() : 0;
@@ -153,7 +155,7 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
 }
 
 void Session::pump() {
-  if (phase_ != Phase::connected) return;
+  if (phase_ != Phase::connected || is_stranded_) return;
   if (lasting_) tell_queue();
   std::size_t left = kPumpedAtOnce;
   if (state_.queue) {

@@ -20,7 +20,8 @@ bool Session::hold(const Packet& packet, std::string_view bytes) {
   if (!publish || phase_ != Phase::connected) return false;
   if (!held_) {
     // What nobody acknowledges and nobody keeps needs no room; where it does it is dropped (Publisher::add).
-    if (!services_.disk_space->low() || (publish->qos == QoS::at_most_once && !publish->retain)) return false;
+    if (!services_.disk_space->low() || is_stranded_ || (publish->qos == QoS::at_most_once && !publish->retain))
+      return false;
     held_ = std::make_unique<Held>();
     wait_for_room();
   }

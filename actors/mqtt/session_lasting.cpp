@@ -78,7 +78,7 @@ void Session::consume() {
 }
 
 void Session::deliver(const DeliverMessages& message) {
-  if (phase_ != Phase::connected) return;  // they go back with the end of the connection
+  if (phase_ != Phase::connected || is_stranded_) return;  // they go back with the end of the connection
   lasting_->written_bytes += message.bytes;
   lasting_->granted -= std::min(lasting_->granted, message.messages);
   for (const MessageRun& run : message.runs) {

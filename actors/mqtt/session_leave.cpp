@@ -52,7 +52,7 @@ void Session::handle(const Disconnect& disconnect) {
   // Only 0x00 drops the will [MQTT-3.14.4-3].
   const bool drops_will = disconnect.reason == ReasonCode::normal_disconnection && std::exchange(will_, nullptr);
   said_goodbye_ = true;
-  if (!lasting_ || (expiry_s_ == granted_expiry_s_ && !drops_will)) return;
+  if (!lasting_ || is_stranded_ || (expiry_s_ == granted_expiry_s_ && !drops_will)) return;
   // The client may take the end of the connection for an answer, so the session is as it wants it before.
   ++lasting_->answering;
   const auto stored = [this] {
@@ -67,12 +67,14 @@ void Session::handle(const Disconnect& disconnect) {
 
 /// What a client sent before its DISCONNECT is answered before the connection ends.
 bool Session::may_go() const {
-  return said_goodbye_ && acknowledger_.waiting() == 0 && subscribing_ + unsubscribing_ == 0 &&
-         (!lasting_ || lasting_->answering == 0);
+  return said_goodbye_ && (is_stranded_ || (acknowledger_.waiting() == 0 && subscribing_ + unsubscribing_ == 0 &&
+                                            (!lasting_ || lasting_->answering == 0)));
 }
 
 void Session::end(ReasonCode reason, std::string_view sentence) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
+  // The residents' failures may come before the node has got round to this session.
+  if (reason == ReasonCode::unspecified_error && services_.data_elsewhere && strand()) return;
   BRAID_LOG_LIMITED(info, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "closed: {}",
                     describe(DecodeError{reason, sentence}));
   // A server says DISCONNECT only after a good CONNACK, and only in MQTT 5 [MQTT-3.14.0-1].
@@ -111,7 +113,7 @@ void Session::taken_over(const TakenOver& by) {
 
 void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
-  if (phase_ == Phase::connected && acknowledger_.waiting() != 0) {
+  if (phase_ == Phase::connected && !is_stranded_ && acknowledger_.waiting() != 0) {
     if (!paused_) stream().pause_reading();
     paused_ = true;
     timer_ = after(20, [this] { drain(); });
@@ -150,6 +152,10 @@ void Session::leave(std::string_view why) {
 
 void Session::go_on_leaving() {
   if (phase_ != Phase::leaving) return;
+  if (is_stranded_) {
+    if (will_ && will_->delay_s != 0 && !session_ends()) will_.reset();  // it comes from where the session is kept
+    return quit();  // nothing can be finished: `on_exit` does what it does after a failure
+  }
   switch (leaving_) {
     case Leaving::publishing:
       if (is_publishing()) return;
@@ -195,7 +201,9 @@ void Session::settle_will() {
   // Of a connection that was never accepted there is none, and that of the one before it still counts.
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
-    send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
+    // Where the session is kept, its will is too.
+    send(lasting_ ? access_.registry() : access_.registry_of_loop(),
+         PublishWill{std::move(will_), std::string(access_.whole_id())});
   } else {
     will_waits_ = !taken_over_;
   }

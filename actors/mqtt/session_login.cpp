@@ -79,6 +79,7 @@ void Session::verified(Login login) {
     if (login != Login::accepted) return end(ReasonCode::not_authorized, "the new log-in is refused [MQTT-4.12.1-2]");
     write_auth(ReasonCode::success, enhanced_->last_words);
     flush();
+    brief_connection();
     return rights_changed();
   }
   if (phase_ != Phase::verifying) return;
@@ -108,6 +109,7 @@ void Session::leave_forbidden_shares() {
   });
   for (const Bytes& filter : forbidden) {
     filters.erase(filter.view());
+    brief_filter(filter.view(), nullptr);
     if (lasting_)
       change_lasting(access_.unsubscribe(), {{}, 0, true, {{filter}}}, [](const SubscriptionsChanged&) {});
     else

@@ -63,6 +63,7 @@ void Session::handle(const Publish& publish) {
   if (is_limited_) [[unlikely]] {
     if (const auto refusal = check_flags(publish.qos, publish.retain)) return end(refusal->reason, refusal->sentence);
     draw_from_rates(topic.size() + publish.payload.size());
+    if (is_stranded_) return publish_stranded(topic, publish);
   }
   once_ = {};
   const auto opened = open_receipt(publish);
@@ -90,7 +91,8 @@ void Session::finished(const std::vector<Publisher::Receipt>& receipts, ReasonCo
 }
 
 void Session::acknowledge_ready() {
-  if (lasting_ && lasting_->noting) return;
+  // Nor when it is about to be stranded: a client does not send again what was refused.
+  if (is_stranded_ || (services_.data_elsewhere && listener_) || (lasting_ && lasting_->noting)) return;
   bool failed = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
     ReasonCode reason = gates_ && note_failed_hold(ready) ? ReasonCode::unspecified_error : ready.reason;

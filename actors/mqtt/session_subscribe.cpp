@@ -49,13 +49,13 @@ bool Session::waits(PacketType type) {
   if (takes_lines_) return true;
   switch (type) {
     case PacketType::publish:
-      return subscribing_ + unsubscribing_ != 0 || (is_limited_ && is_held_back());
+      return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back());
     case PacketType::unsubscribe:
-      if (subscribing_ != 0) return true;
+      if (subscribing_ != 0 && !(lasting_ && is_stranded_)) return true;
       [[fallthrough]];
     case PacketType::subscribe:
       publish_read();
-      return is_publishing();
+      return is_publishing() && !is_stranded_;
     default:
       return false;
   }
@@ -130,10 +130,11 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
         return answer(ReasonCode::quota_exceeded);
       state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
-    const QoS qos = std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
+    const QoS qos =
+        is_stranded_ ? QoS::at_most_once : std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
     answer(static_cast<ReasonCode>(qos));
     // Retained messages are not for shared subscriptions (4.8.2).
-    const auto retain_handling = shared ? RetainHandling::do_not_send : request.options.retain_handling;
+    const auto retain_handling = shared || is_stranded_ ? RetainHandling::do_not_send : request.options.retain_handling;
     SubscribeOptions options;
     options.qos = static_cast<std::uint8_t>(qos);
     // A bridge before MQTT 5 cannot ask for what it needs: without No Local the two brokers would send a message to and
@@ -163,12 +164,13 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
                    [this, work, wanted, lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
                      for (std::size_t i = 0; i < lines.size(); ++i) {
                        const auto& [refused, existed, as_of] = reply.lines[i];
+                       const auto& [filter, options, wants, if_new] = wanted[i];
                        if (refused) work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
+                       if (!refused) brief_filter(filter.view(), &options);
                        const RetainHandling handling = lines[i].retain_handling;
                        if (refused || handling == RetainHandling::do_not_send ||
                            (handling == RetainHandling::send_if_new && existed))
                          continue;
-                       const auto& [filter, options, wants, if_new] = wanted[i];
                        if (existed) work->anew.push_back(filter);
                        work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, as_of});
                      }
@@ -177,10 +179,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   }
   for (auto& part : requests.parts()) {
     ++work->missing;
-    part.request.session = state_.number;
-    part.request.client = client_number(access_.whole_id());
-    part.request.tenant = tenant_number_of_client(access_.whole_id());
-    part.request.subscriber = SubscriberActor(SessionActor(this));
+    sign(part.request);
     const auto filters = part.request.filters;
     ask(
         this, (*subscriber.routers)[part.receiver], std::move(part.request),
@@ -191,11 +190,13 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
             if (subscribing_ == 1 && work->missing == 1) state_.filters.erase(filters[i].first.view());
           }
           for (std::size_t i = 0; i < lines.size(); ++i) {
+            if (std::ranges::binary_search(reply.refused, i)) continue;
+            const auto& [filter, options] = filters[i];
+            brief_filter(filter.view(), &options);
             const RetainHandling handling = lines[i].retain_handling;
-            if (std::ranges::binary_search(reply.refused, i) || handling == RetainHandling::do_not_send ||
+            if (handling == RetainHandling::do_not_send ||
                 (handling == RetainHandling::send_if_new && reply.existed[i]))
               continue;
-            const auto& [filter, options] = filters[i];
             if (reply.existed[i]) work->anew.push_back(filter);
             work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, reply.as_of});
           }
@@ -204,6 +205,13 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
         [this](caf::error) { end(ReasonCode::unspecified_error, "the router is gone"); });
   }
   if (all) subscribed(*work);
+}
+
+void Session::sign(braid::Subscribe& request) {
+  request.session = state_.number;
+  request.client = client_number(access_.whole_id());
+  request.tenant = tenant_number_of_client(access_.whole_id());
+  request.subscriber = SubscriberActor(SessionActor(this));
 }
 
 /// Of a session that outlives its connection the registry of clients has the subscriptions.
@@ -224,17 +232,21 @@ void Session::subscribed(Subscribing& work) {
   if (--work.missing != 0 || phase_ != Phase::connected) return;
   --subscribing_;
   forget_retained(work.anew);
-  for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
+  if (!is_stranded_)
+    for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
   if (packet_bytes(3 + work.reasons.size()) > client_max_packet_bytes_)
     return end(ReasonCode::packet_too_large, "the Maximum Packet Size has no room for the SUBACK [MQTT-3.1.2-24]");
   Suback suback;
   suback.packet_id = work.packet_id;
   suback.reasons.encoded = work.reasons;
-  if (work.packet_id != PacketId(0))
+  if (work.packet_id != PacketId(0)) {
     encode(out(), level_, suback);
-  else
+  } else {
     services_.metrics.mqtt_auto_subscribed +=
         static_cast<std::uint64_t>(std::ranges::count_if(work.reasons, is_granted));
+    flush();  // nobody may step in before the CONNACK
+    brief_connection();
+  }
   for (std::size_t i = 0; i < work.said.size(); ++i)
     if (is_granted(work.reasons[i])) access_.announce_subscription(work.said[i]);
   tell_changed("session/subscribed", work);
@@ -299,6 +311,7 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   const bool all = take_lines<UnsubscriptionRequest>(
       kept, lines, take, [this, work](const Bytes& rest) { this->unsubscribe(work, rest, rest.view()); });
   forget_retained(forgotten);
+  for (const Bytes& filter : forgotten) brief_filter(filter.view(), nullptr);
   for (auto& part : changes.parts()) {
     ++work->missing;
     part.request.removes = true;

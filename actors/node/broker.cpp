@@ -224,6 +224,7 @@ class Broker {
     process_.keep_secrets();
     auto place = member::find_place(settings_, known_address, process_.machine());
     if (!place) return Unexpected{place.error()};
+    place->shards = process_.shards_to_form();
     auto thread = std::make_unique<MemberThread>(process_);
     auto network = process_.open_member_network(thread->loops->first());
     if (!network) return Unexpected{network.error()};

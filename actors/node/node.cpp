@@ -53,15 +53,6 @@ constexpr std::uint32_t kAdminConnections = 1024;
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
 
-/// To an address that only this machine reaches no site's name should lead (DNS rebinding).
-websocket::Policy websocket_policy(const Settings& settings, const Stream& stream) {
-  websocket::Policy policy;
-  policy.root_path = true;  // on the admin port only /mqtt comes here
-  policy.local_hosts = is_loopback(stream.local_address().ip);
-  policy.origins = settings.mqtt_protocol.websocket_origins;
-  return policy;
-}
-
 }  // namespace
 
 std::uint64_t memory_budget_bytes(const Settings& settings) {
@@ -190,6 +181,18 @@ SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {
   };
 }
 
+std::unique_ptr<Stream> Node::behind_websocket(Services& services, std::unique_ptr<Stream> stream, bool carries_amqp) {
+  websocket::Policy policy;
+  policy.root_path = true;  // on the admin port only /mqtt comes here
+  // To an address that only this machine reaches no site's name should lead (DNS rebinding).
+  policy.local_hosts = is_loopback(stream->local_address().ip);
+  policy.origins = services.settings.mqtt_protocol.websocket_origins;
+  policy.carries_amqp = carries_amqp;
+  stream = open_websocket(services.loop, std::move(stream), policy);
+  stream->limit_backlog(budget_, services.settings.limits.send_timeout_ms);
+  return stream;
+}
+
 Caller Node::caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission) {
   return {*doors_[services.loop.index().value], protocol, stream, std::move(admission)};
 }
@@ -198,7 +201,8 @@ void Node::open_relays() {
   std::vector<cluster::MemberLink::Relay> all;
   for (auto& services : services_) {
     relay::Relay& relay = relays_.emplace_back(*services, *start_.link, std::bind_front(&Node::gate_of, this),
-                                               std::bind_front(&Node::start_session, this, std::ref(*services)));
+                                               std::bind_front(&Node::start_session, this, std::ref(*services)),
+                                               std::bind_front(&Node::cast_understudy, this, std::ref(*services)));
     all.push_back({services->loop, std::bind_front(&relay::Relay::hear, &relay)});
   }
   start_.link->open_relays(std::move(all));
@@ -235,21 +239,15 @@ void Node::start_session(Services& services, const std::string& listener, std::u
       extensions_->accept(loop, name, std::move(its), std::move(stream));
     }
   } else if (const NamedListener* terms = find_mqtt_listener(listener)) {
-    if (terms->protocol == ListenerProtocol::mqtt_websocket) {
-      const auto policy = websocket_policy(services.settings, *stream);
-      stream = open_websocket(services.loop, std::move(stream), policy);
-    }
+    if (terms->protocol == ListenerProtocol::mqtt_websocket && !listener.starts_with(kUnwrapped))
+      stream = behind_websocket(services, std::move(stream), false);
     mqtt::Access access(caller("mqtt"), services);
     mqtt::spawn_session(std::move(access), std::move(stream), *mqtt_extensions_[loop], terms);
   }
 }
 
 void Node::start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket) {
-  if (is_websocket) {
-    auto policy = websocket_policy(services.settings, *stream);
-    policy.carries_amqp = true;
-    stream = open_websocket(services.loop, std::move(stream), policy);
-  }
+  if (is_websocket) stream = behind_websocket(services, std::move(stream), true);
   amqp::Access access(caller_of(services, "amqp", *stream, std::move(admission)), services);
   amqp10::spawn_connection(std::move(access), amqp10_ledgers_, std::move(stream));
 }
@@ -274,7 +272,10 @@ void Node::spawn_actors() {
   if (doors.front()->accounts()->ever_had_users()) has_secrets_();
   const auto accounts = spawn_account_follower(std::move(doors), has_secrets_);
   const auto catalog = spawn_catalog(accounts);
-  if (has_journals()) spawn_hosts();
+  if (has_journals()) {
+    spawn_hosts();
+    spawn_routers();
+  }
   if (has_data()) spawn_residents();
   HealthWatchActor health;
   std::vector<LogServices*> all;
@@ -306,14 +307,21 @@ void Node::spawn_hosts() {
   for (auto& services : services_) services->hosts = hosts;
 }
 
-void Node::spawn_residents() {
+void Node::spawn_routers() {
   std::vector<RouterActor> routers;
+  for (auto& services : services_) {
+    routers.push_back(spawn_router(services->loop, *services));
+    guard_against_failure("the router", routers.back());
+  }
+  for (auto& services : services_) services->set_routing(routers, {});
+}
+
+void Node::spawn_residents() {
   std::vector<GroupCoordinator> coordinators;
   std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
   std::vector<QueueHost> queues;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    routers.push_back(spawn_router(*loops_[i], *services_[i]));
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
     transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
@@ -325,7 +333,6 @@ void Node::spawn_residents() {
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    guard_against_failure("the router", routers[i]);
     guard_against_failure("the registry of MQTT clients", clients[i]);
     guard_against_failure("the group coordinator", coordinators[i]);
     guard_against_failure("the coordinator of transactions", transactions[i]);
@@ -341,7 +348,7 @@ void Node::spawn_residents() {
   guard_against_failure("the pool of partitions for queues", pool);
   for (auto& services : services_) {
     services->partition_pool = pool;
-    services->set_routing(routers, retained);
+    services->set_routing(services->routers, retained);
     services->coordinators = coordinators;
     services->transaction_coordinators = transactions;
     services->clients = clients;

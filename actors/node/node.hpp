@@ -129,6 +129,8 @@ class Node {
   void tidy_logs(Services& services);
   void spawn_actors();
   void spawn_hosts();
+  /// On every node that has clients, since one without a majority passes messages among its own.
+  void spawn_routers();
   void spawn_residents();
   void open_admin_ports();
   void open_traces();
@@ -148,10 +150,19 @@ class Node {
   /// The session for a connection to that listener, of this node or of an entrance.
   void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                      Admission admission);
-  /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
+  /// Before the name of a listener: the entrance has taken WebSocket off.
+  static constexpr std::string_view kUnwrapped = "unwrapped:";
+  std::unique_ptr<Stream> behind_websocket(Services& services, std::unique_ptr<Stream> stream, bool carries_amqp);
   /// For a connection of the AMQP port that does not speak 0-9-1.
   void start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket);
+  /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
   void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
+  /// As relay::Relay::Cast.
+  std::unique_ptr<Understudy> cast_understudy(Services& services, std::string& listener,
+                                              std::unique_ptr<Stream>& stream);
+  /// On the loop of a lane whose term is over.
+  void look_for_majority(Services& services);
+  void strand(Services& services);
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 

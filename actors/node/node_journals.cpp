@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/log/health/node_health.hpp"
+#include "actors/log/reserved_offsets.hpp"
 #include "actors/log/shard_places.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/node/node.hpp"
@@ -102,11 +103,11 @@ Outcome<std::string> Node::forget_deleted_partitions() {
     for (const auto partition : journal->partitions()) {
       // Queues have names and ids of their own; their host drops what belongs to none.
       if (is_queue_partition(partition) && !first_start_) continue;
-      if (first_start_ || partition >= PartitionId{start_.contents.state.next_partition_id})
+      if (first_start_ || owner_of_log(partition) >= PartitionId{start_.contents.state.next_partition_id})
         return Unexpected{"the journals in " + settings_.storage.path + " hold partition " +
                           std::to_string(partition.value) +
                           ", which the catalog has never known: restore the whole data directory, catalog.db included"};
-      if (!services_.front()->directory.find_partition(partition)) journal->drop(partition, [](Errc) {});
+      if (!services_.front()->find_shard(partition)) journal->drop(partition, [](Errc) {});
     }
   }
   return ok;
@@ -170,7 +171,7 @@ void Node::open_lanes() {
     cluster::LaneOptions options;
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
     options.report = [this, &own = *services](cluster::LaneStatus status) {
-      if (!status.ending.empty()) has_lost_term_ = true;
+      if (!status.ending.empty() && !has_lost_term_.exchange(true)) look_for_majority(own);
       start_.link->report(own.lane, std::move(status));
     };
     options.serves = has_data();
@@ -185,12 +186,19 @@ void Node::open_lanes() {
 }
 
 void Node::tidy_logs(Services& services) {
-  if (services.is_replicated())
-    for (const Journal* journal : services.journals)
-      for (const PartitionId partition : journal->partitions())
-        if (const ShardId shard = journal->state(partition).shard;
-            !services.find_shard(partition) && services.has(shard))
-          services.log_of(shard).drop(partition, nullptr);
+  for (const Journal* journal : services.journals)
+    for (const PartitionId partition : journal->partitions()) {
+      const ShardId shard = journal->state(partition).shard;
+      if (!services.has(shard)) continue;
+      if (!services.find_shard(partition)) {
+        if (services.is_replicated()) services.log_of(shard).drop(partition, nullptr);
+      } else if (const PartitionId owner = owner_of_log(partition); owner != partition) {
+        const auto place = services.directory.find_partition(owner);
+        pass_reserved_offsets(services.log_of(shard), owner,
+                              services.leader_epoch(*place->topic->partition(place->index)),
+                              services.loop.wall_clock());
+      }
+    }
   services.directory.for_each([&](const TopicRef& topic) {
     if (!is_spill_topic(*topic)) return;
     for (const auto& placement : topic->partitions) {

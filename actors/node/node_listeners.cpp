@@ -91,6 +91,7 @@ SessionFactory Node::session_factory(std::size_t loop, const NamedListener& list
 const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {
   static const NamedListener usual[] = {{"mqtt", ListenerProtocol::mqtt},
                                         {"mqtt_websocket", ListenerProtocol::mqtt_websocket}};
+  if (listener.starts_with(kUnwrapped)) listener.remove_prefix(kUnwrapped.size());
   for (const NamedListener& each : usual)
     if (listener == each.name) return &each;
   for (const NamedListener& each : settings_.more_listeners)
@@ -122,6 +123,9 @@ void Node::spawn_bridges() {
   for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
     tls::Acceptor* const tls = bridge.ca.empty() ? nullptr : bridge_tls_.at(bridge.name).get();
     const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
+      // The other broker would take its session away from the bridge of the next data node.
+      if (!services_.front()->has_residents)
+        return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no majority")}); });
       loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {
         if (!tcp || !tls) return connected(std::move(tcp));
         (*tcp)->limit_backlog(budget_, settings_.limits.send_timeout_ms);
@@ -135,6 +139,7 @@ void Node::spawn_bridges() {
 Result<std::unique_ptr<Stream>, std::string> Node::connect_to_itself() {
   if (terminator_) return Unexpected{std::string("this node stops")};
   Services& services = *services_.front();
+  if (!services.has_residents) return Unexpected{std::string("this node has no majority")};
   auto ends = services.loop.network().open_pair();
   if (!ends) return Unexpected{ends.error()};
   auto& [brokers, bridges] = *ends;

@@ -7,6 +7,7 @@
 
 #include "actors/member/member_network.hpp"
 #include "cluster/member_link.hpp"
+#include "cluster/replica/options.hpp"
 #include "config/settings.hpp"
 #include "runtime/signals.hpp"
 #include "runtime/this_machine.hpp"
@@ -38,6 +39,9 @@ class Process {
   virtual void wake() = 0;
 
   virtual const ThisMachine& machine() const = 0;
+  /// Of a cluster that this node forms. With few, a simulation's few clients meet in a shard as a real cluster's many
+  /// do.
+  virtual std::uint32_t shards_to_form() const { return cluster::default_shards; }
   /// As `lock_directory`.
   virtual Result<std::shared_ptr<void>, std::string> lock(const std::string& directory) = 0;
   virtual Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) = 0;

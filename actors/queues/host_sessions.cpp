@@ -17,13 +17,6 @@ namespace braid {
 namespace {
 /// To drop the log of a session (RequestGate).
 constexpr std::size_t kStepsPerDrop = 10;
-bool spans_shards(const StoreForSessions& request) {
-  const ShardId first = request.names.front().first;
-  return std::ranges::any_of(request.parts, [&](const StoreForSessions::Part& part) {
-    return std::ranges::any_of(part.queues, [&](QueueId queue) { return shard_of(queue) != first; });
-  });
-}
-
 }  // namespace
 
 /// An entry of the journal: a batch for up to 256 sessions, whatever their shards.
@@ -43,20 +36,22 @@ struct QueueHostActor::StoreJob {
   std::size_t left = 1;
   std::size_t part = 0, queue = 0;  ///< the next
   std::vector<QueueId> queues;      ///< of that part, by shard
-  std::vector<SessionBatch> last;   ///< by journal: names are noted with the last entry, so it waits for the others
-  std::function<void()> name_afterwards;
+  /// Names are noted with the last entry of a journal, so that waits for the others. Replicated shards commit each by
+  /// itself: a name in one says nothing of the message in another, so there each has a last one.
+  std::vector<SessionBatch> last;
+  bool is_by_shard = false, is_named = false;
 
-  std::vector<SessionBatch>::iterator last_in(const Journal& journal) {
-    return std::find_if(last.begin(), last.end(), [&](const SessionBatch& batch) { return batch.journal == &journal; });
+  std::vector<SessionBatch>::iterator last_of(const Shard& shard) {
+    return std::find_if(last.begin(), last.end(), [&](const SessionBatch& batch) {
+      return is_by_shard ? shard_of(batch.queues.front()) == shard.id : batch.journal == shard.journal;
+    });
   }
   void finish_one(Errc error = Errc::none) {
     if (error != Errc::none)
       reply.error = error == Errc::unknown_outcome ? QueueErrc::unknown_outcome
                     : error == Errc::overloaded    ? QueueErrc::overloaded
                                                    : QueueErrc::storage_failed;
-    if (--left != 0) return;
-    if (name_afterwards && reply.error == QueueErrc::none) name_afterwards();
-    promise.deliver(reply);
+    if (--left == 0) promise.deliver(reply);
   }
 };
 
@@ -68,6 +63,7 @@ QueueHostActor::Shard* QueueHostActor::find_shard(ShardId id) {
 void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSessions> promise) {
   auto job = std::make_shared<StoreJob>();
   job->promise = std::move(promise);
+  job->is_by_shard = services_.is_replicated() && !request.names.empty();
   if (request.durability == Durability::sync) flush_along();
   if (store_some(job, request)) return;
   gate_.go_on(this,
@@ -77,16 +73,12 @@ void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSes
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request) {
   for (; job->part < request.parts.size(); ++job->part)
     if (!store_some(job, request, request.parts[job->part])) return false;
-  // Replicated shards commit each by itself, so a name in one says nothing of the message in another. Then it is noted
-  // when all have it: a change of leader in between repeats the message, and loses none.
-  if (services_.is_replicated() && !request.names.empty() && spans_shards(request))
-    job->name_afterwards = [this, names = request.names] {
-      StoreJob stored;
-      name_last(stored, names);
-    };
-  else
-    name_last(*job, request.names);
-  for (SessionBatch& last : job->last) append_for_sessions(job, std::move(last), request.durability);
+  if (!std::exchange(job->is_named, true)) name_last(*job, request.names);
+  for (; !job->last.empty(); job->last.pop_back()) {
+    if (job->is_by_shard && gate_.steps_left() == 0) return false;
+    if (job->is_by_shard) gate_.spend(job->last.back().queues.size());
+    append_for_sessions(job, std::move(job->last.back()), request.durability);
+  }
   job->finish_one();
   return true;
 }
@@ -98,7 +90,7 @@ void QueueHostActor::name_last(StoreJob& job, std::vector<std::pair<ShardId, std
     std::vector<std::uint64_t> together;
     for (const ShardId id = at->first; at != names.end() && at->first == id; ++at) together.push_back(at->second);
     if (!shard) continue;
-    const auto last = job.last_in(*shard->journal);
+    const auto last = job.last_of(*shard);
     // What is noted may have gone to the queues with the request before this.
     if (last == job.last.end())
       services_.publish_names.note(*shard->logs, together, services_.expiry_clock.now());
@@ -121,12 +113,11 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   const auto count = static_cast<std::uint32_t>(sizes_.size());
   std::vector<QueueId> together;
   Shard* shard = nullptr;
-  Journal* journal = nullptr;
   const auto append_to = [&](std::vector<QueueId> queues, const Bytes& batch, std::uint32_t messages) {
-    SessionBatch entry{journal, std::move(queues), batch, messages};
+    SessionBatch entry{shard->journal, std::move(queues), batch, messages};
     for (std::uint32_t i = 0; i < messages; ++i) entry.bytes += sizes_[i];
     if (!request.names.empty()) {
-      const auto last = job->last_in(*journal);
+      const auto last = job->last_of(*shard);
       if (last == job->last.end()) return job->last.push_back(std::move(entry));
       std::swap(*last, entry);
     }
@@ -137,13 +128,14 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   };
   for (; job->queue < job->queues.size(); ++job->queue) {
     const QueueId queue = job->queues[job->queue];
-    if (!shard || shard->id != shard_of(queue)) shard = find_shard(shard_of(queue));
-    if (!shard) continue;  // not of this loop: nobody would ever find it there
-    if (journal != shard->journal || together.size() == SharedAppendRequest::max_targets) {
+    Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
+    if (!its) continue;  // not of this loop: nobody would ever find it there
+    if (!shard || (job->is_by_shard ? its != shard : its->journal != shard->journal) ||
+        together.size() == SharedAppendRequest::max_targets) {
       append();
       if (gate_.steps_left() == 0) return false;
-      journal = shard->journal;
     }
+    shard = its;
     gate_.spend(1);
     const std::uint32_t room = room_for_session(queue, *shard, count);
     if (room == count) {

@@ -1,19 +1,35 @@
 // Braid, Apache-2.0.
 #include "actors/relay/relay.hpp"
 
+#include "actors/relay/briefings.hpp"
 #include "actors/relay/splice.hpp"
+#include "cluster/nodes/common_version.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::relay {
 namespace {
 
 constexpr std::int64_t relay_tick_ms = 200, last_words_ms = 1000;
+/// Before the name of a listener: the entrance has an understudy.
+constexpr std::string_view briefed_prefix = "briefed:";
+constexpr std::size_t let_go_at_once = 100;
+
+void let_go(LoopServices& services, const std::shared_ptr<std::vector<std::uint64_t>>& ids) {
+  const auto& sessions = services.sessions.all();
+  for (std::size_t i = 0; i < let_go_at_once && !ids->empty(); ++i, ids->pop_back())
+    if (const auto found = sessions.find(ids->back()); found != sessions.end())
+      tell_from_outside(found->second.session, DrainSession{});
+  if (!ids->empty()) services.loop.post([&services, ids] { let_go(services, ids); });
+}
 
 }  // namespace
 
 void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
   if (services_.has_residents) return serve_(listener, std::move(stream), std::move(admission));
-  spawn_splice(*this, listener, std::move(stream), std::move(admission));
+  std::string name = listener;
+  const bool may_brief = link_.status()->replica.roster.version() >= cluster::version_of_briefings;
+  auto understudy = may_brief ? cast_(name, stream) : nullptr;
+  spawn_splice(*this, std::move(name), std::move(stream), std::move(admission), std::move(understudy));
 }
 
 std::string Relay::refusal() const {
@@ -31,7 +47,7 @@ std::optional<NodeId> Relay::find_target() const {
   return link_.status()->leads_in_reach(served_last) ? std::optional(served_last) : std::nullopt;
 }
 
-Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin) {
+Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin, bool is_briefed) {
   if (std::string why = refusal(); !why.empty()) return Unexpected{std::move(why)};
   const auto target = find_target();
   if (!target) return std::unique_ptr<Stream>();
@@ -40,7 +56,26 @@ Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin)
     outgoing_ = {*target, services_.loop.random()};
     add_trunk(*target, {outgoing_.second, services_.loop.index().value, true});
   }
+  if (is_briefed) origin.listener.insert(0, briefed_prefix);
   return trunks_.at(outgoing_)->open(std::move(origin));
+}
+
+bool Relay::lets_clients_go() const {
+  return services_.has_residents || !refusal().empty() || find_target();
+}
+
+void Relay::note_stranded(std::uint64_t session) {
+  stranded_.push_back(session);
+  if (stranded_.size() > 1) return;
+  BRAID_LOG_LIMITED(warning, "relay", {}, "no majority is in reach: clients stay, and are promised nothing");
+  watch_stranded();
+}
+
+void Relay::watch_stranded() {
+  services_.loop.after(relay_tick_ms, [this] {
+    if (!lets_clients_go() && !reaches_majority()) return watch_stranded();
+    let_go(services_, std::make_shared<std::vector<std::uint64_t>>(std::exchange(stranded_, {})));
+  });
 }
 
 Trunk& Relay::add_trunk(NodeId to, cluster::Bundle blank) {
@@ -58,8 +93,12 @@ void Relay::hear(NodeId from, const cluster::Bundle& bundle) {
   bundle.is_from_entrance&& services_.has_residents ? trunk.hear(bundle) : trunk.end();
 }
 
-void Relay::accept(const std::string& listener, std::unique_ptr<Stream> stream) {
-  if (last_words_until_ms_) return;
+void Relay::accept(std::string listener, std::unique_ptr<Stream> stream) {
+  if (last_words_until_ms_ || !services_.has_residents) return;
+  if (listener.starts_with(briefed_prefix)) {
+    listener.erase(0, briefed_prefix.size());
+    stream = open_briefed(std::move(stream));
+  }
   const Address peer = stream->peer();
   ConnectionGate& gate = gate_of_(listener);
   if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {

@@ -4,7 +4,7 @@
 // entrance: it accepts the connection, takes TLS off, and passes the bytes on. One for each loop.
 #pragma once
 
-#include "actors/core/connection_gate.hpp"
+#include "actors/core/briefing.hpp"
 #include "actors/log/services.hpp"
 #include "actors/relay/trunk.hpp"
 #include "cluster/member_link.hpp"
@@ -19,9 +19,16 @@ class Relay {
   /// For those that come through other nodes.
   using GateOf = std::function<ConnectionGate&(const std::string& listener)>;
 
+  /// Null where that protocol has none. It may put a stream in front, and then names the listener otherwise.
+  using Cast = std::function<std::unique_ptr<Understudy>(std::string& listener, std::unique_ptr<Stream>& stream)>;
+
   /// It outlives the turning of its loop.
-  Relay(LogServices& services, cluster::MemberLink& link, GateOf gate_of, Serve serve)
-      : services_(services), link_(link), gate_of_(std::move(gate_of)), serve_(std::move(serve)) {}
+  Relay(LogServices& services, cluster::MemberLink& link, GateOf gate_of, Serve serve, Cast cast)
+      : services_(services),
+        link_(link),
+        gate_of_(std::move(gate_of)),
+        serve_(std::move(serve)),
+        cast_(std::move(cast)) {}
 
   /// Has a client of this node's own ports served, here or by the data node. While there is none it waits a little.
   void take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission);
@@ -35,22 +42,30 @@ class Relay {
 
   LogServices& services() const { return services_; }
   /// Null while no data node is in reach. The error says why this node passes nobody on.
-  Result<std::unique_ptr<Stream>, std::string> open(cluster::Origin origin);
+  Result<std::unique_ptr<Stream>, std::string> open(cluster::Origin origin, bool is_briefed);
+  /// Clients are to come again, or go elsewhere.
+  bool lets_clients_go() const;
+  bool reaches_majority() const { return link_.status()->reaches_majority(); }
+  /// An understudy has stepped in with this session. It is ended when there is a majority again.
+  void note_stranded(std::uint64_t session);
 
  private:
   using Route = std::pair<NodeId, std::uint64_t>;  ///< the other end, and the trunk's id
 
   std::string refusal() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
-  void accept(const std::string& listener, std::unique_ptr<Stream> stream);
+  void accept(std::string listener, std::unique_ptr<Stream> stream);
   void tick();
+  void watch_stranded();
 
   LogServices& services_;
   cluster::MemberLink& link_;
   const GateOf gate_of_;
   const Serve serve_;
+  const Cast cast_;
   std::map<Route, std::shared_ptr<Trunk>> trunks_;
   Route outgoing_{};
+  std::vector<std::uint64_t> stranded_;
   std::optional<std::int64_t> last_words_until_ms_;  ///< once it stops
   bool is_ticking_ = false;
 };

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/relay/splice.hpp"
 
+#include "actors/relay/briefings.hpp"
 #include "runtime/connection_actor.hpp"
 #include "runtime/log.hpp"
 #include "runtime/take_over.hpp"
@@ -10,21 +11,20 @@ namespace {
 
 /// As long as a change of the data node usually takes; a client with other addresses should not be kept longer.
 constexpr std::int64_t longest_wait_ms = 3000, look_again_ms = 50;
+/// Who is cut off misses all other nodes at about the same time, but not at once.
+constexpr std::int64_t majority_in_doubt_ms = 500;
 constexpr std::size_t splice_low_mark = 16 << 10, splice_high_mark = 64 << 10;
-
-void pour(ReceiveBuffer& received, Stream& from, Stream& to) {
-  to.write(received.take(received.size()));
-  if (to.unsent_bytes() > splice_high_mark) from.pause_reading();
-}
 
 class Splice final : public ConnectionActor<DrainTarget::base> {
  public:
   Splice(caf::actor_config& config, Loop& loop, Relay& relay, std::string listener, std::unique_ptr<Stream> stream,
-         Admission admission)
+         Admission admission, std::unique_ptr<Understudy> understudy)
       : ConnectionActor(config, loop, std::move(stream)),
         relay_(relay),
         listener_(std::move(listener)),
-        admission_(std::move(admission)) {}
+        admission_(std::move(admission)),
+        understudy_(std::move(understudy)),
+        kept_(relay.services().budget) {}
   const char* name() const override { return "splice"; }
 
  protected:
@@ -43,7 +43,17 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
     ConnectionActor::on_exit();
   }
 
-  void received(ReceiveBuffer& buffer) override { pour(buffer, stream(), *strand_); }
+  /// The beginning of a packet goes on at once, and stays here too: the understudy may get the rest.
+  void received(ReceiveBuffer& buffer) override {
+    if (buffer.size() > passed_bytes_) strand_->write(buffer.shared().slice(passed_bytes_));
+    const auto [bytes, wanted_bytes] = understudy_ ? understudy_->follow(buffer.readable(), briefings_.briefing())
+                                                   : Understudy::Followed{buffer.size()};
+    buffer.skip(bytes);
+    buffer.want(wanted_bytes);
+    passed_bytes_ = buffer.size();
+    if (strand_->unsent_bytes() > splice_high_mark) stream().pause_reading();
+    count_kept();
+  }
   void drained() override {
     if (strand_) strand_->resume_reading();
   }
@@ -52,14 +62,47 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   struct FarSide final : braid::StreamHandler {
     explicit FarSide(Splice& splice) : self(splice) {}
     void on_read(ReceiveBuffer& buffer) override {
-      self.enter([&] { pour(buffer, *self.strand_, self.stream()); });
+      self.enter([&] { self.pass_back(buffer); });
     }
     void on_drained() override { self.stream().resume_reading(); }
-    void on_closed(CloseReason) override {
-      self.enter([&] { self.quit(); });
+    void on_closed(CloseReason reason) override {
+      self.enter([&] { self.lose_strand(reason); });
     }
     Splice& self;
   };
+
+  void pass_back(ReceiveBuffer& buffer) {
+    if (!understudy_)
+      stream().write(buffer.take(buffer.size()));
+    else if (!briefings_.read(buffer, stream()))
+      return quit();
+    if (stream().unsent_bytes() > splice_high_mark) strand_->pause_reading();
+    count_kept();
+  }
+
+  void count_kept() {
+    if (understudy_) kept_.set(this, briefings_.memory_bytes() + understudy_->memory_bytes(), [this] { quit(); });
+  }
+
+  void lose_strand(CloseReason reason) {
+    if (reason.kind != CloseReason::Kind::failed || !understudy_ || !briefings_.is_complete()) return quit();
+    stream().pause_reading();
+    look_for_majority(loop().now_ms() + majority_in_doubt_ms);
+  }
+
+  /// With one the client is better off connecting again.
+  void look_for_majority(std::int64_t until_ms) {
+    if (relay_.lets_clients_go()) return quit();
+    if (relay_.reaches_majority()) {
+      if (loop().now_ms() >= until_ms) return quit();
+      next_look_ = after(look_again_ms, [=, this] { look_for_majority(until_ms); });
+      return;
+    }
+    if (auto own = take_over(stream()))
+      if (const auto session = understudy_->step_in(briefings_.briefing(), std::move(own), std::move(admission_)))
+        relay_.note_stranded(session);
+    quit();
+  }
 
   void look(std::int64_t until_ms) {
     if (relay_.services().has_residents) {
@@ -70,7 +113,8 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
     }
     const TlsFacts* tls = stream().tls();
     auto strand =
-        relay_.open({listener_, stream().peer(), stream().local_address(), tls ? std::optional(*tls) : std::nullopt});
+        relay_.open({listener_, stream().peer(), stream().local_address(), tls ? std::optional(*tls) : std::nullopt},
+                    understudy_ != nullptr);
     if (strand && *strand) return join(std::move(*strand));
     if (strand && loop().now_ms() < until_ms) {
       next_look_ = after(look_again_ms, [=, this] { look(until_ms); });
@@ -94,6 +138,10 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   Relay& relay_;
   const std::string listener_;
   Admission admission_;
+  const std::unique_ptr<Understudy> understudy_;
+  BriefingReader briefings_;
+  KeptMemory kept_;
+  std::size_t passed_bytes_ = 0;  ///< of those that the client's buffer still has
   FarSide far_side_{*this};
   std::unique_ptr<Stream> strand_;
   Timer next_look_;
@@ -101,8 +149,10 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
 
 }  // namespace
 
-void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission) {
-  spawn_on<Splice>(relay.services().loop, relay, std::move(listener), std::move(stream), std::move(admission));
+void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission,
+                  std::unique_ptr<Understudy> understudy) {
+  spawn_on<Splice>(relay.services().loop, relay, std::move(listener), std::move(stream), std::move(admission),
+                   std::move(understudy));
 }
 
 }  // namespace braid::relay

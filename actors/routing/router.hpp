@@ -24,6 +24,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <unordered_set>
 #include <vector>
 
 #include "actors/routing/interface.hpp"
@@ -218,6 +219,8 @@ class Router : public Pinned<RouterActor::base> {
   std::vector<Gathered> gathered_;
   std::vector<std::pair<ShardId, std::uint64_t>> names_;  ///< to be noted behind what is pending and gathered
   std::vector<std::uint64_t> named_;                      ///< by shard: the record that was named there last
+  /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
+  std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
   std::uint64_t record_number_ = 0;
   Bytes whole_name_;                         ///< of the last record whose key was within a tenant
   routing::SubscriptionIndex::Match match_;  ///< of that record

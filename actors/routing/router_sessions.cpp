@@ -17,6 +17,7 @@ namespace {
 /// Sessions with the same subscriptions mostly lie side by side.
 constexpr std::size_t kLookedAt = 8;
 constexpr std::size_t kGoodBatchBytes = 1u << 20;
+constexpr std::size_t kNamesOfGeneration = 4096;
 
 bool is_event(const Delivery& delivery) {
   return delivery.publication->topic.view().starts_with(mqtt::kEventsPrefix);
@@ -45,7 +46,7 @@ std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveri
 void Router::gather(Subscriber& subscriber) {
   // Nothing is left for the next time: there may be a million of them.
   auto pending = std::exchange(subscriber.pending, {});
-  if (!services_.settings.mqtt_protocol.queue_qos0) {
+  if (!services_.settings.mqtt_protocol.queue_qos0 || !services_.has_residents) {
     const auto stored = std::stable_partition(pending.begin(), pending.end(),
                                               [](const Delivery& delivery) { return delivery.qos == 0; });
     if (stored != pending.begin()) {
@@ -94,9 +95,13 @@ void Router::store_gathered(bool all) {
     const auto stored = [this, storing = storing_](Errc error) {
       for (const auto& one : storing) finish_one(one, error);
     };
+    auto names = request.names;
     ask(
         this, services_.queues[loop], std::move(request),
-        [this, stored, tells](const StoredForSessions& reply) {
+        [this, stored, tells, names = std::move(names)](const StoredForSessions& reply) {
+          if (stored_names_.size() >= kNamesOfGeneration) older_stored_names_ = std::exchange(stored_names_, {});
+          if (reply.error == QueueErrc::none)
+            for (const auto& [_, name] : names) stored_names_.insert(name);
           services_.metrics.mqtt_dropped += reply.refused;
           if (reply.refused != 0 && tells)
             services_.publish_event(
@@ -123,7 +128,9 @@ void Router::finish_one(const StoringRef& storing, Errc error) {
 
 bool Router::is_wanted_once(const Routing& routing, std::uint64_t place, ShardId shard) {
   const std::uint64_t name = PublishNames::at(routing.name, place);
-  if (routing.batch->once.again && services_.publish_names.has(name)) return false;
+  if (routing.batch->once.again &&
+      (services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name)))
+    return false;
   if (named_.size() <= shard.value) named_.resize(shard.value + 1);
   if (place == shard.value && std::exchange(named_[shard.value], record_number_) == record_number_) return true;
   names_.emplace_back(shard, name);

@@ -83,6 +83,8 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::unique_ptr<Opening> opening;
     std::unique_ptr<Before> before;  ///< of the connection that is there or being opened
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
+    /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
+    std::shared_ptr<const WillMessage> will_under_way;
   };
   struct Client {
     std::unique_ptr<Presence> presence;  ///< null: the client is away
@@ -90,6 +92,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     bool is_connected() const { return presence && presence->connection != 0; }
     bool is_opening() const { return presence && presence->opening; }
     bool is_ending() const { return presence && presence->ending != 0; }
+    bool has_will_under_way() const { return presence && presence->will_under_way; }
     bool waits() const { return presence && presence->next && presence->next->pending(); }
   };
   using Clients = std::unordered_map<std::string, Client>;
@@ -122,7 +125,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   void let_in();
   void grant(Entry& entry, Claim claim);
   void refuse(const Entry& entry, Claim& claim);
-  void publish(const WillMessage& will, std::string_view client_id);
+  /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
+  void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in = nullptr);
+  void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);
+  void forget_will(Entry& entry);
   /// Of a session that ended with its connection: what others may get.
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);
@@ -172,6 +178,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void unschedule(Entry& entry);
   void arm();
   void fire();
+  /// Of a client that is away, if its delay has passed.
+  void publish_due_will(Entry& entry);
 
   // clients_facts.cpp
   struct Walk;
@@ -210,6 +218,13 @@ class Registry : public Pinned<ClientRegistry::base> {
 
   SessionServices& services_;
   Publisher publisher_;
+  struct WillUnderWay {
+    Entry* entry = nullptr;  ///< null while it is being published
+    int parts = 0;
+    bool has_failed = false;
+  };
+  Acknowledger will_receipts_;
+  std::unordered_map<Acknowledger::Receipt, WillUnderWay> wills_;
   std::vector<std::unique_ptr<Shard>> shards_;                 ///< by number; null where another loop has it
   std::size_t opening_ = 0;                                    ///< sessions on their way into the log
   Fifo<std::string> waiting_;                                  ///< client identifiers whose sessions come behind those

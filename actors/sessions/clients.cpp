@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t kMostOpening = 50;
 /// Of the messages that wait for a session that is over. Several may end in one handler.
 constexpr std::size_t kDisposedAtOnce = 500;
+constexpr std::int64_t kTermEndsMs = 3000;
 }  // namespace
 
 ShardId client_shard(const SessionServices& services, std::string_view client_id) {
@@ -61,10 +62,16 @@ Registry::behavior_type Registry::make_behavior() {
       [this](const DescribeSessions& request) { return describe_sessions(request); },
       [this](const RetainedSent& told) { retained_sent(told); },
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
-      [this](const PublishWill& request) { publish(*request.will, request.client_id); },
+      [this](const PublishWill& request) {
+        Entry* entry = find(request.client_id);
+        const bool is_kept = entry && entry->second.session && entry->second.session->will == request.will;
+        publish(request.will, request.client_id, is_kept ? entry : nullptr);
+      },
       [this](const NameClients& request) { return name_clients(request); },
       [this](const SessionsRestored& told) { restored(told); },
-      [this](const MessagesStored& message) { publisher_.stored(message, [](const auto&, ReasonCode) {}); },
+      [this](const MessagesStored& message) {
+        publisher_.stored(message, std::bind_front(&Registry::will_stored, this));
+      },
       [this](const Deliver& message) {
         // Its session is over, and this was on its way.
         for (const auto& delivery : message.deliveries) redispatch(message.session, delivery);
@@ -109,6 +116,9 @@ void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise)
 void Registry::go_on(Entry& entry) {
   Client& client = entry.second;
   if (client.is_opening() || client.is_connected()) return;
+  // Behind a start a client may be back before the timer has come.
+  if (client.waits() && client.session) publish_due_will(entry);
+  if (client.has_will_under_way()) return;
   if (!client.waits()) {
     if (client.is_ending()) return;
     client.presence.reset();
@@ -160,6 +170,16 @@ void Registry::grant(Entry& entry, Claim claim) {
       if (is_shared(filter)) lasting->shared_filters.emplace_back(filter);
       return true;
     });
+    // They are copied here and sent on in one turn, and each may have 64 KiB.
+    constexpr std::size_t most_told_bytes = 512 << 10;
+    if (FilterSet::Walk from; session.filters.size() <= claim.request.most_told_filters &&
+                              session.filters.memory_bytes() <= most_told_bytes) {
+      lasting->filters.emplace();
+      session.filters.walk(from, [&](std::string_view filter, const char* note) {
+        lasting->filters->emplace_back(Bytes::copy(filter), read_note(note).options);
+        return true;
+      });
+    }
     lasting->unreleased = std::make_shared<UnreleasedIds>();
     session.unreleased.each(
         [&](PacketId id, const UnreleasedIds::Publish& publish) { lasting->unreleased->insert(id, publish); });
@@ -193,7 +213,8 @@ void Registry::release(const ReleaseClient& told) {
 
 // -- what ends with a connection --------------------------------------------------------------------------------------
 
-void Registry::publish(const WillMessage& will, std::string_view client_id) {
+void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::string_view client_id, Entry* kept_in) {
+  const WillMessage& will = *held;
   Publish publish;
   publish.payload = will.payload.view();
   publish.qos = will.qos;
@@ -201,10 +222,41 @@ void Registry::publish(const WillMessage& will, std::string_view client_id) {
   if (parse_properties(will.properties.view(), PropertyPlace::will, Sender::client, UINT16_MAX, publish.properties))
     return;
   ++services_.metrics.mqtt_wills;
-  Acknowledger nobody;
+  const bool waits = kept_in && will.qos != QoS::at_most_once;
+  const auto receipt = waits ? will_receipts_.open({}, will.qos) : Acknowledger::none;
   publisher_.speak_for(will.publisher, tenant_of_client(client_id));
-  publisher_.add(will.topic.view(), publish, nobody, Acknowledger::none, loop().wall_clock());
-  publisher_.flush(this, [](const auto&, ReasonCode) {});
+  publisher_.add(will.topic.view(), publish, will_receipts_, receipt, loop().wall_clock());
+  // Its parts are counted here, with one for this call: an acknowledger would let one client's will wait for another's.
+  for (; will_receipts_.waiting() != 0; will_receipts_.drain([](const auto&) {})) {
+    will_receipts_.close(receipt);
+    ++wills_[receipt].parts;
+  }
+  publisher_.flush(this, std::bind_front(&Registry::will_stored, this));
+  if (!waits) return;
+  if (--wills_[receipt].parts == 0) return void(wills_.erase(receipt));
+  wills_[receipt].entry = kept_in;
+  if (!kept_in->second.presence) kept_in->second.presence = std::make_unique<Presence>();
+  kept_in->second.presence->will_under_way = held;
+}
+
+void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason) {
+  for (const auto receipt : receipts) {
+    WillUnderWay& will = wills_.at(receipt);
+    will.has_failed |= reason == ReasonCode::unspecified_error;
+    if (--will.parts != 0) continue;
+    const WillUnderWay over = wills_.extract(receipt).mapped();
+    // Another loop's term has ended, most likely. When this one's has too, the next data node finds the will.
+    if (over.has_failed && services_.is_replicated())
+      loop().after(kTermEndsMs, guard([this, over] { forget_will(*over.entry); }));
+    else
+      forget_will(*over.entry);
+  }
+}
+
+void Registry::forget_will(Entry& entry) {
+  entry.second.presence->will_under_way.reset();
+  if (entry.second.session && entry.second.session->is_away) store(entry, [](bool) {});
+  go_on(entry);
 }
 
 void Registry::bury(std::shared_ptr<SessionState> state) {

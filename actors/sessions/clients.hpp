@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -56,12 +57,14 @@ struct ClaimClient {
   std::uint32_t expiry_s = 0;  ///< 0: a new session ends with this connection
   std::shared_ptr<const WillMessage> will = {};
   TakeoverTarget owner = {};
+  std::size_t most_told_filters = 0;  ///< the session's are told if it has no more
 };
 /// A session that outlives its connection, as its actor has to know it.
 struct LastingSession {
   std::uint64_t number = 0;
   bool may_have_messages = false;
   std::vector<std::string> shared_filters = {};
+  std::optional<std::vector<std::pair<Bytes, SubscribeOptions>>> filters = {};  ///< all, if they were asked for
   std::shared_ptr<UnreleasedIds> unreleased;       ///< the claimer's alone, and so is this:
   std::shared_ptr<Fifo<RetainedCursor>> retained;  ///< what subscriptions of before have not been sent
 };

@@ -59,6 +59,8 @@ void Registry::open(Entry& entry, Claim claim) {
     opening.failed = opening.failed || !fine;
     if (--opening.missing == 0) opened(entry);
   };
+  // Only a commit shows that this node still leads. A deposed one would send again what the client has had of the next.
+  if (services_.is_replicated()) session.written = 0;
   ++presence.opening->missing;
   if (!store(entry, one_done)) --presence.opening->missing;
   if (presence.before->existed) {
@@ -338,7 +340,7 @@ void Registry::end(Entry& entry) {
   --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
-  if (session->will && session->is_away) publish(*session->will, entry.first);
+  if (session->will && session->is_away) publish(session->will, entry.first);
   session->kept.set(this, 0, [] {});
   StateChange change{encode_session_key({'S', session->number}), std::nullopt};
   // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
@@ -508,13 +510,19 @@ void Registry::fire() {
       go_on(entry);
       continue;
     }
-    publish(*session.will, entry.first);
-    session.will.reset();
-    store(entry, [](bool) {});
-    schedule(entry);
+    publish_due_will(entry);
   }
   armed_us_ = INT64_MAX;
   arm();
+}
+
+void Registry::publish_due_will(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  if (!session.will || !session.is_away) return;
+  if (loop().now_us() < session.away_since_us + std::int64_t{session.will->delay_s} * 1'000'000) return;
+  publish(std::exchange(session.will, nullptr), entry.first, &entry);
+  store(entry, [](bool) {});
+  schedule(entry);
 }
 
 }  // namespace braid::mqtt

@@ -20,6 +20,9 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
   way_.name = name;
   way_.topic = services_.routes.topic_for(name, services_.directory);
   way_.key_from = 0;
+  // A node without a majority stores nothing, and cannot tell what fits a schema.
+  const bool is_unchecked = !services_.has_residents && way_.topic && way_.topic->settings.schemas.any();
+  if (!services_.has_residents) way_.topic.reset();
   if (way_.topic) {
     if (!tenant_.empty() && name_within(tenant_, name) && name_within(tenant_, way_.topic->name))
       way_.key_from = tenant_.size() + 1;
@@ -28,7 +31,7 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
     way_.partition = way_.topic->partition(PartitionIndex{index})->id;
   } else {
     way_.partition = PartitionId{};
-    way_.loops = services_.interest.loops(first_level(name));
+    way_.loops = is_unchecked ? LoopSet() : services_.interest.loops(first_level(name));
   }
   return way_;
 }
@@ -38,6 +41,9 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
   auto flags = static_cast<std::uint8_t>(static_cast<unsigned>(publish.qos) |
                                          (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
   acknowledger.expect(receipt);
+  // Its way would pass the log by, and end in success.
+  if (receipt != Acknowledger::none && !services_.has_residents) [[unlikely]]
+    return acknowledger.finish(receipt, ReasonCode::unspecified_error);
   const Way& way = way_of(topic);
   if (!way.topic) {
     if (way.loops.empty() && !publish.retain) return acknowledger.finish(receipt, ReasonCode::no_matching_subscribers);

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // AMQP 0-9-1 on one channel: a durable queue, persistent messages with confirms, a consumer that acknowledges each.
+// An exchange and its bindings are made once, by the consumers.
 #include "actors/simulation/client.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/content.hpp"
@@ -92,14 +93,28 @@ class AmqpClient final : public Client {
     send(kChannel, amqp::ChannelOpen{});
   }
   void take(const amqp::ChannelOpenOk&) {
+    if (plan.publishes && !plan.exchange.empty()) return send(kChannel, amqp::ConfirmSelect{});
     amqp::QueueDeclare declare;
     declare.queue = plan.address;
     declare.durable = true;
     send(kChannel, declare);
   }
   void take(const amqp::QueueDeclareOk&) {
-    plan.publishes ? send(kChannel, amqp::ConfirmSelect{}) : send(kChannel, amqp::BasicQos{0, kPrefetch});
+    if (plan.publishes) return send(kChannel, amqp::ConfirmSelect{});
+    if (plan.exchange.empty() || is_ready()) return send(kChannel, amqp::BasicQos{0, kPrefetch});
+    amqp::ExchangeDeclare declare;
+    declare.exchange = plan.exchange;
+    declare.type = "fanout";
+    declare.durable = true;
+    send(kChannel, declare);
   }
+  void take(const amqp::ExchangeDeclareOk&) {
+    amqp::QueueBind bind;
+    bind.queue = plan.address;
+    bind.exchange = plan.exchange;
+    send(kChannel, bind);
+  }
+  void take(const amqp::QueueBindOk&) { send(kChannel, amqp::BasicQos{0, kPrefetch}); }
   void take(const amqp::ConnectionClose& close) { hang_up(std::string(close.reply_text)); }
   void take(const amqp::ChannelClose& close) { hang_up(std::string(close.reply_text)); }
 
@@ -131,8 +146,8 @@ class AmqpClient final : public Client {
     amqp::encode_properties(encoded, properties);
     for (auto next = unanswered_.upper_bound(sent_through_); next != unanswered_.end(); ++next) {
       FrameWriter out;
-      amqp::encode_content(out, kChannel, frame_max_, amqp::BasicPublish{0, "", plan.address}, encoded.view(),
-                           Bytes::copy(note_sent(next->second)));
+      amqp::encode_content(out, kChannel, frame_max_, amqp::BasicPublish{0, plan.exchange, plan.address},
+                           encoded.view(), Bytes::copy(note_sent(next->second)));
       write(out.finish());
       unconfirmed_[++published_] = sent_through_ = next->first;
     }

@@ -15,37 +15,38 @@ constexpr int kMostOfARule = 3;
 constexpr std::int64_t kDeposedMs = 6000;
 
 bool takes_part_once(const ClientPlan& client) {
-  return client.protocol == Protocol::kafka || (client.protocol == Protocol::mqtt && client.qos == 2);
+  return client.protocol == Protocol::kafka || (client.protocol == Protocol::mqtt && client.qos == 2 && !client.will);
+}
+
+/// Not from Kafka to a session (docs/mqtt.md). A member begins where another has committed, not where that was.
+bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) {
+  return takes_part_once(writer) && takes_part_once(reader) && !reader.member &&
+         (reader.protocol == Protocol::kafka || writer.protocol == Protocol::mqtt);
 }
 
 }  // namespace
 
 Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
-  for (const ClientPlan& client : scenario.clients)
-    if (!client.publishes) reader_of(client).plan = &client;
+  for (const ClientPlan& client : scenario.clients) {
+    if (client.publishes) continue;
+    Reader& reader = reader_of(client);
+    if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
+  }
 }
 
 Checker::Reader& Checker::reader_of(const ClientPlan& client) {
-  return readers_[client.protocol == Protocol::amqp ? "the queue " + client.address : client.name];
+  if (client.protocol == Protocol::amqp) return readers_["the queue " + client.address];
+  if (client.member) return readers_["the group " + client.group + " of " + client.address];
+  return readers_[client.filter() != client.address ? client.address : client.name];
 }
 
 bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) const {
   if (writer.protocol == Protocol::amqp || reader.protocol == Protocol::amqp)
-    return writer.protocol == reader.protocol && writer.address == reader.address;
+    return writer.protocol == reader.protocol &&
+           (writer.exchange.empty() ? writer.address == reader.address : writer.exchange == reader.exchange);
   const std::string name = writer.mqtt_name();
   if (reader.protocol == Protocol::kafka) return name.substr(0, name.find('/')) == reader.address;
-  return mqtt::matches(reader.address, name) && (reader.retain ? writer.retain : reader.qos > 0);
-}
-
-bool Checker::is_promised_once(const ClientPlan& writer, const ClientPlan& reader) const {
-  // Not from Kafka to a session (docs/mqtt.md), nor to several (docs/cluster.md).
-  const auto is_session = [&](const ClientPlan& it) {
-    return !it.publishes && it.protocol == Protocol::mqtt && !it.retain &&
-           mqtt::matches(it.address, writer.mqtt_name());
-  };
-  return takes_part_once(writer) && takes_part_once(reader) &&
-         (reader.protocol == Protocol::kafka ||
-          (writer.protocol == Protocol::mqtt && std::ranges::count_if(scenario_.clients, is_session) == 1));
+  return mqtt::matches(reader.filter(), name) && (reader.retain ? writer.retain : reader.qos > 0);
 }
 
 void Checker::violate(std::string_view rule, const std::string& text) {
@@ -78,11 +79,12 @@ void Checker::see(const Event& event) {
     reader.seen.clear();
     reader.last.clear();
   }
-  if (event.kind == committed) reader.committed[event.partition] = event.offset;
+  if (event.kind == committed)
+    reader.committed[event.partition] = std::max(reader.committed[event.partition], event.offset);
   if (const auto known = reader.committed.find(event.partition);
       event.kind == resumed && known != reader.committed.end() && event.offset < known->second)
-    violate("forgotten", fmt::format("{} has committed offset {} of partition {}, and is told {} at {} ms",
-                                     event.client, known->second, event.partition, event.offset, event.ms));
+    violate("forgotten", fmt::format("offset {} of partition {} was committed, and {} is told {} at {} ms",
+                                     known->second, event.partition, event.client, event.offset, event.ms));
 }
 
 void Checker::see_acknowledged(const Event& event) {
@@ -127,10 +129,11 @@ void Checker::see_received(const Event& event, Reader& reader) {
     return;
   }
   if (is_queue && message.number <= reader.sent_before_it) reader.may_lack_mark.insert(event.value);
-  // What goes back to a queue comes late, and its consumers overtake each other.
-  const auto shares_it = [&](const ClientPlan& it) { return !it.publishes && &reader_of(it) == &reader; };
-  if (is_queue && (event.is_again || message.was_sent_again || std::ranges::count_if(scenario_.clients, shares_it) > 1))
-    return;
+  // What goes back to a queue comes late, and those who share messages overtake each other.
+  if (is_queue && (event.is_again || message.was_sent_again)) return;
+  if (reader.clients > 1 && !reader.plan->member) return;
+  // Nor is QoS 0 sent again, so what an older connection still holds comes late.
+  if (message.writer->qos == 0) return;
   std::size_t& last = reader.last[{message.writer, message.partition}];
   if (message.number < last) wrong("reordered", "behind one that was sent later");
   last = std::max(last, message.number);

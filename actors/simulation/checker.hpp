@@ -43,9 +43,10 @@ class Checker {
     bool was_sent_again = false, is_aborted = false;
     std::optional<Place> place{};
   };
-  /// The consumers of a queue are one.
+  /// The consumers of a queue are one; so are the members of a group, and of a shared subscription.
   struct Reader {
-    const ClientPlan* plan = nullptr;
+    const ClientPlan* plan = nullptr;  ///< of the client that asks for least
+    int clients = 0;
     std::set<std::string> seen{}, owed{};
     std::map<std::pair<const ClientPlan*, std::int32_t>, std::size_t> last{};  ///< number, by writer and partition
     std::map<const ClientPlan*, std::size_t> acknowledged{}, acknowledged_when_asked{};  ///< of what is retained
@@ -56,7 +57,6 @@ class Checker {
   };
 
   bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
-  bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) const;
   Reader& reader_of(const ClientPlan& client);
 
   void see_acknowledged(const Event& event);

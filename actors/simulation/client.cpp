@@ -10,6 +10,15 @@ constexpr std::int64_t kUnansweredBursts = 8;
 void Client::begin() {
   connect();
   if (plan.publishes) make_messages();
+  if (plan.away_ms != 0) go_away_sometimes();
+}
+
+void Client::go_away_sometimes() {
+  if (stage_.is_healed) return;
+  stage_.loop.after(plan.away_ms / 2 + stage_.below(plan.away_ms), [this] { go_away_sometimes(); });
+  is_going_away_ = true;
+  if (stage_.may_publish) hang_up("to be away");
+  is_going_away_ = false;
 }
 
 void Client::connect() {
@@ -19,7 +28,8 @@ void Client::connect() {
 void Client::on_hung_up(const std::string& why, bool was_connected) {
   if (was_connected) record({.kind = Event::Kind::disconnected, .text = why, .node = dialled()});
   forget_connection();
-  stage_.loop.after(kLeastBackoffMs + (sent_to_node_ != 0 ? 0 : stage_.below(kMostBackoffMs)), [this] { connect(); });
+  const std::int64_t most_ms = is_going_away_ ? plan.away_ms : sent_to_node_ != 0 ? 0 : kMostBackoffMs;
+  stage_.loop.after(kLeastBackoffMs + stage_.below(most_ms), [this] { connect(); });
 }
 
 /// Behind the healing one at a time, until one is acknowledged.

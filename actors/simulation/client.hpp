@@ -55,10 +55,11 @@ class Client : public Dialler {
   void on_hung_up(const std::string& why, bool was_connected) override;
   void connect();
   void make_messages();
+  void go_away_sometimes();
 
   const std::uint16_t port_;
   std::int64_t made_ = 0, made_before_healing_ = 0;
-  bool has_subscribed_ = false, was_served_healed_ = false;
+  bool has_subscribed_ = false, was_served_healed_ = false, is_going_away_ = false;
 };
 
 std::unique_ptr<Client> make_mqtt_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);

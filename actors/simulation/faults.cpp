@@ -13,20 +13,33 @@ constexpr std::int64_t kMostJumpMs = 600'000;
 constexpr std::int32_t kMostJoining = 2;
 /// Within this a node that has asked to join is listed, or never.
 constexpr std::int64_t kJoiningMs = 5000;
+constexpr std::int64_t kLookAgainMs = 300;
 }  // namespace
 
 const Faults::Kind Faults::kinds[] = {
-    {"crash", &Faults::crash},         {"kill", &Faults::kill},
-    {"stop", &Faults::stop},           {"blackout", &Faults::blackout},
-    {"pause", &Faults::pause},         {"jump_clock", &Faults::jump_clock},
-    {"isolate", &Faults::isolate},     {"cut", &Faults::cut},
-    {"split", &Faults::split},         {"mute", &Faults::mute},
-    {"deafen", &Faults::deafen},       {"drop_clients", &Faults::drop_clients},
-    {"hang_disk", &Faults::hang_disk}, {"fail_disk", &Faults::fail_disk},
-    {"fill_disk", &Faults::fill_disk}, {"damage", &Faults::damage, true},
-    {"wipe", &Faults::wipe, true},     {"replace", &Faults::replace, true},
-    {"join", &Faults::join},           {"transfer", &Faults::transfer},
-    {"move", &Faults::move},           {"drain", &Faults::drain},
+    {"crash", &Faults::crash},
+    {"kill", &Faults::kill},
+    {"stop", &Faults::stop},
+    {"blackout", &Faults::blackout},
+    {"pause", &Faults::pause},
+    {"jump_clock", &Faults::jump_clock},
+    {"isolate", &Faults::isolate},
+    {"cut", &Faults::cut},
+    {"split", &Faults::split},
+    {"mute", &Faults::mute},
+    {"deafen", &Faults::deafen},
+    {"drop_clients", &Faults::drop_clients},
+    {"hang_disk", &Faults::hang_disk},
+    {"fail_disk", &Faults::fail_disk},
+    {"fill_disk", &Faults::fill_disk},
+    {"damage", &Faults::damage, true},
+    {"put_back", &Faults::put_back, true},
+    {"wipe", &Faults::wipe, true},
+    {"replace", &Faults::replace, true},
+    {"join", &Faults::join},
+    {"transfer", &Faults::transfer},
+    {"move", &Faults::move},
+    {"drain", &Faults::drain},
 };
 
 std::vector<std::string_view> fault_names() {
@@ -64,7 +77,7 @@ void Faults::strike_drawn(const FaultPlan& plan, const std::vector<std::string>&
   const std::int64_t for_ms = stage_.below(stage_.below(3) == 0 ? plan.for_ms / 10 : plan.for_ms);
   if (!kind.destroys_data)
     strike(kind, find_victim(stage_.below(2) == 0 ? FaultPlan::leader : FaultPlan::any_node), for_ms);
-  else if (was_whole_ && stage_.scenario.nodes >= 3)
+  else if (times_whole_ > 0 && stage_.scenario.nodes >= 3)
     strike(kind, *unlucky_, for_ms);
 }
 
@@ -229,6 +242,26 @@ Faults::Undo Faults::wipe(Machine& machine) {
   machine.cut_power();
   for (const std::string& path : machine.node.disk().paths()) machine.node.disk().erase(path);
   return start_again(machine);
+}
+
+/// Only the start behind the copy tells it from the node's own directory, so the others have to hear of that first.
+Faults::Undo Faults::put_back(Machine& machine) {
+  machine.is_excused = true;
+  machine.kill();
+  std::map<std::string, std::string> copy;
+  for (const std::string& path : machine.node.disk().paths()) copy[path] = machine.node.disk().content(path);
+  machine.start();
+  return [this, &machine, copy, since = times_whole_] { put_back_when_whole(machine, copy, since); };
+}
+
+void Faults::put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since) {
+  if (stage_.is_healed || cluster_.is_retired(machine)) return;
+  if (times_whole_ == since)
+    return stage_.after(kLookAgainMs, [=, this, &machine] { put_back_when_whole(machine, copy, since); });
+  stage_.record({.kind = Event::Kind::fault, .text = "the copy is put back", .node = machine.id});
+  const Undo start = wipe(machine);
+  for (const auto& [path, content] : copy) machine.node.disk().put(path, content);
+  start();
 }
 
 // -- what operators do ------------------------------------------------------------------------------------------------

@@ -17,7 +17,7 @@ class Faults {
 
   void begin();
   /// The cluster is healthy.
-  void note_whole() { was_whole_ = true; }
+  void note_whole() { ++times_whole_; }
   /// Ends all that last, and lets no more come.
   void heal();
   /// By kind.
@@ -41,10 +41,12 @@ class Faults {
   std::vector<Machine*> all_but(const Machine& machine);
   Undo start_again(Machine& machine);
   Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
+  void put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since);
 
   Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), jump_clock(Machine&);
   Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&);
-  Undo hang_disk(Machine&), fail_disk(Machine&), fill_disk(Machine&), damage(Machine&), wipe(Machine&);
+  Undo hang_disk(Machine&), fail_disk(Machine&), fill_disk(Machine&), damage(Machine&), wipe(Machine&),
+      put_back(Machine&);
   Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), drain(Machine&);
 
   Stage& stage_;
@@ -55,7 +57,8 @@ class Faults {
   std::map<std::string, std::int64_t> struck_;
   /// Of drawn faults only this one's data is destroyed, and only once others have it: more is promised to nobody.
   Machine* unlucky_ = nullptr;
-  bool was_whole_ = false, is_draining_ = false;
+  std::int64_t times_whole_ = 0;
+  bool is_draining_ = false;
 };
 
 }  // namespace braid::simulation

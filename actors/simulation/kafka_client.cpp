@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// An idempotent producer, with transactions if asked (as of KIP-890), and a consumer of what is committed. Each has one
+// An idempotent producer, with transactions if asked (as of KIP-890), and consumers of what is committed. Each has one
 // connection and one request on it: to the leader of the first partition, since one node leads all.
 #include "actors/simulation/client.hpp"
 #include "codecs/kafka/committed_records.hpp"
 #include "codecs/kafka/header.hpp"
+#include "codecs/kafka/messages/consumer_group_heartbeat.hpp"
 #include "codecs/kafka/messages/end_txn.hpp"
 #include "codecs/kafka/messages/init_producer_id.hpp"
 #include "codecs/kafka/messages/metadata.hpp"
@@ -205,23 +206,19 @@ class KafkaProducer final : public KafkaClient {
   bool is_ending_ = false, commits_ = false;
 };
 
-class KafkaConsumer final : public KafkaClient {
+/// What is the same for who reads alone and for a member of a group.
+class KafkaReader : public KafkaClient {
  public:
   using KafkaClient::KafkaClient;
-  void rewind() override {
-    hang_up("to read everything again");
-    record({Event::Kind::rewound});
-    std::ranges::fill(next_, 0);
-  }
 
- private:
-  void ask_next() override {
+ protected:
+  using Offsets = std::map<std::int32_t, std::int64_t>;  ///< by partition
+
+  /// True with the first request of each connection.
+  bool begins_connection() {
     if (!is_ready()) record({.kind = Event::Kind::subscribed, .to = plan.address});
     note_subscribed();
-    if (plan.group.empty()) return fetch();
-    if (std::exchange(resumed_on_, connections_) != connections_) return ask_for_offsets();
-    const bool has_moved = std::ranges::equal(next_, committed_, std::greater_equal<>()) && next_ != committed_;
-    has_moved && !std::exchange(has_just_committed_, true) ? commit() : fetch();
+    return std::exchange(begun_on_, connections_) != connections_;
   }
 
   void fetch() {
@@ -231,17 +228,52 @@ class KafkaConsumer final : public KafkaClient {
     request.min_bytes = 1;
     request.isolation_level = 1;
     auto& wanted = request.topics.emplace_back(kafka::FetchRequest::Topic{plan.address, {}, {}}).partitions;
-    for (std::int32_t partition = 0; const std::int64_t offset : next_)
-      wanted.push_back({.partition = partition++, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
+    for (const auto& [partition, offset] : next_)
+      wanted.push_back({.partition = partition, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
     ask<kafka::FetchResponse>(request, 12, [this](const kafka::FetchResponse& answer) {
       if (has_failed(answer.error_code)) return;
       for (const auto& topic : answer.responses)
         for (const auto& fetched : topic.partitions) take_fetched(fetched);
     });
   }
+
+  void ask_for_offsets(std::vector<std::int32_t> wanted, std::function<void(std::int32_t, std::int64_t)> take) {
+    kafka::OffsetFetchRequest request;
+    request.group_id = plan.group;
+    request.topics->push_back({plan.address, std::move(wanted)});
+    ask<kafka::OffsetFetchResponse>(request, 7, [this, take](const kafka::OffsetFetchResponse& answer) {
+      if (has_failed(answer.error_code)) return;
+      for (const auto& each : answer.topics.at(0).partitions)
+        if (!has_failed(each.error_code)) take(each.partition_index, each.committed_offset);
+    });
+  }
+
+  /// Between two fetches once. `epoch` -1: as no member.
+  void commit_or_fetch(std::int32_t epoch) {
+    const auto is_behind = [this](const auto& each) { return each.second < committed_[each.first]; };
+    if (std::ranges::any_of(next_, is_behind) || next_ == committed_ || std::exchange(has_just_committed_, true))
+      return fetch();
+    kafka::OffsetCommitRequest request;
+    request.group_id = plan.group;
+    request.generation_id_or_member_epoch = epoch;
+    if (plan.member) request.member_id = plan.name;
+    auto& offsets = request.topics.emplace_back(kafka::OffsetCommitRequest::Topic{plan.address, {}, {}}).partitions;
+    for (const auto& [partition, offset] : next_) offsets.push_back({partition, offset});
+    ask<kafka::OffsetCommitResponse>(request, 9, [this](const kafka::OffsetCommitResponse& answer) {
+      for (const auto& each : answer.topics.at(0).partitions) {
+        const std::int64_t next = next_.at(each.partition_index);
+        if (!has_failed(each.error_code) && std::exchange(committed_[each.partition_index], next) != next)
+          record({Event::Kind::committed, plan.address, {}, each.partition_index, next});
+      }
+    });
+  }
+
+  Offsets next_, committed_;  ///< of the partitions that it reads
+
+ private:
   void take_fetched(const kafka::FetchResponse::Partition& fetched) {
     const std::int32_t partition = fetched.partition_index;
-    std::int64_t& next = next_.at(static_cast<std::size_t>(partition));
+    std::int64_t& next = next_.at(partition);
     if (fetched.error_code == ErrorCode::offset_out_of_range)
       stage_.checker.violate("lost",
                              fmt::format("{} is told that partition {} has no offset {}", plan.name, partition, next));
@@ -253,43 +285,101 @@ class KafkaConsumer final : public KafkaClient {
     if (kafka::walk_committed(fetched, next, take) == kafka::Walked::to_damage) hang_up_on_nonsense("a damaged batch");
   }
 
-  /// Only to see that they are kept: it goes on from where it is.
-  void ask_for_offsets() {
-    kafka::OffsetFetchRequest request;
-    request.group_id = plan.group;
-    auto& wanted = request.topics->emplace_back(kafka::OffsetFetchRequest::Topic{plan.address, {}}).partition_indexes;
-    while (std::ssize(wanted) < partitions()) wanted.push_back(static_cast<std::int32_t>(wanted.size()));
-    ask<kafka::OffsetFetchResponse>(request, 7, [this](const kafka::OffsetFetchResponse& answer) {
-      if (has_failed(answer.error_code)) return;
-      for (const auto& each : answer.topics.at(0).partitions)
-        if (!has_failed(each.error_code))
-          record({Event::Kind::resumed, plan.address, {}, each.partition_index, each.committed_offset});
+  std::uint64_t begun_on_ = 0;  ///< the connection
+  bool has_just_committed_ = false;
+};
+
+class KafkaConsumer final : public KafkaReader {
+ public:
+  using KafkaReader::KafkaReader;
+  void rewind() override {
+    hang_up("to read everything again");
+    record({Event::Kind::rewound});
+    next_.clear();
+  }
+
+ private:
+  void ask_next() override {
+    const bool is_new = begins_connection();
+    std::vector<std::int32_t> all;
+    for (std::int32_t partition = 0; partition < partitions(); ++partition)
+      next_.try_emplace(all.emplace_back(partition));
+    if (plan.group.empty()) return fetch();
+    if (!is_new) return commit_or_fetch(-1);
+    // Only to see that they are kept: it goes on from where it is.
+    ask_for_offsets(std::move(all), [this](std::int32_t partition, std::int64_t offset) {
+      record({Event::Kind::resumed, plan.address, {}, partition, offset});
     });
   }
-  void commit() {
-    kafka::OffsetCommitRequest request;
-    request.group_id = plan.group;
-    auto& offsets = request.topics.emplace_back(kafka::OffsetCommitRequest::Topic{plan.address, {}, {}}).partitions;
-    for (std::int32_t partition = 0; const std::int64_t offset : next_) offsets.push_back({partition++, offset});
-    ask<kafka::OffsetCommitResponse>(request, 8, [this](const kafka::OffsetCommitResponse& answer) {
-      for (const auto& each : answer.topics.at(0).partitions) {
-        const auto at = static_cast<std::size_t>(each.partition_index);
-        if (!has_failed(each.error_code) && std::exchange(committed_.at(at), next_[at]) != next_[at])
-          record({Event::Kind::committed, plan.address, {}, each.partition_index, next_[at]});
-      }
+};
+
+/// As of KIP-848. It leaves now and then, so that partitions change hands while nodes fail.
+class KafkaMember final : public KafkaReader {
+ public:
+  using KafkaReader::KafkaReader;
+
+ private:
+  static constexpr std::int32_t kBeatMs = 400, kMostOutsideMs = 2000, kRebalanceMs = 5000;
+  /// So long behind its heartbeat no other member can have its partitions, with a session of three seconds or more.
+  static constexpr std::int64_t kSureMs = 1500;
+
+  void ask_next() override {
+    if (begins_connection() || stage_.loop.now_ms() >= beat_at_ms_) return beat();
+    std::vector<std::int32_t> unknown = assigned_.partitions;
+    std::erase_if(unknown, [this](std::int32_t partition) { return next_.contains(partition); });
+    if (unknown.empty()) return next_.empty() ? void() : commit_or_fetch(epoch_);
+    ask_for_offsets(std::move(unknown), [this](std::int32_t partition, std::int64_t offset) {
+      next_[partition] = committed_[partition] = std::max<std::int64_t>(offset, 0);
+      if (stage_.loop.now_ms() < beaten_at_ms_ + kSureMs)
+        record({Event::Kind::resumed, plan.address, {}, partition, offset});
     });
   }
 
-  std::vector<std::int64_t> next_ = std::vector<std::int64_t>(static_cast<std::size_t>(partitions())),
-                            committed_ = next_;
-  std::uint64_t resumed_on_ = 0;  ///< the connection
-  bool has_just_committed_ = false;
+  void beat() {
+    const bool leaves = epoch_ > 0 && !stage_.is_healed && stage_.below(8) == 0;
+    kafka::ConsumerGroupHeartbeatRequest request;
+    request.group_id = plan.group;
+    request.member_id = plan.name;
+    request.member_epoch = leaves ? -1 : epoch_;
+    request.rebalance_timeout_ms = kRebalanceMs;
+    request.subscribed_topic_names = {kafka::Text(plan.address)};
+    if (leaves) give_up_all();
+    request.topic_partitions.emplace();
+    if (!assigned_.partitions.empty()) request.topic_partitions->push_back({assigned_.topic_id, assigned_.partitions});
+    beaten_at_ms_ = stage_.loop.now_ms();
+    beat_at_ms_ = beaten_at_ms_ + (leaves ? stage_.below(kMostOutsideMs) : kBeatMs);
+    ask<kafka::ConsumerGroupHeartbeatResponse>(request, 1, [this, leaves](const auto& answer) {
+      if (answer.error_code == ErrorCode::unknown_member_id || answer.error_code == ErrorCode::fenced_member_epoch)
+        return give_up_all();
+      if (has_failed(answer.error_code) || leaves) return;
+      epoch_ = answer.member_epoch;
+      if (const auto& given = answer.assignment)
+        have(given->topic_partitions.empty() ? Assigned{} : given->topic_partitions[0]);
+    });
+  }
+
+  using Assigned = kafka::ConsumerGroupHeartbeatResponse::Topic;
+  void have(const Assigned& assigned) {
+    assigned_ = assigned;
+    const auto is_gone = [&](const auto& each) { return std::ranges::count(assigned.partitions, each.first) == 0; };
+    std::erase_if(next_, is_gone);
+    std::erase_if(committed_, is_gone);
+  }
+  void give_up_all() {
+    epoch_ = 0;
+    have({});
+  }
+
+  Assigned assigned_;
+  std::int32_t epoch_ = 0;
+  std::int64_t beaten_at_ms_ = 0, beat_at_ms_ = 0;
 };
 
 }  // namespace
 
 std::unique_ptr<Client> make_kafka_client(Stage& stage, const ClientPlan& plan, std::uint16_t port) {
   if (plan.publishes) return std::make_unique<KafkaProducer>(stage, plan, port);
+  if (plan.member) return std::make_unique<KafkaMember>(stage, plan, port);
   return std::make_unique<KafkaConsumer>(stage, plan, port);
 }
 

@@ -41,6 +41,7 @@ class Machine final : Process {
   void wait_for_wake() override;
   void wake() override;
   const ThisMachine& machine() const override;
+  std::uint32_t shards_to_form() const override { return stage_.scenario.shards; }
   Result<std::shared_ptr<void>, std::string> lock(const std::string&) override { return std::shared_ptr<void>(); }
   Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) override;
   std::unique_ptr<Signals> watch(Loop& loop, std::function<void(int)> first) override;

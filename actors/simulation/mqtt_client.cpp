@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // MQTT 5 with a session that never expires. One that asks for what is retained keeps none, and subscribes again and
-// again.
+// again. One whose messages are wills connects with each, and breaks the connection off for the next.
 #include "actors/simulation/client.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
@@ -33,15 +33,19 @@ class MqttClient final : public Client {
     connect.clean_start = asks_for_retained();
     connect.keep_alive_s = 10;
     connect.properties.block = properties.view();
+    has_will_ = plan.will && !unanswered_.empty();
+    const std::string last_words = has_will_ ? note_sent(unanswered_.begin()->second) : "";
+    if (has_will_) connect.will = {plan.address, last_words, static_cast<mqtt::QoS>(plan.qos), plan.retain, {}};
     send(connect);
   }
-  void forget_connection() override { is_accepted_ = is_subscribing_ = false; }
+  void forget_connection() override { is_accepted_ = is_subscribing_ = has_will_ = false; }
   void keep_alive() override {
     if (!is_accepted_) return;
+    if (has_will_ && stage_.is_healed) return hang_up("for its last will");
     send(mqtt::Pingreq{});
     if (asks_for_retained() && !is_subscribing_) subscribe();
   }
-  bool is_busy() const override { return !released_.empty(); }
+  bool is_busy() const override { return !released_.empty() || has_will_; }
 
   bool take_frame(ReceiveBuffer& received) override {
     mqtt::Packet packet;
@@ -63,6 +67,7 @@ class MqttClient final : public Client {
     if (std::exchange(has_session_, !asks_for_retained()) && !answer.session_present)
       stage_.checker.violate("forgotten", plan.name + " has no session any more");
     is_accepted_ = true;
+    if (has_will_) note_answer(unanswered_.begin()->first, {Event::Kind::acknowledged});
     receive_maximum_ = answer.properties.receive_maximum;
     sent_through_ = 0;
     in_flight_ = 0;
@@ -74,6 +79,7 @@ class MqttClient final : public Client {
   // -- publishing
 
   void send_waiting() override {
+    if (plan.will) return is_accepted_ && !unanswered_.empty() ? hang_up("for its next will") : void();
     while (is_accepted_ && in_flight_ + released_.size() < receive_maximum_) {
       const auto next = unanswered_.upper_bound(sent_through_);
       if (next == unanswered_.end()) return;
@@ -138,6 +144,8 @@ class MqttClient final : public Client {
   }
   void take(const mqtt::Suback& answer) {
     if (mqtt::is_failure(answer.reasons[0])) return hang_up(mqtt::describe({answer.reasons[0], "SUBACK"}));
+    // As a node without a majority answers, which has nothing that is retained.
+    if (static_cast<std::int64_t>(answer.reasons[0]) < plan.qos) return hang_up("less is granted than it needs");
     if (!asks_for_retained()) record({.kind = Event::Kind::subscribed, .to = plan.address});
     is_subscribing_ = false;
     note_subscribed();
@@ -159,7 +167,7 @@ class MqttClient final : public Client {
   }
 
   mqtt::Decoder decoder_;
-  bool is_accepted_ = false, is_subscribing_ = false, has_session_ = false;
+  bool is_accepted_ = false, is_subscribing_ = false, has_session_ = false, has_will_ = false;
   std::size_t receive_maximum_ = 0, in_flight_ = 0;
   std::int64_t sent_through_ = 0;                  ///< on this connection
   std::map<std::uint16_t, std::int64_t> numbers_;  ///< of what is unanswered, by packet identifier

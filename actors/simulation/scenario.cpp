@@ -87,14 +87,17 @@ void add_settings(const YamlNode& node, const std::string& prefix, std::map<std:
 }
 
 Names names_for_client(Protocol protocol, bool publishes) {
-  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "node"};
+  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "node", "away"};
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
+  if (protocol == Protocol::mqtt && publishes) names.emplace_back("will");
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
+  if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
+  if (protocol == Protocol::amqp) names.emplace_back("exchange");
   return names;
 }
 
-ClientPlan read_client(const YamlNode& node, const Scenario& scenario) {
+ClientPlan read_client(const YamlNode& node, const Scenario& scenario, Random& chance) {
   const Members given = members_in(node);
   ClientPlan plan;
   plan.publishes = given.contains("publish");
@@ -105,16 +108,23 @@ ClientPlan read_client(const YamlNode& node, const Scenario& scenario) {
     if (name == "name") plan.name = text_in(*value);
     if (name == "publish" || name == "subscribe") plan.address = text_in(*value);
     if (name == "node") plan.node = static_cast<std::int32_t>(number_in(*value, 1, scenario.nodes));
-    if (name == "every") plan.every_ms = duration_in(*value, 1);
+    if (name == "every") plan.every_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "burst") plan.burst = number_in(*value, 1, 1000);
     if (name == "count") plan.count = number_in(*value, 1, INT32_MAX);
-    if (name == "size") plan.size_bytes = number_in(*value, 0, 512 << 10);
+    if (name == "size") plan.size_bytes = number_in(drawn_from(*value, chance), 0, 512 << 10);
     if (name == "value") plan.value = text_in(*value);
     if (name == "qos") plan.qos = number_in(*value, 0, 2);
     if (name == "retain") plan.retain = choice_in(*value, {"false", "true"}) == 1;
     if (name == "transactions") plan.transactions = choice_in(*value, {"false", "true"}) == 1;
     if (name == "group") plan.group = text_in(*value);
+    if (name == "member") plan.member = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "exchange") plan.exchange = text_in(*value);
+    if (name == "away") plan.away_ms = duration_in(*value, 1);
   }
+  expect(!plan.member || !plan.group.empty(), node, "a member with its group");
+  expect(!plan.will || plan.qos > 0, node, "a will of QoS 1 or 2");
+  expect(plan.exchange.size() <= 120, node, "names of 1 to 120 bytes");
   for (const std::string* each : {&plan.name, &plan.address})
     expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
   expect(plan.value.find("$n") != std::string::npos && !plan.value.ends_with(' '), node,
@@ -122,17 +132,34 @@ ClientPlan read_client(const YamlNode& node, const Scenario& scenario) {
   expect(plan.protocol != Protocol::kafka || scenario.topics.contains(plan.address), node,
          "'" + plan.address + "' among the topics");
   if (plan.protocol == Protocol::mqtt)
-    expect(!plan.address.starts_with("$share/") &&
-               (plan.publishes
-                    ? mqtt::check_topic_name(plan.address, mqtt::default_max_topic_levels)
-                    : mqtt::check_topic_filter(plan.address, mqtt::default_max_topic_levels)) == mqtt::TopicFault::none,
-           node, plan.publishes ? "a name of MQTT" : "a filter of MQTT that is not shared");
+    expect(!plan.filter().starts_with("$share/") &&
+               (plan.filter() == plan.address || !(plan.publishes || plan.retain)) &&
+               (plan.publishes ? mqtt::check_topic_name(plan.address, mqtt::default_max_topic_levels)
+                               : mqtt::check_topic_filter(plan.filter(), mqtt::default_max_topic_levels)) ==
+                   mqtt::TopicFault::none,
+           node, plan.publishes ? "a name of MQTT" : "a filter of MQTT, and no shared one with retain");
   for (const ClientPlan& other : scenario.clients) {
     expect(other.name != plan.name, node, "each client under a name of its own");
     expect(!other.publishes || !plan.publishes || other.value_of(1) != plan.value_of(1), node,
            "values that no other client has: put $client into them");
   }
   return plan;
+}
+
+/// A list among them is a team. All are read, so that no mistake waits for its seed; so many teams stay.
+void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario, Random& chance) {
+  std::vector<std::set<std::string>> teams;
+  for (const YamlNode& item : items_in(node)) {
+    std::set<std::string> names;
+    for (const YamlNode& each : items_in(item))
+      names.insert(scenario.clients.emplace_back(read_client(each, scenario, chance)).name);
+    if (item.kind == YamlNode::Kind::sequence) teams.push_back(std::move(names));
+  }
+  while (std::ssize(teams) > wanted) {
+    std::swap(teams[chance.below(teams.size())], teams.back());
+    std::erase_if(scenario.clients, [&](const ClientPlan& it) { return teams.back().contains(it.name); });
+    teams.pop_back();
+  }
 }
 
 FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& chance) {
@@ -168,8 +195,8 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
 }
 
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
-  const Members given = members_in(root, {"nodes", "duration", "delay", "disk_delay", "loss", "settings", "vary",
-                                          "topics", "clients", "faults", "ignore"});
+  const Members given = members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "settings",
+                                          "vary", "topics", "teams", "clients", "faults", "ignore"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -180,6 +207,7 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
                                        {"security.authentication", "off"}};
   for (const auto& [name, value] : given) {
     if (name == "nodes") scenario.nodes = static_cast<std::int32_t>(number_in(draw(value), 1, kMostNodes));
+    if (name == "shards") scenario.shards = static_cast<std::uint32_t>(number_in(draw(value), 1, 256));
     if (name == "duration") scenario.duration_ms = duration_in(draw(value), 1);
     if (name == "delay") scenario.delay_ms = duration_in(draw(value));
     if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
@@ -197,7 +225,9 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
   scenario.settings_file = to_json(Json::Object(settings.begin(), settings.end()));
   expect(given.contains("clients"), root, "clients");
-  for (const YamlNode& item : items_in(*given.at("clients"))) scenario.clients.push_back(read_client(item, scenario));
+  read_clients(*given.at("clients"),
+               given.contains("teams") ? number_in(draw(given.at("teams")), 1, INT32_MAX) : INT32_MAX, scenario,
+               chance);
   if (given.contains("faults"))
     for (const YamlNode& item : items_in(*given.at("faults")))
       scenario.faults.push_back(read_fault(item, scenario, chance));

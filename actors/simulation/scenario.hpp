@@ -32,10 +32,18 @@ struct ClientPlan {
   std::string group{};
   std::int64_t every_ms = 100, burst = 1, count = INT64_MAX, size_bytes = 0;
   std::string value = "$client:$n";
+  std::int64_t away_ms = 0;  ///< not 0: it goes about so often, for at most so long
+  bool will = false;         ///< its messages are the wills of its connections
+  bool member = false;       ///< of its group, whose members share the partitions
+  std::string exchange{};    ///< a fanout, between its publishers and the queues of its subscribers
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
   std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
+  /// Of an MQTT subscriber, without `$share/GROUP/`.
+  std::string_view filter() const {
+    return std::string_view(address).substr(address.starts_with("$share/") ? address.find('/', 7) + 1 : 0);
+  }
 };
 
 struct FaultPlan {
@@ -52,6 +60,7 @@ struct FaultPlan {
 struct Scenario {
   std::uint64_t seed = 1;
   std::int32_t nodes = 3;
+  std::uint32_t shards = 256;
   std::int64_t duration_ms = 10'000;
   std::int64_t delay_ms = 2, disk_delay_ms = 3;  ///< at most
   std::uint32_t loss_per_million = 0;

@@ -14,6 +14,8 @@ inline constexpr std::uint16_t version_of_stores = 5, version_of_extensions = 5,
 inline constexpr std::uint16_t version_of_packs = 6;
 /// Settings of topics that ask for schemas.
 inline constexpr std::uint16_t version_of_schema_checks = 6;
+/// Sessions tell their entrance what it needs to keep a connection without them (actors/core/briefing.hpp).
+inline constexpr std::uint16_t version_of_briefings = 7;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

@@ -1,4 +1,5 @@
 # So dense that a kill falls between two commits: a record's and its session's; a delivery and the note of it.
+shards: 16
 duration: 10s
 topics: {orders: 1}
 clients:

@@ -1,35 +1,48 @@
 # Whole nodes under clients of all three protocols and every kind of fault, mixed by the seed. The suite runs it
 # (tests/clients/python/simulation_test.py); by hand: braid simulate --seeds 1..1000 tests/simulation/chaos.yaml
 nodes: [3, 3, 5]
-duration: 20s
+shards: [256, 32, 16, 8, 8, 4, 4, 2, 2, 1]
+duration: [10s, 12s, 20s]
 delay: [1ms, 2ms, 20ms]
 disk_delay: [1ms, 3ms, 30ms]
 loss: [0, 0, 20, 200]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
+  kafka.group_consumer_session_timeout: 3s
 vary:
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]
   storage.tail_cache_bytes: [0, 64MiB]
   storage.idle_partition_timeout: [1s, 1m]
 topics: {orders: 2, ledger: 2, plant: 1}
+teams: [1, 1, 2, 2, 2, 3, 6]
 clients:
-  - {name: shop, protocol: kafka, publish: orders, every: 150ms, burst: 2, size: 2000}
-  - {name: billing, protocol: kafka, subscribe: orders, group: billing}
-  - {name: ticker, protocol: mqtt, subscribe: 'orders/#', qos: 1}
-  - {name: bank, protocol: kafka, publish: ledger, transactions: true, every: 400ms, burst: 4}
-  - {name: audit, protocol: kafka, subscribe: ledger}
-  - {name: wall, protocol: mqtt, subscribe: 'ledger/#', qos: 1}
+  - - {name: shop, protocol: kafka, publish: orders, every: 150ms, burst: 2, size: [100, 2000, 20000]}
+    - {name: billing, protocol: kafka, subscribe: orders, group: billing}
+    - {name: clerk1, protocol: kafka, subscribe: orders, group: clerks, member: true}
+    - {name: clerk2, protocol: kafka, subscribe: orders, group: clerks, member: true}
+    - {name: ticker, protocol: mqtt, subscribe: 'orders/#', qos: 1}
+  - - {name: bank, protocol: kafka, publish: ledger, transactions: true, every: 400ms, burst: 4}
+    - {name: audit, protocol: kafka, subscribe: ledger}
+    - {name: wall, protocol: mqtt, subscribe: 'ledger/#', qos: 1}
   # Stored in a topic and in a session; in sessions alone; and as what is retained.
-  - {name: pump, protocol: mqtt, publish: plant/pump, qos: 2, every: 250ms, burst: 2}
-  - {name: panel, protocol: mqtt, subscribe: 'plant/#', qos: 2}
-  - {name: archive, protocol: kafka, subscribe: plant}
-  - {name: bell, protocol: mqtt, publish: house/bell, qos: 2, every: 350ms}
-  - {name: door, protocol: mqtt, publish: house/door, qos: 1, retain: true, every: 300ms}
-  - {name: phone, protocol: mqtt, subscribe: 'house/+', qos: 2}
-  - {name: guest, protocol: mqtt, subscribe: house/door, retain: true}
-  - {name: boss, protocol: amqp, publish: jobs, every: 200ms, burst: 2, size: 20000}
-  - {name: worker, protocol: amqp, subscribe: jobs}
+  - - {name: pump, protocol: mqtt, publish: plant/pump, qos: 2, every: 250ms, burst: 2}
+    - {name: panel, protocol: mqtt, subscribe: 'plant/#', qos: 2}
+    - {name: archive, protocol: kafka, subscribe: plant}
+  - - {name: bell, protocol: mqtt, publish: house/bell, qos: 2, every: 350ms}
+    - {name: radio, protocol: mqtt, publish: house/radio, qos: 0, every: 500ms}
+    - {name: phone, protocol: mqtt, subscribe: 'house/+', qos: 2, away: 4s}
+    - {name: nurse1, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2}
+    - {name: nurse2, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2, away: 3s}
+  - - {name: door, protocol: mqtt, publish: gate/door, qos: 1, retain: true, every: 300ms}
+    - {name: alarm, protocol: mqtt, publish: gate/alarm, will: true, every: 1500ms}
+    - {name: porter, protocol: mqtt, subscribe: 'gate/+', qos: 1}
+    - {name: guest, protocol: mqtt, subscribe: gate/door, retain: true}
+  - - {name: boss, protocol: amqp, publish: jobs, every: 200ms, burst: 2, size: [100, 20000]}
+    - {name: worker, protocol: amqp, subscribe: jobs}
+    - {name: crier, protocol: amqp, publish: all, exchange: news, every: 500ms}
+    - {name: east, protocol: amqp, subscribe: east, exchange: news}
+    - {name: west, protocol: amqp, subscribe: west, exchange: news, away: 4s}
 faults:
-  - {at: [500ms, 3s, 3s, 3s], every: [1s, 2s, 2s], do: any, for: [2s, 6s]}
+  - {at: [500ms, 3s, 3s, 3s], every: [1s, 1s, 2s], do: any, for: [2s, 6s]}

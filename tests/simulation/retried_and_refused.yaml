@@ -1,5 +1,6 @@
 # A disk that fails again and again: a QoS 2 publish is sent again in one read with new ones, whose names are refused.
 nodes: 1
+shards: 16
 duration: 1m
 topics: {plant: 1}
 clients:

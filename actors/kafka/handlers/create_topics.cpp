@@ -124,12 +124,13 @@ struct CreateWork {
 
 /// A created topic's place in the answer, with all of its settings.
 void describe(CreateTopicsResponse::Topic& topic, const TopicOutcome& outcome, std::int32_t partitions,
-              std::size_t replicas, const TopicDefaults& defaults, const TopicConfig& cluster_defaults) {
+              const Brokers& brokers, const TopicDefaults& defaults, const TopicConfig& cluster_defaults) {
   topic.error_code = ErrorCode::none;
   topic.error_message.reset();
   topic.topic_id = outcome.id;
   topic.num_partitions = partitions;
-  topic.replication_factor = static_cast<std::int16_t>(replicas);
+  topic.replication_factor = static_cast<std::int16_t>(
+      (outcome.topic ? brokers.keeping(outcome.topic->settings, brokers.replicas) : brokers.replicas).size());
   const TopicConfig config = outcome.topic ? outcome.topic->config : TopicConfig{};
   topic.configs.emplace();
   for (const TopicConfigEntry& entry : describe_topic_config(config, defaults, cluster_defaults)) {
@@ -157,10 +158,10 @@ void respond(const std::shared_ptr<CreateWork>& work, const std::vector<std::int
   const LoopServices& services = work->session.services();
   respond_with(work->session, work->call, created.size() * topic_config_table().size(),
                [response = std::move(work->response), places = work->places, created = std::move(created), partitions,
-                replicas = Brokers(work->session).replicas.size(), &settings = services.settings,
+                brokers = Brokers(work->session), &settings = services.settings,
                 cluster = work->session.access().cluster_settings()]() mutable {
                  for (const auto& [i, outcome] : created)
-                   describe(response.topics[places[i]], outcome, partitions[i], replicas, settings.topic_defaults,
+                   describe(response.topics[places[i]], outcome, partitions[i], brokers, settings.topic_defaults,
                             cluster->topic_defaults);
                  return std::move(response);
                });

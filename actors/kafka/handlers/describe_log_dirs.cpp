@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -21,9 +22,13 @@ struct LogDirsWork {
   std::unordered_map<PartitionId, std::uint64_t> bytes;
   std::size_t left = 0;
   std::optional<VolumeSize> volume;
+  Brokers brokers{session};
 
   void want(const TopicRef& topic, const std::vector<std::int32_t>* indexes) {
     if (!topic) return;  // what is not in the directory is not in the answer
+    if (std::ranges::count(brokers.keeping(topic->settings, brokers.replicas), session.services().settings.node_id) ==
+        0)
+      return;
     std::vector<std::int32_t> known;
     if (indexes) {
       std::unordered_set<std::int32_t> seen;

@@ -62,8 +62,8 @@ DescribedTopics::Topic describe(const Session& session, const Topic& topic, std:
     partition.partition_index = index;
     partition.leader_id = session.node_id();
     partition.leader_epoch = session.access().leader_epoch(*topic.partition(PartitionIndex{index})).value;
-    partition.replica_nodes = brokers.replicas;
-    partition.isr_nodes = brokers.in_sync;
+    partition.replica_nodes = brokers.keeping(topic.settings, brokers.replicas);
+    partition.isr_nodes = brokers.keeping(topic.settings, brokers.in_sync);
     partition.eligible_leader_replicas.emplace();
     partition.last_known_elr.emplace();
   }

@@ -105,8 +105,8 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
       partition.partition_index = static_cast<std::int32_t>(i);
       partition.leader_id = brokers.leader;
       partition.leader_epoch = std::max(topic.partitions[i].epoch, start_epoch).value;
-      partition.replica_nodes = brokers.replicas;
-      partition.isr_nodes = brokers.in_sync;
+      partition.replica_nodes = brokers.keeping(topic.settings, brokers.replicas);
+      partition.isr_nodes = brokers.keeping(topic.settings, brokers.in_sync);
     }
     return place;
   }

@@ -53,12 +53,18 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     one_done();
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
-    fail(place, to_error_code(appended.error), appended.reason);
+    if (appended.error == Errc::out_of_order_sequence && may_gap_close())
+      fail(place, ErrorCode::kafka_storage_error, "the batch before it has not come yet");
+    else
+      fail(place, to_error_code(appended.error), appended.reason);
     place.log_append_time_ms = -1;
     for (const RecordFault& fault : appended.faults) place.record_errors.push_back({fault.index, Text(fault.reason)});
     if (call.version >= kFirstProduceWithLeaderHints && wants_leader(place.error_code))
       add_leader_hint(session, partition, response, place);
   }
+  /// Told of a gap, librdkafka begins a new epoch in all partitions, and so doubles what a leader that is gone has left
+  /// unanswered in any. Mostly the batch before was only refused for now: then both come again, in their order.
+  bool may_gap_close() { return session.access().member_status() && !session.has_gap_lasted(); }
   void asked_all(std::int32_t timeout_ms) {
     if (acks != kNoAcks && timeout_ms > 0)
       session.set_deadline(call, timeout_ms, [self = shared_from_this()] { self->answer_late(); });
@@ -151,7 +157,7 @@ class Appender {
           work_->session.access().open_transaction(Verb::write, request_.transactional_id->view()));
       if (transaction_->is_denied()) refused_ = transaction_->error;
     }
-    if (refused_ != ErrorCode::none || !work_->session.services().disk_space->low()) return;
+    if (refused_ != ErrorCode::none || is_led_elsewhere_ || !work_->session.services().disk_space->low()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).
     refused_ = ErrorCode::kafka_storage_error;
     reason_ = "the broker's disk has too little room";
@@ -214,8 +220,13 @@ class Appender {
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
-    if (known_->settings.min_in_sync_replicas > 1 && request_.acks == kAllAcks &&
-        work_->session.access().has_fewer_in_sync(*known_))
+    if (is_led_elsewhere_) {
+      work_->refused(place(), *known_.partition(data.index),
+                     {Errc::not_leader, Offset{-1}, Timestamp{-1}, Offset{-1}, {}, {}});
+      return ++p_, Next{};
+    }
+    if (known_->settings.min_in_sync_replicas > 1 && known_->settings.durability != Durability::memory &&
+        request_.acks == kAllAcks && work_->session.access().has_fewer_in_sync(*known_))
       return fail(ErrorCode::not_enough_replicas, "fewer replicas are in sync than min.insync.replicas");
     Bytes batch = data.records ? data.records->joined() : Bytes{};
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
@@ -346,6 +357,7 @@ class Appender {
   }
 
   std::shared_ptr<ProduceWork> work_;
+  const bool is_led_elsewhere_ = work_->session.services().data_elsewhere.has_value();
   ErrorCode refused_;
   std::string_view reason_;
   ProduceRequest request_;

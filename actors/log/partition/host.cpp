@@ -5,6 +5,7 @@
 
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/partition.hpp"
+#include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
@@ -24,6 +25,11 @@ constexpr std::size_t kLeastAwake = 64;
 /// each answer, so it must never have many.
 constexpr std::size_t kToldAtOnce = 250;
 constexpr std::int64_t kWakeReadersAfterMs = 30000, kWakeReadersEveryMs = 100;
+
+void drop_logs(ShardLog& shard, PartitionId partition) {
+  shard.drop(partition, [](Errc) {});
+  if (shard.knows(reservations_of(partition))) shard.drop(reservations_of(partition), [](Errc) {});
+}
 }  // namespace
 
 PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, LogServices& services)
@@ -166,7 +172,7 @@ void PartitionHostActor::ended(const caf::down_msg& down) {
     log::error("partition", "partition {} failed: {}; it starts again from the journal on its next use",
                partition.value, caf::to_string(down.reason));
   auto waiting = std::move(at->second.waiting);
-  if (at->second.drop_from) at->second.drop_from->drop(partition, [](Errc) {});
+  if (at->second.drop_from) drop_logs(*at->second.drop_from, partition);
   if (at->second.drop_from) wake(resting_readers_->take(partition));
   // One that was told to rest is forgotten everywhere.
   if (!at->second.resting || down.reason != caf::exit_reason::normal)
@@ -190,8 +196,8 @@ void PartitionHostActor::topics_changed(const DirectoryChange& change) {
       if (auto at = active_.find(placement.id); at != active_.end()) {
         at->second.drop_from = &shard;
         send(at->second.actor, TopicRemoved{});
-      } else if (shard.knows(placement.id)) {
-        shard.drop(placement.id, [](Errc) {});
+      } else if (shard.knows(placement.id) || shard.knows(reservations_of(placement.id))) {
+        drop_logs(shard, placement.id);
       }
     }
   }

@@ -6,6 +6,7 @@
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/log/cold_logs.hpp"
+#include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -13,7 +14,12 @@ namespace braid {
 
 namespace {
 constexpr std::int64_t kGuestIdleMs = 20;
+
+/// Not by its number: that is the place of a shard's sessions, which would then be taken to have the message too.
+std::uint64_t name_at(std::uint64_t name, PartitionId partition) {
+  return PublishNames::at(name, ~partition.value);
 }
+}  // namespace
 
 Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
                      PartitionIndex index, std::shared_ptr<ReadersOfResting> guest_of)
@@ -167,9 +173,13 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
   Bytes& batch = pending.published.batch;
   if (!entry) stamp_batch(batch, pending.base_offset, epoch_);
 
-  note_names(request.once, pending.base_offset);
   // Offsets that a store has heard of must not be given out again after a loss of power.
   const Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
+  if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
+      !services_.lane->options().version.is_before(version_of_reservations))
+    if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
+      return refuse(promise, refused, to_string(refused));
+  note_names(request.once, pending.base_offset);
   const Errc taken = log_.append({.partition = placement_.id,
                                   .batch = entry ? *entry : batch,
                                   .base_offset = pending.base_offset,
@@ -275,7 +285,8 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
                        arrived_us, {},           stored.once};
   if (services_.waits_for_sessions()) {
     message.stored = {next_token_++, this};
-    storing_.emplace(message.stored.token, Storing{std::move(promise), answer});
+    storing_.emplace(message.stored.token,
+                     Storing{.promise = std::move(promise), .answer = answer, .once = stored.once});
   } else {
     promise.deliver(answer);
   }
@@ -331,6 +342,8 @@ void Partition::stored(const MessagesStored& message) {
     routed_from_ = std::max(routed_from_, Offset(at->second.answer.base_offset.value + 1));
     at->second.answer.error = Errc::unknown_outcome;
     at->second.answer.reason = "not every MQTT session that it is for could store it";
+    if (const OnceNames once = std::exchange(at->second.once, {}); !once.names.empty())
+      services_.publish_names.know(names_here(once), services_.expiry_clock.now());
   }
   --at->second.missing;
   answer_stored(message.token);
@@ -346,14 +359,19 @@ void Partition::answer_stored(std::uint64_t token) {
 }
 
 bool Partition::is_stored(const AppendBatch& request) const {
-  return services_.publish_names.has(PublishNames::at(request.once.of(0), placement_.id.value));
+  return services_.publish_names.has(name_at(request.once.of(0), placement_.id));
+}
+
+std::vector<std::uint64_t> Partition::names_here(const OnceNames& once) const {
+  std::vector<std::uint64_t> names;
+  for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
+    if (const std::uint64_t name = once.of(i)) names.push_back(name_at(name, placement_.id));
+  return names;
 }
 
 void Partition::note_names(const OnceNames& once, std::optional<Offset> offset) {
   if (once.names.empty()) return;
-  std::vector<std::uint64_t> names;
-  for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
-    if (const std::uint64_t name = once.of(i)) names.push_back(PublishNames::at(name, placement_.id.value));
+  const std::vector<std::uint64_t> names = names_here(once);
   if (offset)
     services_.publish_names.note(log_, names, services_.expiry_clock.now(),
                                  PublishNames::Place{placement_.id, *offset});

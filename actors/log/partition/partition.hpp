@@ -55,6 +55,7 @@ class Partition : public Pinned<PartitionActor::base> {
     std::int64_t missing = 0;  ///< answers of routers
     bool routed = false;       ///< it is known how many there are
     std::vector<Promise<Appended>> retries{};
+    OnceNames once{};
   };
 
   /// A batch that waits for an object store, before it is judged.
@@ -95,6 +96,7 @@ class Partition : public Pinned<PartitionActor::base> {
   void answer_stored(std::uint64_t token);
   /// Of a message that came again: whether it is in the log already.
   bool is_stored(const AppendBatch& request) const;
+  std::vector<std::uint64_t> names_here(const OnceNames& once) const;
   /// Of a batch that will lie at `offset`; without one it was not stored after all.
   void note_names(const OnceNames& once, std::optional<Offset> offset);
 

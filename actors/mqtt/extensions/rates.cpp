@@ -34,13 +34,13 @@ bool RateBuckets::admit(const std::vector<RateSetting>& rates, const RateSubject
                         PublishRates& drawn_from) {
   const RateSetting* rate = rate_of(rates, subject);
   if (!rate) return true;
+  if (rate->messages != 0) drawn_from.messages.push_back(open('m', subject, rate->messages, now_us));
+  if (rate->bytes != 0) drawn_from.bytes.push_back(open('b', subject, rate->bytes, now_us));
   if (rate->connections != 0) {
     const auto bucket = open('c', subject, rate->connections, now_us);
     if (bucket->wait_us(now_us - 1'000'000 / rate->connections) != 0) return false;  // not a whole one is left
     bucket->draw_us(1, now_us);
   }
-  if (rate->messages != 0) drawn_from.messages.push_back(open('m', subject, rate->messages, now_us));
-  if (rate->bytes != 0) drawn_from.bytes.push_back(open('b', subject, rate->bytes, now_us));
   return true;
 }
 

@@ -1,34 +1,52 @@
 // Braid, Apache-2.0.
 //
-// kafkajs with its default settings, while python/cluster_load.py does harm to the nodes: a producer, and a group that reads it.
-// A line for each acknowledgement until the input ends; then it fails unless the group has read them all. Its producer
-// is not idempotent by default, so some may be there twice.
+// kafkajs with its default settings, while python/cluster_load.py does harm to the nodes: a producer, an idempotent one, and
+// a group that reads both. A line for each step until the input ends; then it fails unless the group has read all, and
+// those of the idempotent producer at one offset each.
 'use strict';
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 const { Kafka, logLevel } = require('kafkajs');
 const { setTimeout: sleep } = require('node:timers/promises');
 
-async function main() {
-  const kafka = new Kafka({ brokers: process.argv[2].split(','), logLevel: logLevel.NOTHING });
-  const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'kafkajs' })];
-  const read = new Set();
-  let over = false;
-  process.stdin.on('end', () => { over = true; }).resume();
-  await Promise.all([producer.connect(), consumer.connect()]);
-  await consumer.subscribe({ topic: 'kafkajs', fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => read.add(Number(message.value)) });
-  let sent = 0;
-  for (; !over; await sleep(20)) {
-    await producer.send({ topic: 'kafkajs', messages: [{ value: String(sent) }] });
-    console.log(sent++);
-  }
-  for (let rounds = 900; read.size < sent; await sleep(100)) {
-    if (--rounds === 0) throw new Error(`sent ${sent}, read ${read.size}`);
-  }
-  process.exit(0);
-}
+const kafka = new Kafka({ brokers: process.argv[2].split(','), logLevel: logLevel.NOTHING });
+const read = { kafkajs: new Set(), 'kafkajs-once': new Set() };
+let over = false;
 
-main().catch((error) => {
+function fail(error) {
   console.error(error);
   process.exit(1);
-});
+}
+
+async function consume() {
+  const consumer = kafka.consumer({ groupId: 'kafkajs' });
+  await consumer.connect();
+  await consumer.subscribe({ topics: Object.keys(read), fromBeginning: true });
+  await consumer.run({
+    eachMessage: async ({ topic, message }) => {
+      if (topic === 'kafkajs-once' && String(message.value) !== message.offset) fail(`${message.value} is at ${message.offset}`);
+      read[topic].add(Number(message.value));
+      console.log('reads');
+    },
+  });
+}
+
+async function produce(topic, step, settings) {
+  const producer = kafka.producer(settings);
+  await producer.connect();
+  let sent = 0;
+  for (; !over; await sleep(2 * process.argv[3])) {
+    const record = { topic, messages: [{ value: String(sent++) }] };
+    // Its five tries last nine seconds, which a busy machine may take to start a node. Only the long form insists.
+    const send = () => producer.send(record).catch((error) => (
+      error.name === 'KafkaJSNumberOfRetriesExceeded' && !process.env.BRAID_LONG ? send() : fail(error)));
+    await send();
+    console.log(step);
+  }
+  for (let rounds = 900; read[topic].size < sent; await sleep(100)) {
+    if (--rounds === 0) fail(`${topic}: sent ${sent}, read ${read[topic].size}`);
+  }
+}
+
+process.stdin.on('end', () => { over = true; }).resume();
+Promise.all([consume(), produce('kafkajs', 'sends'), produce('kafkajs-once', 'sends once', { idempotent: true })])
+  .then(() => process.exit(0), fail);

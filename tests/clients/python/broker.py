@@ -24,7 +24,7 @@ def unique(prefix):
     return f"{prefix}-{uuid.uuid4().hex[:8]}"
 
 
-def eventually(condition, what="condition", timeout_s=40):
+def eventually(condition, what="condition", timeout_s=40, pause_s=0.01):
     """Waits until condition() gives something true, and returns it."""
     deadline = time.monotonic() + timeout_s
     while True:
@@ -33,7 +33,7 @@ def eventually(condition, what="condition", timeout_s=40):
             return value
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {timeout_s} s: {what() if callable(what) else what}")
-        time.sleep(0.01)
+        time.sleep(pause_s)
 
 
 def http(method, path, body=None):

@@ -1,6 +1,9 @@
 # Braid, Apache-2.0.
 #
 # What the tests of a cluster share: real processes, each with ports and a directory of its own, and their operator.
+import base64
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -63,12 +66,26 @@ class Node(launch.Broker):
         with socket.socket() as probe:
             return probe.connect_ex((self.host, self.ports[protocol])) == 0
 
+    def figure_of_shards(self, what):
+        return self.figure("shards_" + what)
+
+    def figure(self, name):
+        return int(re.search(f"^braid_{re.escape(name)} (.*)", self.metrics(), re.M)[1])
+
+    def status(self):
+        """As `braid cluster status`, which takes a process each time. None while it starts anew."""
+        request = urllib.request.Request(f"http://{self.host}:{self.ports['http']}/api/v1/cluster")
+        if login := self.case.login:
+            request.add_header("Authorization", "Basic " + base64.b64encode(f"{login['BRAID_USER']}:{login['BRAID_PASSWORD']}".encode()).decode())
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return json.load(urllib.request.urlopen(request, timeout=PATIENCE_S))
+
     def leads(self):
         """And has its residents."""
         said = self.text()[self.logged:]
-        turns = re.findall("serves every protocol|starts again from its journals", said)
+        began, ended = said.rfind("serves every protocol"), max(map(said.rfind, ("starts again from its journals", "leads no more")))
         has_grown = 0 <= said.find("; ready") < said.find("cluster on")
-        return self.runs() and (turns[-1] == "serves every protocol" if turns else has_grown)
+        return self.runs() and (began > ended if began != ended else has_grown)
 
     def says(self, words):
         """Since its last start."""
@@ -137,22 +154,21 @@ class ClusterCase(unittest.TestCase):
 
     def whole(self, *nodes):
         """Waits until each sees these and no others, and three of them vote."""
-        def is_whole(asked):
-            if not asked.stdout:
-                return False  # it has just lost the shards, and starts anew
-            status = json.loads(asked.stdout)
+        def is_whole(status):
+            if not status:
+                return False
             voters = [each for each in status["nodes"] if each["role"] in ("leader", "voter")]
             return (status["state"] == "healthy" and len(voters) == 3
                     and [each["id"] for each in status["nodes"]] == sorted(node.id for node in nodes))
 
         for node in nodes:
-            eventually(lambda: is_whole(node.tries("cluster", "status", "-o", "json")), lambda: node.tries("cluster", "status").stdout)
+            eventually(lambda: is_whole(node.status()), node.status, pause_s=0.03)
         return nodes
 
     def serving(self, *nodes):
         """Waits until one of these leads the shards."""
         return eventually(lambda: [node for node in nodes if node.leads()],
-                          lambda: "\n".join(node.text()[-2000:] for node in nodes))[0]
+                          lambda: "\n".join(node.text()[-2000:] for node in nodes), pause_s=0.02)[0]
 
     def joined(self, number, *settings):
         return self.start(self.node(number, self.seed_list, *settings))[0]

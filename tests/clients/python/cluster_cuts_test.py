@@ -7,11 +7,16 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import subprocess
 import time
 import unittest
 
-from cluster_load import LONG, LoadCase
+from broker import eventually
+from cluster_load import LoadCase
+from cluster_witnesses import LONG
+from secured import Mqtt
+from tls_case import PATIENCE_S
 
 NEW_MOUNTS, NEW_USERS, NEW_NETWORK = 0x20000, 0x10000000, 0x40000000
 
@@ -31,7 +36,7 @@ def setUpModule():
     shell("mount --make-rprivate /; mount -t tmpfs run /run; ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward")
 
 
-class Cuts(LoadCase):
+class CutsCase(LoadCase):
     def node(self, number, *settings):
         node = super().node(number, *settings, "security.authentication=off", "limits.disk_free_bytes=8MiB",
                             *(f"listeners.{name}.bind=0.0.0.0" for name in ("mqtt", "kafka", "amqp", "http")))
@@ -43,7 +48,7 @@ class Cuts(LoadCase):
                   ip address add 10.77.{number}.1/24 dev to{number}; ip link set to{number} up
                   ip -n n{number} address add {node.host}/24 dev out; ip -n n{number} link set out up; ip -n n{number} link set lo up
                   ip -n n{number} route add default via 10.77.{number}.1
-                  mount -t tmpfs -o size=400m,mode=700 data {node.data}""")
+                  mount -t tmpfs -o size=200m,mode=700 data {node.data}""")
         self.addCleanup(shell, f"ip link delete to{number}; ip netns delete n{number}; umount --lazy {node.data}")
         return node
 
@@ -75,24 +80,69 @@ class Cuts(LoadCase):
         time.sleep(4)
         return heal
 
-    def fill_a_disk(self, nodes):
-        victim = random.choice(nodes)
+    def unplug_leader(self, nodes):
+        """From its clients too, who find out by their time-outs."""
+        leader = self.serving(*nodes)
+        rule = lambda verb: shell(f"ip -n n{leader.id} rule {verb} iif lo to 10.77.0.0/16 blackhole")
+        rule("add")
+        self.serving(*(node for node in nodes if node is not leader))
+        return lambda: rule("delete")
+
+    def fill_disk(self, victim):
+        said = len(victim.text())
         subprocess.run(["dd", "if=/dev/zero", f"of={victim.data}/filler", "bs=1M"], capture_output=True)
-        time.sleep(3)
+        eventually(lambda: re.search("publishers wait|the disk refused", victim.text()[said:]), "the node finds its disk full")
+        time.sleep(2 if LONG else 0.5)
         (victim.data / "filler").unlink()
         return lambda: victim.runs() or self.start(victim)
 
+    def fill_leaders_disk(self, nodes):
+        return self.fill_disk(self.serving(*nodes))
+
+    def fill_another_disk(self, nodes):
+        return self.fill_disk(random.choice([node for node in nodes if node is not self.serving(*nodes)]))
+
+
+class Cuts(CutsCase):
+    LONGER_S = {"kafkajs reads": 30, "franz-go reads": 30}  # by their own timers: docs/cluster.md says which
+
+    def for_300_s(self):
+        """Round after round of all harms, from when the first is asked for."""
+        until = time.monotonic() + 300
+        harms = [self.kill, self.stop, self.pause, self.isolate_leader, self.mute_leader, self.deafen_leader, self.part_two,
+                 self.fill_leaders_disk, self.fill_another_disk]
+        rounds = itertools.chain.from_iterable(random.sample(harms, len(harms)) for _ in itertools.count())
+        yield from itertools.takewhile(lambda _: time.monotonic() < until, rounds)
+
     def test_nothing_acknowledged_is_lost_or_doubled(self):
-        """`BRAID_RUNS` times 300 s in the long form."""
-        harms = [self.isolate_leader, self.mute_leader, self.deafen_leader, self.part_two, self.fill_a_disk]
-
-        def for_300_s():
-            until = time.monotonic() + 300
-            while time.monotonic() < until:
-                yield random.choice([*harms, self.kill, self.pause])
-
-        for _ in range(int(os.environ.get("BRAID_RUNS", 10)) if LONG else 1):
-            pause_s = self.under_load(self.formed(*self.SETTINGS), for_300_s() if LONG else random.sample(harms, 3))
+        """`BRAID_RUNS` times 300 s in the long form; else a harm of each kind."""
+        if not LONG:
+            cut = random.choice([self.isolate_leader, self.mute_leader, self.deafen_leader, self.part_two])
+            harms = [self.kill, self.pause, cut, random.choice([self.fill_leaders_disk, self.fill_another_disk])]
+            self.under_load(self.formed(*self.SETTINGS), random.sample(harms, len(harms)))
+        for run in range(int(os.environ.get("BRAID_RUNS", 10)) if LONG else 0):
+            with self.subTest(run=run):
+                pauses = self.under_load(self.formed(*self.SETTINGS), self.for_300_s())
+                self.assertEqual({name: pause_s for name, pause_s in pauses.items() if pause_s >= self.LONGER_S.get(name, 10)}, {})
             self.doCleanups()
-            if LONG:
-                self.assertLess(pause_s, 10)
+
+
+class Healing(CutsCase):
+    def test_a_client_identifier_lives_once_when_a_cut_has_healed(self):
+        one, two, three = nodes = self.formed()
+        connect = lambda node: Mqtt(node.ports["mqtt"], host=node.host, client_id="only", lasting=True, version=4)
+        before = connect(one)
+        before.subscribe("orders")
+        heal = self.isolate_leader(nodes)
+        meanwhile = connect(self.serving(two, three))
+        heal()
+        self.whole(*nodes)
+        before.ends.get(timeout=PATIENCE_S)
+        Mqtt(one.ports["mqtt"], host=one.host).publish("orders", "once")
+        self.assertEqual(meanwhile.next(), ("orders", "once"))
+        self.assertEqual([len(node.braid("client", "list", "--search", "only")) for node in nodes], [1, 1, 1])
+
+    @unittest.skipUnless(LONG, "clients wait for half a minute and more")
+    def test_clients_go_on_while_their_leader_stays_silent(self):
+        self.waits_for_healing = ("kafkajs",)  # a time-out does not make it ask who leads
+        self.under_load(self.formed(*self.SETTINGS), [self.unplug_leader])

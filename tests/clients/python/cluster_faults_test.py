@@ -5,26 +5,14 @@ import random
 
 from broker import eventually
 from cluster_clients import amqp_channel
-from cluster_load import LONG, LoadCase
+from cluster_load import LoadCase
 
 
 class Faults(LoadCase):
-    def kill_all(self, nodes):
-        for node in nodes:
-            node.process.kill()
-        for node in nodes:
-            node.kill()
-        self.start(*nodes)
-        return lambda: None
-
-    def empty_another(self, nodes):
-        victim = random.choice([node for node in nodes if node is not self.serving(*nodes)])
-        victim.empty()
-        return lambda: self.start(victim)
+    """Long only: each of these is also in the short form of `Upgrades`, or of cluster_cuts_test.py."""
 
     def test_nothing_acknowledged_is_lost_or_doubled(self):
-        harms = [self.kill, self.stop, self.pause, self.kill_all, self.empty_another]
-        harms = harms * 8 + [self.kill] * 12 if LONG else harms
+        harms = [self.kill, self.stop, self.pause, self.kill_all, self.empty_another] * 8 + [self.kill] * 12
         self.under_load(self.formed(*self.SETTINGS), random.sample(harms, len(harms)))
 
 
@@ -36,7 +24,7 @@ class Upgrades(LoadCase):
 
     def test_node_by_node_with_a_way_back_until_the_last(self):
         one, two, three = nodes = self.formed(*self.SETTINGS)
-        own, next_one = one.binary, one.binary_of("06 to 07")
+        own, next_one = one.binary, one.binary_of("07 to 08")
 
         def step(node, binary, version, behind):
             def check():
@@ -50,8 +38,8 @@ class Upgrades(LoadCase):
 
             return upgrade
 
-        self.under_load(nodes, [step(one, next_one, 6, [two, three]), step(one, own, 6, []), step(two, next_one, 6, [one, three]),
-                                step(three, next_one, 6, [one]), step(one, next_one, 7, [])])
+        self.under_load(nodes, [step(one, next_one, 7, [two, three]), step(one, own, 7, []), step(two, next_one, 7, [one, three]),
+                                step(three, next_one, 7, [one]), step(one, next_one, 8, []), self.kill_all, self.empty_another])
         self.restart(two, own)
         two.says("there is no way back")
 
@@ -66,7 +54,7 @@ class Upgrades(LoadCase):
         self.assertRaises(Exception, amqp_channel, two)
         two.says("until all nodes are upgraded")
         self.restart(three, own)
-        eventually(lambda: two.tells("cluster", "status")["version"] == 6)
+        eventually(lambda: two.tells("cluster", "status")["version"] == 7)
         amqp_channel(two).queue_declare("work")
         origin = lambda: {each["setting"]: each["from"] for each in two.braid("settings", "list")["settings"]}["cluster.replicas"]
         eventually(lambda: origin() == "cluster")

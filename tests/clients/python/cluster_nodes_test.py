@@ -29,7 +29,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 class Forming(ClusterCase):
     def test_in_any_order_and_only_when_all_have_answered(self):
-        for order in itertools.permutations(range(3)):
+        for order in itertools.permutations(range(3)) if os.environ.get("BRAID_LONG") else [(0, 1, 2), (2, 0, 1), (1, 2, 0)]:
             with self.subTest(order=order):
                 nodes = self.seeds()
                 *early, last = (nodes[i] for i in order)

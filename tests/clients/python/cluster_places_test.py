@@ -38,8 +38,12 @@ class Places(ShardsCase):
         self.assertRaises(Exception, amqp_channel, one)
 
         began, four = time.monotonic(), self.joined(4)
+        eventually(lambda: four.figure("shard_copied_bytes_total") > 9_000_000, pause_s=0.1)
+        four.kill()
+        self.start(four)
         self.are_on(two, leader, four, *{two, three} - {leader})
         self.assertGreater(time.monotonic() - began, 3)
+        self.assertLess(four.figure("shard_copied_bytes_total"), 14_000_000, "a copy goes on where it was broken off")
         eventually(lambda: two.braid("node", "status", one.id)["drain"] == "done")
         two.braid("node", "undrain", one.id)
         eventually(lambda: one.probe("/readyz") == 200)

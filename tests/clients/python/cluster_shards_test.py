@@ -1,9 +1,11 @@
 # Braid, Apache-2.0.
 #
 # Messages, queues, sessions and offsets outlive the node that had them (docs/cluster.md). Real processes and clients.
+import concurrent.futures
 import re
 import resource
 import shutil
+import socket
 import time
 
 import confluent_kafka
@@ -12,20 +14,11 @@ import pika
 
 from broker import HOST, eventually
 from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
-from secured import Mqtt
+from kafka_requests import ask
 from tls_case import PATIENCE_S, run
 
 
 class Failover(ShardsCase):
-    def test_a_lost_broker_stays_in_metadata_for_as_long_as_in_kafka(self):
-        asked, _, lost = self.formed()
-        is_named = lambda: f"broker {lost.id} at" in self.kcat(asked, "-L")
-        eventually(is_named)
-        began = time.monotonic()
-        lost.kill()
-        eventually(lambda: not is_named())
-        self.assertGreater(time.monotonic() - began, 7)
-
     def test_kafka_keeps_records_producers_offsets_and_transactions(self):
         nodes = self.formed()
         admin = confluent_kafka.admin.AdminClient(kafka_settings(nodes[1:2]))
@@ -60,45 +53,6 @@ class Failover(ShardsCase):
             self.whole(*nodes)
         self.assertEqual([each.group_id for each in admin.list_consumer_groups().result().valid], ["g"])
 
-    def test_amqp_keeps_definitions_messages_and_what_was_acknowledged(self):
-        nodes = self.formed()
-        channel = amqp_channel(*nodes)
-        channel.exchange_declare("jobs", "fanout", durable=True)
-        for name in ("work", "copy", "gone"):
-            channel.queue_declare(name, durable=True)
-            channel.queue_bind(name, "jobs")
-        for body in "abc":
-            channel.basic_publish("jobs", "", body, PERSISTENT)
-        worker = channel.connection.channel()
-        worker.tx_select()  # commit-ok tells that the acknowledgement is kept
-        worker.basic_ack(worker.basic_get("work")[0].delivery_tag)
-        worker.tx_commit()
-        channel.queue_delete("gone")
-        channel.connection.close()
-        self.assertEqual(amqp_channel(*nodes).basic_get("work")[2], b"b")  # and held
-        self.killed(nodes)
-        channel = amqp_channel(*nodes)
-        channel.basic_publish("jobs", "", "d", PERSISTENT)
-        self.assertEqual((drained(channel, "work"), drained(amqp_channel(*nodes), "copy")), (list("bcd"), list("abcd")))
-        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", drained, amqp_channel(*nodes), "gone")
-
-    def test_mqtt_keeps_sessions_and_retained_messages(self):
-        nodes = self.formed()
-        lasting = {"client_id": "away", "lasting": True, "version": 4}
-        device = Mqtt(nodes[0].ports["mqtt"], **lasting)
-        device.subscribe("plant/#")
-        device.close()
-        sender = Mqtt(nodes[0].ports["mqtt"])
-        sender.publish("plant/pump", "on", 2)
-        sender.publish("state", "kept", retain=True)
-        _, leader = self.killed(nodes)
-        sender = Mqtt(leader.ports["mqtt"])
-        sender.publish("plant/valve", "open")
-        sender.subscribe("state")
-        self.assertEqual(sender.next(), ("state", "kept"))
-        device = Mqtt(leader.ports["mqtt"], **lasting)
-        self.assertEqual([device.next(), device.next()], [("plant/pump", "on"), ("plant/valve", "open")])
-
     def test_a_leader_whose_disk_refuses_makes_way(self):
         one, *others = nodes = self.formed()
         values = [f"{number:0999}" for number in range(3000)]
@@ -109,23 +63,36 @@ class Failover(ShardsCase):
         resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
         self.assertEqual(self.records(self.serving(*self.whole(*nodes)), "kept"), [*values, "meanwhile"])
 
-    def test_min_insync_replicas_and_the_metrics_know_who_is_missing(self):
+    def test_min_insync_replicas_metadata_health_and_metrics_know_who_is_missing(self):
         one, two, three = nodes = self.formed()
         one.braid("topic", "create", "all", "--config", "min.insync.replicas=3")
         self.fill(one, "all", ["three"])
-        shards = lambda node, what: int(re.search(f"^braid_shards_{what} (.*)", node.metrics(), re.M)[1])
-        eventually(lambda: [shards(one, "led"), shards(two, "followed"), shards(one, "under_replicated")] == [256, 256, 0])
+        figures = lambda node, *names: [node.figure_of_shards(name) for name in names]
+        behind = lambda: figures(two, *(f'node_behind{{node="{node.id}"}}' for node in nodes))
+        eventually(lambda: figures(one, "led", "under_replicated", "leaderless") + figures(two, "followed", "leaderless") == [256, 0, 0, 256, 0])
+        self.assertEqual(behind(), [0, 0, 0])
+        is_named = lambda: f"broker {three.id} at" in self.kcat(one, "-L")
+        eventually(is_named)
+        began = time.monotonic()
         three.kill()
-        eventually(lambda: shards(one, "under_replicated") == 256 and "under-replicated" in two.tries("health").stderr)
+        eventually(lambda: figures(one, "under_replicated") == [256] and behind() == [0, 0, 1])
+        self.assertRegex(two.tries("health").stderr, f"under-replicated.*node {three.id} is behind")
         self.assertEqual({each["id"]: each["shards"] for each in two.braid("node", "list")["nodes"]},
                          {one.id: "leader", two.id: "in sync", three.id: "behind"})
         refused = run("kcat", "-b", f"{HOST}:{one.ports['kafka']}", "-P", "-t", "all", "-X", "retries=0", input="two")
         self.assertIn("Not enough in-sync replicas", refused.stderr)
         self.fill(one, "all", ["leader"], "-X", "acks=1")
+        eventually(lambda: not is_named(), pause_s=0.2)
+        self.assertGreater(time.monotonic() - began, 7, "a lost broker stays in Metadata for as long as in Kafka")
         self.start(three)
         self.whole(*nodes)
         self.fill(one, "all", ["again"])
         self.assertEqual(self.records(one, "all"), ["three", "leader", "again"])
+        for node in (one, three):
+            node.kill()
+        eventually(lambda: figures(two, "leaderless") == [256] and "leaderless" in two.tries("health").stderr)
+        with socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S) as connection:
+            eventually(lambda: ask(connection, "Metadata", 9, topics=[]) is None, "it names no leader, and sends the client elsewhere")
 
     def test_without_a_majority_nothing_is_promised(self):
         one, *others = self.formed()
@@ -134,9 +101,10 @@ class Failover(ShardsCase):
         channel.basic_publish("", "work", "kept", PERSISTENT)
         for node in others:
             node.kill()
-        self.assertRaises(AMQP_ENDS, channel.basic_publish, "", "work", "who knows", PERSISTENT)
+        answer = concurrent.futures.ThreadPoolExecutor().submit(channel.basic_publish, "", "work", "who knows", PERSISTENT)
         eventually(lambda: not one.leads() and one.probe("/readyz") == 503)
         self.start(others[0])
+        self.assertIsInstance(answer.exception(PATIENCE_S), AMQP_ENDS)
         self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
 
 

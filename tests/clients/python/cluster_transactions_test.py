@@ -12,7 +12,7 @@ from confluent_kafka import TopicPartition
 
 from broker import eventually
 from cluster_clients import ShardsCase, kafka_settings
-from cluster_load import CLIENTS, JAVA, LONG
+from cluster_witnesses import CLIENTS, JAVA, LONG
 from tls_case import PATIENCE_S
 
 

@@ -14,13 +14,14 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-MIXTURES = (CHAOS, CHAOS.with_name("dense.yaml"))
+# And their shares of the seeds.
+MIXTURES = {CHAOS: 0.3, CHAOS.with_name("dense.yaml"): 0.7}
 PAGE = (ROOT / "docs/simulation.md").read_text()
-# Of each mixture.
-SEEDS = int(os.environ.get("BRAID_SEEDS") or (5000 if os.environ.get("BRAID_LONG") else
-                                              30 if os.environ.get("BRAID_OPTIMIZED") == "1" else 3))
+SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
+                                              200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
 
 CLIENTS = """
+shards: 8
 duration: 8s
 topics: {orders: 1}
 clients:
@@ -51,12 +52,13 @@ class Simulation(unittest.TestCase):
         return {violation.split(":")[0] for violation in self.events(scenario, code=1)[-1]["violations"]}
 
     def test_no_mixture_of_faults_breaks_a_promise(self):
-        for scenario in MIXTURES:
+        for scenario, share in MIXTURES.items():
             with self.subTest(scenario.name):
-                *verdicts, total = self.events(scenario, f"--seeds=1..{SEEDS}")
+                seeds = max(round(share * SEEDS), 1)
+                *verdicts, total = self.events(scenario, f"--seeds=1..{seeds}")
                 struck = sum((collections.Counter(verdict["faults"]) for verdict in verdicts), collections.Counter())
                 print(total, dict(struck))
-                self.assertEqual((len(verdicts), total["failed"]), (SEEDS, []))
+                self.assertEqual((len(verdicts), total["failed"]), (seeds, []))
                 self.assertTrue(all(verdict["acknowledged"] > 0 and verdict["received"] > 0 for verdict in verdicts))
 
     def test_faults_that_were_found_stay_mended(self):
@@ -88,10 +90,19 @@ class Simulation(unittest.TestCase):
         kinds = re.search(r"one of (.*); not", self.simulate(CLIENTS + "faults: [{at: 1s, do: x}]", code=2))[1].split(", ")
         for kind in kinds:
             self.assertIn(f"`{kind}`", PAGE)
+        kinds.sort(key="put_back".__eq__)  # it takes its time, and two nodes must not lose their data at once
         faults = [f"{{at: {4 + 3 * i}s, do: {kind}, node: leader, for: 1500ms}}" for i, kind in enumerate(kinds)]
         scenario = CLIENTS.replace("8s", f"{5 + 3 * len(kinds)}s").replace("count: 10", "every: 500ms")
         verdict = self.events(scenario + f"faults: [{', '.join(faults)}]")[-1]
         self.assertEqual(verdict["faults"], dict.fromkeys(kinds, 1))
+
+    def test_a_data_node_that_is_cut_off_gives_no_session_to_who_may_have_been_with_the_next(self):
+        events = self.events(CLIENTS + "  - {name: phone, protocol: mqtt, subscribe: 'plant/#', node: 1, away: 200ms}\n"
+                             "faults: [{at: 3s, do: isolate, node: 1, for: 4s}]")
+        self.assertEqual(next(event["node"] for event in events if event["event"] == "leads"), 1)
+        connected = [event["ms"] for event in events if (event.get("client"), event["event"]) == ("phone", "connected")]
+        self.assertEqual([ms for ms in connected if 3100 < ms < 7000], [])
+        self.assertTrue(min(connected) < 3000 and max(connected) > 7000)
 
     def test_a_cluster_that_does_lose_is_found_out(self):
         wiped = "faults: [{at: 6s, do: wipe, node: 1, for: 0}]"
@@ -103,9 +114,10 @@ class Simulation(unittest.TestCase):
         self.assertEqual(self.broken_rules(CLIENTS + faults), {"stuck"})
 
     def test_a_mistake_in_a_scenario_is_named_with_its_line(self):
-        for more, words in (("colour: red", "line 8: expected one of nodes"),
-                            ("  - {name: x, protocol: kafka, publish: none}", "line 8: expected 'none' among the topics"),
+        for more, words in (("colour: red", "line 9: expected one of nodes"),
+                            ("  - {name: x, protocol: kafka, publish: none}", "line 9: expected 'none' among the topics"),
                             ("  - {name: x, protocol: amqp, publish: q, qos: 1}", "not 'qos'"),
+                            ("  - - {name: x, protocol: kafka, subscribe: orders, member: true}", "with its group"),
                             ("faults: [{at: 9s, do: crash}]", "within the duration"),
                             ("settings: {node.lops: 1}", "node.lops")):
             self.assertIn(words, self.simulate(CLIENTS.lstrip() + more, code=2))

@@ -123,6 +123,17 @@ class TlsStreamTest(TlsCase):
         subscriber.close()
         self.await_metric("memory_used_bytes", lambda used: used < 3 << 20)
 
+    def test_half_a_packet_behind_websocket_is_counted(self):
+        self.start()
+        connection, half = self.tls(port=self.ports["http"]), CONNECT + publish(b"t", bytes(3 << 20))[:-1]
+        connection.sendall(f"GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+                           f"Sec-WebSocket-Key: {'A' * 22}==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n".encode())
+        self.assertIn(b" 101 ", connection.recv(1000))
+        connection.sendall(b"\x82\xff" + len(half).to_bytes(8, "big") + bytes(4) + half)  # one frame, masked with zeros
+        self.await_metric("memory_used_bytes", lambda used: used > 3 << 20)
+        connection.close()
+        self.await_metric("memory_used_bytes", lambda used: used < 3 << 20)
+
     def test_who_takes_nothing_is_closed(self):
         self.start("limits.send_timeout=1s")
         self.mqtt(self.tls(), b"t")

@@ -248,6 +248,42 @@ TEST_CASE("a QoS 2 publish that is sent again after a restart comes once, whatev
   }
 }
 
+TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored once when it comes again") {
+  MqttWorld world(test_seed());
+  world.create_topic("kept", 1);
+  const std::vector<std::string> names{"a", "b", "c", "d", "e"};
+  for (const std::string& name : names) {
+    auto& subscriber = world.client(kept(name));
+    subscriber.subscribe("kept/#", 2);
+    subscriber.drop();
+  }
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  // Its name, its record, and the sessions of each loop.
+  constexpr std::uint16_t writes = 5;
+  for (std::uint16_t nth = 1; nth <= writes; ++nth) {
+    world.run_for(3000);
+    world.machine().disk().fail(SimDisk::Operation::write, nth);
+    for (bool again = false; publisher.count(PacketType::pubrec) < nth; again = true) {
+      publisher.publish("kept/x", std::to_string(nth), 2, false, {}, nth, again);
+      REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == nth; }));
+      world.machine().disk().heal();
+      if (!publisher.closed()) continue;
+      world.run_for(3000);
+      publisher.connect(kept("p"));
+    }
+  }
+  std::uint64_t records = 0;
+  for (std::size_t i = 0; i < world.node().loops(); ++i) records += world.node().services(i).metrics.records_appended;
+  CHECK(records == writes);
+  for (const std::string& name : names) {
+    auto& subscriber = world.client(kept(name));
+    world.run_for(1000);
+    CHECK(subscriber.payloads() == count_up(1, writes + 1));
+  }
+}
+
 TEST_CASE("retained messages of a new subscription come although the broker ends in between") {
   MqttWorld world(test_seed());
   auto& publisher = world.client({.client_id = "p"});

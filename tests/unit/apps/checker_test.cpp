@@ -20,9 +20,11 @@ Event again(Event event) {
 }
 
 /// Of what follows when "w" has sent a and b, and both are acknowledged unless they are one transaction.
-std::string rules_broken(ClientPlan writer, ClientPlan reader, const History& history) {
+std::string rules_broken(ClientPlan writer, ClientPlan reader, const History& history,
+                         std::optional<ClientPlan> second = {}) {
   writer.name = "w", writer.publishes = true, reader.name = "r";
-  const Scenario scenario{.clients = {writer, reader}};
+  Scenario scenario{.clients = {writer, reader}};
+  if (second) scenario.clients.emplace_back(*second).name = "s";
   Checker checker(scenario);
   for (const char* value : {"a", "b"}) {
     Event sending = by("w", sent, value);
@@ -76,6 +78,31 @@ TEST_CASE("the checker of simulations finds each broken promise, and no other", 
   CHECK(rules_broken(retaining, retaining,
                      {by("r", subscribed), by("r", retained, "a"), by("r", disconnected), by("r", retained, "b")}) ==
         "");
+}
+
+TEST_CASE("the checker of simulations knows who shares messages, and who gets them all", "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"}, qos2{"", Protocol::mqtt, false, "t", 0, 2};
+  ClientPlan member = kafka, shared = qos2, will = qos2, bound{"", Protocol::amqp, false, "q"};
+  member.member = will.will = true, member.group = "g", shared.address = "$share/g/t", bound.exchange = "x";
+  ClientPlan other_bound = bound;
+  other_bound.address = "other";
+  const Event a = by("r", received, "a"), b = by("r", received, "b");
+  const Event second_a = by("s", received, "a"), second_b = by("s", received, "b");
+
+  CHECK(rules_broken(kafka, member, {a, second_a, second_b}, member) == "");
+  CHECK(rules_broken(kafka, member, {a}, member) == "lost");
+  CHECK(rules_broken(kafka, member, {a, by("r", committed, "", 1), by("s", resumed, "", 0), b}, member) == "forgotten");
+
+  CHECK(rules_broken(qos2, shared, {second_b, a}, shared) == "");
+  CHECK(rules_broken(qos2, shared, {second_b}, shared) == "lost");
+  CHECK(rules_broken(qos2, shared, {a, second_a, b}, shared) == "doubled");
+  CHECK(rules_broken(qos2, qos2, {a, b, second_a, second_b, second_b}, qos2) == "doubled");
+
+  CHECK(rules_broken(will, qos2, {a, a, b}) == "");
+  CHECK(rules_broken(will, qos2, {b}) == "lost");
+
+  CHECK(rules_broken(bound, bound, {a, b, second_a, second_b}, other_bound) == "");
+  CHECK(rules_broken(bound, bound, {a, b, second_a}, other_bound) == "lost");
 }
 
 }  // namespace braid::simulation

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // franz-go with its default settings, while python/cluster_load.py does harm to the nodes: an idempotent producer, and a
-// group that reads it. A line for each acknowledgement until the input ends; then it fails unless the group has read
+// group that reads it. A line for each step until the input ends; then it fails unless the group has read
 // each record once and in order.
 package main
 
@@ -36,16 +36,18 @@ func main() {
 					log.Fatalf("record %d at offset %d, behind %d", number, record.Offset, read.Load())
 				}
 				read.Store(record.Offset + 1)
+				fmt.Println("reads")
 			})
 		}
 	}()
 	var sent int64
+	pause, _ := time.ParseDuration(os.Args[2] + "ms")
 	for ; !over.Load(); sent++ {
 		if err := client.ProduceSync(context.Background(), kgo.StringRecord(fmt.Sprint(sent))).FirstErr(); err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(sent)
-		time.Sleep(20 * time.Millisecond)
+		fmt.Println("sends")
+		time.Sleep(pause)
 	}
 	for until := time.Now().Add(90 * time.Second); read.Load() < sent; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(until) {

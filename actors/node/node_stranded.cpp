@@ -1,0 +1,75 @@
+// Braid, Apache-2.0.
+//
+// A node without a majority keeps the connections of MQTT and AMQP, and promises nothing. An entrance has understudies
+// for that. The data node puts off the start that ends its term (actors/member/member.cpp), and is until then to all
+// who come an entrance without a data node. Its residents are not ended: their writes are refused, nobody new reaches
+// them, and those that work outside the cluster are stopped.
+#include "actors/core/idle_connection.hpp"
+#include "actors/extensions/node_extensions.hpp"
+#include "actors/mqtt/understudy.hpp"
+#include "actors/node/node.hpp"
+#include "actors/tier/archive.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kLookForMajorityMs = 100;
+constexpr std::size_t kStrandedAtOnce = 100;
+
+/// Those with ids up to `last`: what they leave behind has later ones.
+void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last) {
+  const auto& all = services.sessions.all();
+  for (std::size_t i = 0; i < kStrandedAtOnce; ++i) {
+    const auto next = all.lower_bound(from);  // anew each time, since the one before may have left the registry
+    if (next == all.end() || next->first > last) return;
+    from = next->first + 1;
+    if (const SessionRegistry::Entry entry = next->second; !entry.client || !entry.client->strand())
+      tell_from_outside(entry.session, DrainSession{});
+  }
+  services.loop.post([&services, from, last] { strand_sessions(services, from, last); });
+}
+
+}  // namespace
+
+std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::string& listener,
+                                                  std::unique_ptr<Stream>& stream) {
+  if (listener == "amqp") return make_idle_understudy(services);
+  const bool is_mqtt = listener.ends_with("mqtt") || listener.ends_with("mqtt_websocket");
+  const NamedListener* terms = is_mqtt ? find_mqtt_listener(listener) : nullptr;
+  if (!terms) return nullptr;
+  if (terms->protocol == ListenerProtocol::mqtt_websocket) {
+    stream = behind_websocket(services, std::move(stream), false);
+    listener.insert(0, kUnwrapped);
+  }
+  const auto open_access = [this, &services](const Stream& own, Admission admission) {
+    return mqtt::Access(caller_of(services, "mqtt", own, std::move(admission)), services);
+  };
+  return mqtt::make_understudy(services, open_access, *mqtt_extensions_[services.loop.index().value], *terms);
+}
+
+/// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment.
+void Node::look_for_majority(Services& services) {
+  if (!services.has_residents || start_.link->status()->reaches_majority())
+    return void(services.loop.after(kLookForMajorityMs, [this, &services] { look_for_majority(services); }));
+  strand(services);
+  for (const auto& other : services_) other->loop.post([this, &its = *other] { strand(its); });
+}
+
+void Node::strand(Services& services) {
+  if (!std::exchange(services.has_residents, false)) return;
+  const std::size_t loop = services.loop.index().value;
+  if (loop == 0)
+    log::warning("cluster", "no majority is in reach: this node leads no more, and its clients are promised nothing");
+  services.duty = cluster::Duty::catalog;
+  services.data_elsewhere = views_[loop].facts.kafka().value_or(cluster::KafkaEndpoints{});
+  services.clients_may_come.clear();
+  if (services.archive) services.archive->stopping = true;
+  // Not within the lane's report.
+  services.loop.post([this, &services, loop] {
+    if (extensions_) extensions_->stop(loop);
+    if (const auto& all = services.sessions.all(); !all.empty()) strand_sessions(services, 0, all.rbegin()->first);
+  });
+}
+
+}  // namespace braid

@@ -1,0 +1,169 @@
+# Braid, Apache-2.0.
+#
+# A node that is cut off from the others keeps its clients, passes QoS 0 among them, and promises nothing: the same
+# story on the data node, whose sessions go on, and at an entrance, where understudies step in.
+import contextlib
+import queue
+import signal
+import socket
+import ssl
+import threading
+import urllib.request
+
+import paho.mqtt.client as paho
+import pika
+import proton.utils
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+
+from broker import HOST, eventually
+from cluster_case import ClusterCase
+from secured import PASSWORD, Mqtt, basic
+from tls_case import CONNACK, CONNECT, PATIENCE_S, packet, publish, receive
+
+PINGREQ, PINGRESP = b"\xc0\0", b"\xd0\0"
+
+
+def sized(text, length_bytes=2):
+    return len(text).to_bytes(length_bytes, "big") + text
+
+
+def read_packet(connection):
+    """A short one."""
+    head = receive(connection, 2)
+    return head + receive(connection, head[1])
+
+
+# Paho has no AUTH. The session's expiry and the will's delay are 65,536 s.
+LOG_IN = b"\x15" + sized(b"PLAIN") + b"\x16" + sized(f"\0admin\0{PASSWORD}".encode())
+CONNECT_WITH_DELAYED_WILL = packet(0x10, sized(b"MQTT") + b"\5\4\0\0" + sized(b"\x11\0\1\0\0" + LOG_IN, 1) + sized(b"renewing")
+                                   + sized(b"\x18\0\1\0\0", 1) + sized(b"open/early_will") + sized(b""))
+
+
+class Stranded(ClusterCase):
+    HAS_TLS = True
+
+    def test_on_the_data_node(self):
+        one, *others = self.secured()
+        self.outlast(one, others)
+
+    def test_at_an_entrance(self):
+        one, two, three = self.secured()
+        self.outlast(two, [one, three])
+
+    def secured(self):
+        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
+        one, *_ = nodes = self.formed("security.authentication=required", f"security.admin_password={PASSWORD}",
+                                      "security.allow_anonymous=true", "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB")
+        one.braid("settings", "set", "mqtt.rates", '[{per: listener, name: mqtt, bytes: 20000}]')
+        one.braid("topic", "create", "kept")
+        one.braid("topic", "create", "checked", "--config", "confluent.value.schema.validation=true")
+        one.braid("acl", "allow", "ANONYMOUS", "read,write", "mqtt:open/#")
+        return nodes
+
+    def outlast(self, node, others):
+        port = node.ports["mqtt"]
+        resume = lambda: Mqtt(port, "admin", client_id="lasting", version=paho.MQTTv311, lasting=True)
+        lasting = resume()
+        lasting.subscribe("kept/#")
+        lasting.close()
+        lasting = resume()  # its subscription does not pass this connection
+        watcher = Mqtt(node.tls_ports["mqtt"], "admin", tls=ssl.create_default_context(cafile=node.authority.certificate))
+        for names in ("kept/#", "open/#", "checked/#", "gone", "end"):
+            watcher.subscribe(names)
+        watcher.client.unsubscribe("gone")
+        watcher.answers.get(timeout=PATIENCE_S)
+        stranger = Mqtt(port)
+        stranger.subscribe("#")
+        sender, alias = Mqtt(port, "admin"), Properties(PacketTypes.PUBLISH)
+        alias.TopicAlias = 1
+        sender.publish("open/alias", "before", properties=alias)
+        browser = paho.Client(transport="websockets", reconnect_on_failure=False)
+        browser.connect(HOST, node.ports["http"])
+        browser.loop_start()
+        self.addCleanup(browser.loop_stop)
+        eventually(browser.is_connected)
+        slow, halves = socket.create_connection((HOST, port), PATIENCE_S), publish(b"open/slow", b"in two halves")
+        slow.sendall(CONNECT)
+        self.assertEqual(receive(slow, 4), CONNACK)
+        slow.sendall(packet(0x32, sized(b"open/too_large") + b"\0\1" + bytes(100_000)) + halves[:10])
+        self.assertEqual(receive(slow, 4), b"\x40\2\0\1")
+        renewing = socket.create_connection((HOST, port), PATIENCE_S)
+        renewing.sendall(CONNECT_WITH_DELAYED_WILL)
+        self.assertEqual(read_packet(renewing)[:4:3], b"\x20\0")
+        amqp, amqp10 = self.amqp_client(node), self.amqp10_client(node)
+        for client in (watcher, stranger):
+            self.assertEqual(client.next(), ("open/alias", "before"))
+
+        for other in others:
+            other.process.send_signal(signal.SIGSTOP)
+        self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no majority")
+        eventually(lambda: node.probe("/readyz") == 503)
+        for client, name in [(watcher, "kept/probe"), (lasting, "kept/probe"), (stranger, "open/probe")]:
+            eventually(lambda: sender.publish(name, qos=0) or not client.messages.empty())
+
+        def heard(client, last):
+            return [name for name in client.until(last) if not name.endswith("/probe")]
+
+        browser.publish("open/browser")
+        self.assertEqual(heard(watcher, "open/browser"), [])
+        slow.sendall(halves[10:] + PINGREQ)
+        self.assertEqual(receive(slow, 2), PINGRESP)
+        self.assertEqual(heard(watcher, "open/slow"), [])
+        renewing.sendall(packet(0xf0, b"\x19" + sized(LOG_IN, 1)))
+        self.assertEqual(read_packet(renewing)[:3:2], b"\xf0\0")
+        renewing.close()
+        unanswered = [client.client.publish("kept/promise", qos=qos) for client in (sender, lasting) for qos in (1, 2)]
+        lasting.client.subscribe("more", 1)
+        lasting.publish("kept/behind", qos=0)
+        self.assertEqual(heard(watcher, "kept/behind"), [])
+        stranger.publish("kept/forbidden", qos=0)
+        self.assertEqual(watcher.subscribe("late"), 0)
+        sender.publish("", qos=0, properties=alias)
+        for name in ("gone", "checked/x", "late", "kept/last", "open/last"):
+            sender.publish(name, qos=0, retain=True)
+        self.assertEqual(heard(watcher, "open/last"), ["open/alias", "late", "kept/last"])
+        self.assertEqual(heard(lasting, "kept/last"), ["kept/behind"])
+        self.assertEqual(heard(stranger, "open/last"), ["open/browser", "open/slow", "open/alias"])
+
+        slow.sendall(publish(b"unheard", bytes(40_000)))
+        metrics = urllib.request.Request(f"http://{HOST}:{node.ports['http']}/metrics", headers=basic("admin"))
+        eventually(lambda: b"\nbraid_mqtt_rate_pauses_total 0\n" not in urllib.request.urlopen(metrics, timeout=PATIENCE_S).read())
+
+        # For longer than their heartbeats allow a silence.
+        self.assertRaises(queue.Empty, amqp.get, timeout=2.5)
+        self.assertTrue(amqp10.empty() and lasting.answers.empty() and not any(each.is_published() for each in unanswered))
+        self.assertTrue(browser.is_connected() and all(each.ends.empty() for each in (lasting, watcher, stranger, sender)))
+
+        for other in others:
+            other.process.send_signal(signal.SIGCONT)
+        for ends in (lasting.ends, watcher.ends, amqp, amqp10):
+            ends.get(timeout=PATIENCE_S)
+        self.serving(*self.whole(node, *others))
+        newcomer = Mqtt(port, "admin")
+        newcomer.subscribe("#")
+        newcomer.publish("first")
+        self.assertEqual(newcomer.until("first"), [])  # nothing was retained
+
+    def amqp_client(self, node):
+        """Yields why it is blocked, and its end."""
+        events = queue.Queue()
+        connection = pika.BlockingConnection(pika.ConnectionParameters(
+            HOST, node.ports["amqp"], credentials=pika.PlainCredentials("admin", PASSWORD), heartbeat=1))
+        connection.add_on_connection_blocked_callback(lambda _, frame: events.put(frame.method.reason))
+        return self.listen(events, pika.exceptions.AMQPError, lambda: connection.process_data_events(1))
+
+    def amqp10_client(self, node):
+        connection = proton.utils.BlockingConnection(f"amqp://admin:{PASSWORD}@{HOST}:{node.ports['amqp']}", heartbeat=2,
+                                                     allowed_mechs="PLAIN", allow_insecure_mechs=True)
+        return self.listen(queue.Queue(), proton.ProtonException, lambda: connection.wait(lambda: False, timeout=None))
+
+    def listen(self, events, ends, wait):
+        def run():
+            with contextlib.suppress(ends):
+                while True:
+                    wait()
+            events.put("ended")
+
+        threading.Thread(target=run, daemon=True).start()
+        return events

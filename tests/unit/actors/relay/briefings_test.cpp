@@ -1,0 +1,99 @@
+// Braid, Apache-2.0.
+//
+// Packets and notes from a session to its entrance, however the bytes are cut on their way.
+#include "actors/relay/briefings.hpp"
+
+#include <catch2/catch.hpp>
+#include <random>
+
+#include "support/seed.hpp"
+
+namespace braid::relay {
+namespace {
+
+/// Keeps what is written.
+struct Tape final : Stream {
+  explicit Tape(std::string& its_bytes) : bytes(its_bytes) {}
+  void write(Bytes more) override { bytes += more.view(); }
+  void write(std::vector<Bytes> chunks) override {
+    for (const Bytes& each : chunks) write(each);
+  }
+  void start(StreamHandler&) override {}
+  std::size_t unsent_bytes() const override { return 0; }
+  void set_marks(std::size_t, std::size_t) override {}
+  void limit_backlog(MemoryBudget&, std::int64_t) override {}
+  void pause_reading() override {}
+  void resume_reading() override {}
+  void close(std::int64_t) override {}
+  void close_and_forget(std::int64_t) override {}
+  void abort() override {}
+  const Address& peer() const override { return address; }
+  const Address& local_address() const override { return address; }
+  std::string& bytes;
+  Address address;
+};
+
+struct BothEnds {
+  /// The first so many bytes of those that are on their way.
+  bool carry(std::size_t bytes = SIZE_MAX) {
+    bytes = std::min(bytes, wire.size());
+    std::copy_n(wire.begin(), bytes, received.writable(bytes + 1).begin());
+    received.commit(bytes);
+    wire.erase(0, bytes);
+    return reader.read(received, client);
+  }
+
+  std::string wire, got;
+  std::unique_ptr<Stream> stream = open_briefed(std::make_unique<Tape>(wire));
+  BriefedStream& session = *find_briefed(*stream);
+  Tape client{got};
+  ReceiveBuffer received;
+  BriefingReader reader;
+};
+
+TEST_CASE("an entrance knows what its session said last, and whether the client has whole packets", "[relay]") {
+  std::mt19937_64 random(test_seed());
+  BothEnds ends;
+  Briefing told{{"", "who"}};
+  std::string written;
+  ends.session.brief(kConnectionKey, "who");
+  REQUIRE(ends.carry());
+  for (int i = 0; i < 500; ++i) {
+    const std::string key(1 + random() % 5, 'k'), value(random() % 3, 'v'), packet(1 + random() % 300, char(i));
+    const std::size_t before = written.size();
+    ends.session.brief(key, value);
+    value.empty() ? void(told.erase(key)) : void(told[key] = value);
+    ends.session.write({Bytes::copy(packet), Bytes::copy(packet)});
+    written += packet + packet;
+    while (!ends.wire.empty()) {
+      REQUIRE(ends.carry(1 + random() % 40));
+      if (ends.reader.is_complete()) REQUIRE((ends.got.size() == before || ends.got.size() == written.size()));
+    }
+    REQUIRE(ends.reader.is_complete());
+    REQUIRE(ends.reader.briefing() == told);
+  }
+  CHECK(ends.got == written);
+}
+
+TEST_CASE("nobody steps in for a session that has too much to tell", "[relay]") {
+  BothEnds ends;
+  const std::size_t bytes = GENERATE(std::size_t{1000}, BriefingReader::most_bytes);
+  for (std::size_t told = 0; told <= BriefingReader::most_bytes; told += bytes)
+    ends.session.brief(std::to_string(told), std::string(bytes, 'v'));
+  ends.session.brief(kConnectionKey, "who");
+  ends.session.write(Bytes::copy("goes on"));
+  CHECK(ends.carry());
+  CHECK(!ends.reader.is_complete());
+  CHECK(ends.reader.memory_bytes() == 0);
+  CHECK(ends.got == "goes on");
+}
+
+TEST_CASE("what is no record of a briefing ends the connection", "[relay]") {
+  using namespace std::literals;
+  BothEnds ends;
+  ends.wire = GENERATE("\3\0\0\0\0"s, "\1\xff\0\0\0"s, "\1\0\0\0\2\5k"s);
+  CHECK(!ends.carry());
+}
+
+}  // namespace
+}  // namespace braid::relay
