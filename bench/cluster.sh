@@ -5,4 +5,5 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 ./dev build release braid bench_kafka_load bench_amqp_load
+/usr/bin/python3 tests/clients/prepare.py python --cache build/clients
 exec /usr/bin/python3 -B bench/peers/cluster.py "$@"

@@ -1,173 +1,210 @@
 # Braid, Apache-2.0.
 #
-# `./dev bench cluster`: three nodes of each broker on one core together, and the load on the other. Every message is on
-# three nodes. Braid and RabbitMQ acknowledge when a majority has synced it, Kafka when all three have written it, or
-# with flush.messages=1 synced it.
+# `./dev bench cluster`: three nodes of each broker on one core together, and the load on the other. Braid and RabbitMQ
+# acknowledge when a majority has synced a message, Kafka when all three have written it, or with flush.messages=1 synced it.
 import argparse
-import concurrent.futures
-import contextlib
+import os
 import pathlib
 import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import brokers
+import clusters
+import failover
+import laps
 import measure
+from clusters import BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
 
-LOADS = brokers.BUILD / "bench/peers"
-PORTS = (19200, 19210, 19220)  # each node has the next ones too
-
-
-class BraidNode(brokers.Braid):
-    def command(self, directory, port, protocol, durability):
-        settings = {"storage.path": f"{directory}/data", "node.id": PORTS.index(port) + 1, "node.loops": 1,
-                    "cluster.seeds": ",".join(f"127.0.0.1:{each + 4}" for each in PORTS),
-                    **{f"listeners.{name}.port": port + i for i, name in enumerate(["http", "kafka", "amqp", "mqtt", "cluster"])}}
-        return [self.binary, "serve", *(f"--set={name}={value}" for name, value in settings.items())], {}
-
-    def after_start(self, directory, port, protocol, durability):
-        while "; ready" not in self.log.read_text() and not self.ended():
-            time.sleep(0.05)
+PAYLOADS = (100, 1024)
+KAFKA_SYNCS = "flush.messages=1"
+SETTLE_S = 3
+# Idempotent, as Java's is by default, and so with five requests under way. Else librdkafka sends one a millisecond for each
+# partition whether they are answered or not, and Kafka takes one of a connection at a time.
+PRODUCER_ALONE = {"consumers": 0, "idempotent": 1}
 
 
-class KafkaNode(brokers.Kafka):
-    def command(self, directory, port, protocol, durability):
-        config = directory / "server.properties"
-        config.write_text(
-            f"process.roles=broker,controller\nnode.id={port}\n"
-            f"controller.quorum.voters={','.join(f'{each}@127.0.0.1:{each + 1}' for each in PORTS)}\n"
-            f"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1}\n"
-            f"controller.listener.names=CONTROLLER\nlog.dirs={directory}/data\n"
-            "default.replication.factor=3\nmin.insync.replicas=2\n")
-        subprocess.run([*self.java(), "kafka.tools.StorageTool", "format", "--cluster-id", "4L6g3nShT-eMCtK--X86sw",
-                        "--config", str(config)], check=True, capture_output=True)
-        return [*self.java(), "kafka.Kafka", config], {}
-
-    def after_start(self, directory, port, protocol, durability):
-        while not self.ended() and " 3 brokers" not in subprocess.run(["kcat", "-L", "-b", f"127.0.0.1:{port}"], capture_output=True, text=True).stdout:
-            time.sleep(0.5)
+def table(*titles):
+    print(f"\n| {' | '.join(titles)} |\n{'|---' * len(titles)}|")
 
 
-class RabbitNode(brokers.RabbitMQ):
-    def command(self, directory, port, protocol, durability):
-        command, environment = super().command(directory, port, protocol, durability)
-        with open(directory / "rabbitmq.conf", "a") as config:
-            config.write("cluster_formation.peer_discovery_backend = classic_config\n")
-            config.writelines(f"cluster_formation.classic_config.nodes.{each} = bench{each}@localhost\n" for each in PORTS)
-        cookie = directory / ".erlang.cookie"
-        cookie.write_text("bench")
-        cookie.chmod(0o400)
-        self.epmd_port = PORTS[0] + 2000
-        return command, dict(environment, ERL_EPMD_PORT=str(self.epmd_port))
+def row(*cells):
+    print(f"| {' | '.join(cells)} |", flush=True)
 
 
-@contextlib.contextmanager
-def three(kind):
-    """Yields their processes."""
-    nodes = [kind() for _ in PORTS]
-    for node in nodes:
-        version = node.prepare()
-    print(version, file=sys.stderr)
-    with tempfile.TemporaryDirectory(prefix="braid-cluster-") as directory:
-        def start(node, port):
-            own = pathlib.Path(directory, str(port))
-            own.mkdir()
-            node.start(own, port, "", "sync", "0")
-
-        try:
-            # RabbitMQ's nodes join the one that is there; the others wait for each other.
-            with concurrent.futures.ThreadPoolExecutor(1 if kind is RabbitNode else 3) as pool:
-                list(pool.map(start, nodes, PORTS))
-            yield [node.process.pid for node in nodes]
-        finally:
-            for node in reversed(nodes):
-                node.process and node.process.kill()
-                node.stop()
+def median(title, windows):
+    print(title, *(f"{each.rate:.0f}/s {each.cpu_us:.2f} us p99 {each.p99_ms:.1f} ms ({each.load_share:.0%})" for each in windows),
+          sep="; ", file=sys.stderr)
+    return laps.Window(*map(statistics.median, zip(*windows)))
 
 
-class Runs:
-    def __init__(self, options):
-        self.options, self.topics = options, 0
-
-    def median(self, pids, load, warm_up_s=1, **arguments):
-        """Messages a second, the brokers' CPU microseconds for each, p99 in milliseconds, the share of the load's core."""
-        all = []
-        for i in range(self.options.runs):
-            self.topics += 1
-            named = {"topic": f"t{self.topics}"} if load == "kafka" else {}
-            events = measure.generate(LOADS / f"bench_{load}_load", {**arguments, **named, "seconds": self.options.seconds,
-                                      "warmup": warm_up_s if i == 0 else 1}, "1", pids)
-            if load == "amqp":  # what is left in it would be counted as the next run's
-                subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={arguments['port']}", "-q", "bench-0"], check=True,
-                               stdout=subprocess.DEVNULL)
-            result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
-            all.append((result["delivered"] / result["seconds"], cpu_s * 1e6 / result["delivered"], result["p99_us"] / 1000,
-                        result["client_cpu_s"] / result["seconds"]))
-        return [statistics.median(each) for each in zip(*all)]
-
-    def produce(self, pids, port, configs, warm_up_s):
-        """By topic's settings and payload: as quick as it goes, then p99 at a rate that all can take."""
-        figures = {}
-        for config in configs:
-            for payload in (100, 1024):
-                load = {"port": port, "partitions": 6, "payload": payload, "topic-config": config}
-                most = self.median(pids, "kafka", warm_up_s if not figures else 1, window=50000, **load)
-                most[2] = self.median(pids, "kafka", rate=5000, **load)[2]
-                figures[config, payload] = most
-        return figures
-
-    def confirm(self, pids, port):
-        return {payload: self.median(pids, "amqp", 2, port=port, persistent=1, quorum=1, payload=payload, window=1000)
-                for payload in (100, 1024)}
+def side_by_side(ours, theirs):
+    """Cells for messages a second and CPU."""
+    return (f"{ours.rate:,.0f}, {theirs.rate:,.0f} ({ours.load_share:.0%}, {theirs.load_share:.0%})", f"{ours.rate / theirs.rate:.2f}",
+            f"{ours.cpu_us:.2f}, {theirs.cpu_us:.2f}", f"{ours.cpu_us / theirs.cpu_us:.2f}")
 
 
-def row(title, ours, theirs):
-    cells = [f"{rate:,.0f}, {cpu_us:.2f} µs, {p99_ms:.1f} ms ({share:.0%})" for rate, cpu_us, p99_ms, share in (ours, theirs)]
-    print(f"| {title} | {' | '.join(cells)} | {', '.join(f'{a / b:.2f}' for a, b in zip(ours[:3], theirs))} |", flush=True)
+SIDE_BY_SIDE = ("messages a second: Braid, peer (the load's core)", "times", "CPU for each, us", "ratio")
 
 
-def idle():
-    with three(BraidNode) as pids:
-        time.sleep(3)
-        before = [measure.usage([pid])[1] for pid in pids]
-        subprocess.run([BraidNode.binary, "topic", "create", "wide", "--partitions", "10000", "--broker", f"127.0.0.1:{PORTS[0]}"],
-                       check=True, stdout=subprocess.DEVNULL)
-        time.sleep(2)
-        began = [measure.usage([pid])[0] for pid in pids]
-        time.sleep(20)
-        for pid, cpu_s, kib in zip(pids, began, before):
-            now = measure.usage([pid])
-            print(f"idle with 10,000 empty partitions: {(now[0] - cpu_s) / 20:.1%} of a core, {(now[1] - kib) / 10000:.2f} KiB for each")
+def produce(cluster, options, **load):
+    os.sync()
+    with laps.load(cluster, **PRODUCER_ALONE, **load) as running:
+        running.next(SETTLE_S)
+        return median(f"{cluster.kind.name} {load}", [running.next(options.seconds) for _ in range(options.runs)])
+
+
+def warm_up(cluster, seconds):
+    """On both cores, and mostly with small requests: Java compiles what it has done often, however few bytes that moved."""
+    for share, load in [(0.4, {"rate": 20000}), (0.2, {"rate": 20000, "topic_config": KAFKA_SYNCS}), (0.1, {"window": 50000}),
+                        (0.05, {"window": 50000, "payload": 1024}), (0.25, {"rate": 20000})]:
+        with laps.load(cluster, **PRODUCER_ALONE, **{"payload": 100, **load}) as running:
+            median(f"warming up {load}", [running.next(max(1, round(seconds * share / 3))) for _ in range(3)])
+    cluster.pin()
+
+
+def compiling_s(cluster):
+    """The CPU time that Java's compilers have had."""
+    threads = [each for pid in cluster.pids() for each in pathlib.Path(f"/proc/{pid}/task").iterdir()]
+    return sum(int((each / "schedstat").read_text().split()[0]) for each in threads if "Compiler" in (each / "comm").read_text()) / 1e9
+
+
+def beside_kafka(options):
+    """As quick as each can, then both at half of what the slower did. Times end at the acknowledgement."""
+    with three(BraidNode) as braid:
+        ours = {payload: produce(braid, options, payload=payload, window=50000) for payload in PAYLOADS}
+    theirs = {}
+    with three(EncryptingKafkaNode if options.tls else KafkaNode, f"{clusters.CORE},{clusters.LOAD_CORE}") as kafka:
+        warm_up(kafka, options.warm_up)
+        before = compiling_s(kafka), measure.usage(kafka.pids())[0]
+        for config in ("", KAFKA_SYNCS):
+            for payload in PAYLOADS:
+                most = produce(kafka, options, payload=payload, topic_config=config, window=50000)
+                rate = int(round(min(most.rate, ours[payload].rate) / 2, -3))
+                theirs[config, payload] = most, rate, produce(kafka, options, payload=payload, topic_config=config, rate=rate)
+        compiling = (compiling_s(kafka) - before[0]) / (measure.usage(kafka.pids())[0] - before[1])
+    table("produce, acks=all", *SIDE_BY_SIDE, "the same rate", "p99, ms", "ratio", "CPU for each, us")
+    with three(BraidNode) as braid:
+        for (config, payload), (most, rate, paced) in theirs.items():
+            own = produce(braid, options, payload=payload, rate=rate)
+            row(f"{payload} B; Kafka {'syncs' if config else 'does not sync'}", *side_by_side(ours[payload], most), f"{rate:,}",
+                f"{own.p99_ms:.1f}, {paced.p99_ms:.1f}", f"{own.p99_ms / paced.p99_ms:.2f}", f"{own.cpu_us:.2f}, {paced.cpu_us:.2f}")
+    print(f"\nJava's compilers had {compiling:.0%} of Kafka's CPU time behind the warm-up.")
+
+
+def confirm(cluster, options, payload):
+    port = cluster.ports_of("amqp")[0]
+    events = measure.generate(brokers.BUILD / "bench/peers/bench_amqp_load",
+                              {"port": port, "persistent": 1, "quorum": 1, "payload": payload, "window": 1000, "warmup": 2,
+                               "seconds": options.seconds}, clusters.LOAD_CORE, cluster.pids())
+    # What is left in it would be counted as the next run's.
+    subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={port}", "-q", "bench-0"], check=True, stdout=subprocess.DEVNULL)
+    result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
+    return laps.Window(result["delivered"] / result["seconds"], cpu_s * 1e6 / result["delivered"], result["p99_us"] / 1000,
+                       result["client_cpu_s"] / result["seconds"])
+
+
+def beside_rabbitmq(options):
+    sides = []
+    for kind in (BraidNode, RabbitNode):
+        with three(kind) as cluster:
+            sides.append([median(f"{kind.name} {payload}", [confirm(cluster, options, payload) for _ in range(options.runs)])
+                          for payload in PAYLOADS])
+    table("a quorum queue, confirms and acks", *SIDE_BY_SIDE)
+    for payload, ours, theirs in zip(PAYLOADS, *sides):
+        row(f"{payload} B", *side_by_side(ours, theirs))
+
+
+def kills(options):
+    table(f"kill -9, {options.kills} times", "client", "seconds until writes go on: median", "worst", "failed writes")
+    for kind in (BraidNode, ShortLivedKafkaNode, RabbitNode):
+        if options.broker in (None, kind.name):
+            for client, (seconds, failed) in failover.kill_again_and_again(kind, options.kills, options.rest).items():
+                row(kind.name, client, f"{statistics.median(seconds):.2f}", f"{max(seconds):.2f}", str(failed))
+
+
+def idle(options):
+    from confluent_kafka import Producer
+    count = 10000
+    table(f"idle with {count:,} partitions", "of a core: data node, others", "KiB for each partition: data node, others")
+    with three(BraidNode) as cluster:
+        def usage():
+            return [measure.usage([pid]) for pid in cluster.pids()]
+
+        def report(title, rest_s):
+            time.sleep(rest_s)
+            began = usage()
+            time.sleep(30)
+            now = usage()
+            leader = cluster.leader_when_whole()
+            order = sorted(range(3), key=lambda node: cluster.ports[node] != leader)
+            row(title, ", ".join(f"{(now[node][0] - began[node][0]) / 30:.2%}" for node in order),
+                ", ".join(f"{(now[node][1] - empty[1]) / count:.2f}" for node, empty in zip(order, without)))
+
+        time.sleep(5)
+        without = usage()  # the first is the data node
+        subprocess.run([BraidNode.binary, "topic", "create", "wide", "--partitions", str(count), "--broker",
+                        f"127.0.0.1:{cluster.ports[0]}"], check=True, stdout=subprocess.DEVNULL)
+        report("empty", 5)
+        producer = Producer({"bootstrap.servers": cluster.addresses("kafka")})
+        for partition in range(count):
+            producer.produce("wide", bytes(100), partition=partition)
+        if producer.flush(300):
+            raise measure.Failed("not every partition has its message")
+        del producer
+        report("a message in each", 140)  # a partition rests after two minutes at the latest
+
+
+def stay_away(running, seconds):
+    running.next(seconds)
+
+
+def catch_up(options):
+    """Times are from when a message was due to its consumer."""
+    with three(BraidNode) as cluster, laps.load(cluster, payload=1024, rate=options.rate, linger_ms=5, in_flight=5) as running:
+        running.next(10)
+        away = cluster.ports[-1]
+        cluster.kill(away)
+        left_at = time.monotonic()
+        stay_away(running, options.away)
+        two = running.next(10)
+        back_at, first = time.monotonic(), len(running.all)
+        cluster.start(away)
+        clusters.wait_until(cluster.leader_when_whole, "it has caught up", 2 * options.away + 60)
+        whole_at = time.monotonic()
+        during = running.since(first)
+        running.next(SETTLE_S)
+        usual = running.next(max(10, min(round(whole_at - back_at), 30)))
+    table("load of 1 KiB, a second", "away, s", "caught up in, s", "times the load's rate", "p99, ms: while away", "meanwhile",
+          "afterwards", "ratio to afterwards")
+    row(f"{during.rate:,.0f}", f"{back_at - left_at:.0f}", f"{whole_at - back_at:.1f}", f"{(whole_at - left_at) / (whole_at - back_at):.1f}",
+        *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
+
+
+PARTS = {"kafka": beside_kafka, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
 
 
 def main():
     parser = argparse.ArgumentParser(prog="./dev bench cluster")
-    parser.add_argument("--only", choices=["kafka", "amqp", "idle"])
-    parser.add_argument("--warm-up", type=int, default=60, metavar="SECONDS", help="for Kafka (default 60)")
-    parser.add_argument("--seconds", type=int, default=3)
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--only", choices=PARTS)
+    parser.add_argument("--seconds", type=int, default=3, help="kafka, amqp: of a window (default 3)")
+    parser.add_argument("--runs", type=int, default=3, help="kafka, amqp: windows for each median (default 3)")
+    parser.add_argument("--warm-up", type=int, default=150, metavar="SECONDS", help="kafka (default 150)")
+    parser.add_argument("--tls", action="store_true", help="kafka: its nodes encrypt what they replicate, as Braid's always do")
+    parser.add_argument("--kills", type=int, default=20)
+    parser.add_argument("--rest", type=int, default=15, metavar="SECONDS", help="kills: a cluster is whole so long before each (default 15)")
+    parser.add_argument("--broker", choices=["braid", "kafka", "rabbitmq"], help="kills: only this one")
+    parser.add_argument("--away", type=int, default=600, metavar="SECONDS", help="away (default 600)")
+    parser.add_argument("--rate", type=int, default=5000, help="away: messages a second (default 5000)")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # the brokers are in sessions of their own, and have to be ended
-    runs = Runs(options)
-    print("| what | Braid: messages a second, CPU for each, p99 (load's core) | the other | ratios |\n|---|---|---|---|")
-    if options.only in (None, "kafka"):
-        with three(BraidNode) as pids:
-            ours = runs.produce(pids, PORTS[0] + 1, [""], 2)
-        with three(KafkaNode) as pids:
-            for (config, payload), theirs in runs.produce(pids, PORTS[0], ["", "flush.messages=1"], options.warm_up).items():
-                row(f"produce, acks=all, {payload} B; Kafka {config or 'without a sync'}", ours["", payload], theirs)
-    if options.only in (None, "amqp"):
-        with three(BraidNode) as pids:
-            ours = runs.confirm(pids, PORTS[0] + 2)
-        with three(RabbitNode) as pids:
-            for payload, theirs in runs.confirm(pids, PORTS[0]).items():
-                row(f"a quorum queue, confirms and acks, {payload} B; RabbitMQ", ours[payload], theirs)
-    if options.only in (None, "idle"):
-        idle()
+    os.sched_setaffinity(0, {int(clusters.LOAD_CORE)})
+    for name, part in PARTS.items():
+        if options.only in (None, name):
+            part(options)
 
 
 if __name__ == "__main__":

@@ -8,18 +8,21 @@
 //   --topic-config a=b,c=d  settings of the topic that is created first
 //   --window N              closed loop: how many messages may be on their way
 //   --batch N               so many messages in each batch, neither more nor less, however long that takes
+//   --in-flight N           so many requests on a connection without an answer, at most
 //   --rate N                open loop: messages a second on a schedule
 //   --groups N              every message is read so many times, with offsets committed for each group
 //   --consumers N           split the partitions among them; 0: nobody reads, the acknowledgement is timed
 //   --synchronous 1         one message at a time, acknowledged before the next
 //   --keyed 1               messages carry one of 1000 keys, which chooses the partition
 //   --backlog N             so many messages are there before the first consumer comes
+//   --laps 1                a `lap` each second, with the messages that have ended their way in it and their times
 //   --parked N              nothing but so many connections with a fetch that finds nothing, of 10 partitions each,
 //                           over `--topics N` topics with that many partitions each
 #include <atomic>
 #include <cstdio>
 #include <exception>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 #include "kafka_client.hpp"
@@ -35,6 +38,7 @@ struct Settings {
         acks(options.text("acks", "-1")),
         linger_ms(options.text("linger-ms", "1")),
         batch(options.text("batch", "")),
+        in_flight(options.text("in-flight", "")),
         partitions(static_cast<int>(options.number("partitions", 1))),
         producers(options.number("producers", 1)),
         consumers(options.number("consumers", 1)),
@@ -44,12 +48,13 @@ struct Settings {
         max_wait_ms(options.number("max-wait-ms", 500)),
         idempotent(options.flag("idempotent")),
         keyed(options.flag("keyed")),
-        synchronous(options.flag("synchronous")) {}
+        synchronous(options.flag("synchronous")),
+        laps(options.flag("laps")) {}
 
-  std::string bootstrap, topic, topic_config, acks, linger_ms, batch;
+  std::string bootstrap, topic, topic_config, acks, linger_ms, batch, in_flight;
   int partitions;
   std::size_t producers, consumers, groups, backlog, parked, max_wait_ms;
-  bool idempotent, keyed, synchronous;
+  bool idempotent, keyed, synchronous, laps;
 };
 
 /// There is more than one topic only where there are more partitions than a broker creates at once.
@@ -57,11 +62,34 @@ std::string topic_name(const Settings& settings, std::size_t number) {
   return number == 0 ? settings.topic : settings.topic + "-" + std::to_string(number);
 }
 
+/// For a harness that acts while the load goes on, and chooses its windows afterwards.
+class Laps {
+ public:
+  void record(const rd_kafka_message_t& message, std::uint64_t now) {
+    Stamp stamp;
+    std::memcpy(&stamp, message.payload, sizeof stamp);
+    if (stamp.intended_ns != 0) times_.record(now - stamp.intended_ns);
+  }
+  void tick(std::uint64_t now, std::uint64_t failed) {
+    if (now < began_ns_ + 1'000'000'000) return;
+    tell("lap", "\"at_ns\":" + std::to_string(now) + ",\"client_cpu_s\":" + std::to_string(own_cpu_s()) +
+                    ",\"failed\":" + std::to_string(failed) + ",\"histogram_ns\":" + times_.json());
+    times_ = {};
+    began_ns_ = now;
+  }
+
+ private:
+  std::uint64_t began_ns_ = 0;
+  Histogram times_;
+};
+
 /// What both threads count. The consumer's thread takes the lock once for a batch.
 struct Shared {
   Shared(const Plan& plan) : figures(plan.warmup_s, plan.seconds, plan.rate * static_cast<double>(plan.fan)) {}
   std::mutex mutex;
   Figures figures;
+  std::optional<Laps> laps;
+  bool laps_end_at_acknowledgement = false;  ///< then there is no second thread
   std::atomic<std::uint64_t> consumed{0}, acknowledged{0}, failed{0};
   std::atomic<bool> stop{false};
 };
@@ -78,12 +106,14 @@ class Producers {
                     {"queue.buffering.max.messages", "2000000"},
                     {"queue.buffering.max.kbytes", "2000000"}};
       if (!settings.batch.empty()) config.emplace_back("batch.num.messages", settings.batch);
+      if (!settings.in_flight.empty()) config.emplace_back("max.in.flight", settings.in_flight);
       if (settings.idempotent) config.emplace_back("enable.idempotence", "true");
       auto* made = configured(config);
       rd_kafka_conf_set_opaque(made, &shared_);
       rd_kafka_conf_set_dr_msg_cb(made, [](rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
         auto& counts = *static_cast<Shared*>(opaque);
         ++(message->err == RD_KAFKA_RESP_ERR_NO_ERROR ? counts.acknowledged : counts.failed);
+        if (counts.laps_end_at_acknowledgement) counts.laps->record(*message, now_ns());
       });
       handles_.push_back(handle(RD_KAFKA_PRODUCER, made));
       topics_.push_back(rd_kafka_topic_new(handles_.back(), settings.topic.c_str(), nullptr));
@@ -186,6 +216,7 @@ class Consumers {
           Stamp stamp;
           std::memcpy(&stamp, batch[i]->payload, sizeof stamp);
           shared_.figures.delivered(stamp.intended_ns, now);
+          if (shared_.laps) shared_.laps->record(*batch[i], now);
           ++shared_.consumed;
         }
         rd_kafka_message_destroy(batch[i]);
@@ -266,6 +297,8 @@ void park(const Settings& settings, const Plan& plan) {
 
 void run(const Settings& settings, const Plan& plan) {
   Shared shared(plan);
+  if (settings.laps) shared.laps.emplace();
+  shared.laps_end_at_acknowledgement = settings.laps && settings.consumers == 0;
   Producers producers(settings, plan, shared);
   for (std::size_t i = 0; i < settings.backlog; ++i) producers.produce(0);
   producers.flush();
@@ -300,6 +333,7 @@ void run(const Settings& settings, const Plan& plan) {
     shared.figures.acknowledged(acknowledged - told_acknowledged);
     told_acknowledged = acknowledged;
     shared.figures.tick(now_ns());
+    if (shared.laps) shared.laps->tick(now_ns(), shared.failed);
     return shared.figures.ended();
   };
   while (!tick()) {
