@@ -92,11 +92,17 @@ def tail(address):
 class ColdReads(LargeCase):
     ROUNDS, RECORDS = 4, 600
 
-    def test_they_get_what_the_network_gives_and_leave_the_tail_alone(self):
+    def test_they_get_what_the_network_gives_and_leave_a_tail_alone_that_is_synced(self):
+        self.compare_turns("sync")
+
+    def test_and_one_that_is_not(self):
+        self.compare_turns("os")
+
+    def compare_turns(self, durability):
         """By turns nothing, curl past the broker, and a reader: so all three have the same machine. One loop has both topics."""
         node, = self.nodes = self.start(self.node(1, self.stores, "node.loops=1", "storage.retention_check_interval=200ms", "tier.upload_interval=2s"))
         address, topics = f"{node.host}:{node.ports['kafka']}", [f"t{number}" for number in range(self.ROUNDS)]
-        self.create("hot", {"durability": "os"})
+        self.create("hot", {"durability": durability})
         for topic in topics:
             self.create(topic, SMALL_DISK | {"local.retention.ms": "0"})
             self.fill(node, topic, self.RECORDS)
