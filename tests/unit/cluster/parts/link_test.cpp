@@ -62,7 +62,7 @@ TEST_CASE("a link ends with a sentence when its peer breaks the protocol", "[nod
   const Bytes versions = encode_versions(), hello = hello_for(Channel::control);
   const Bytes long_announcement = encode_frame(large_frame()).slice(0, seal_bytes);
   ends_with("does not speak the protocol", {Bytes::literal("GET / HTTP/1.1\r\n")});
-  ends_with("versions 7 to 9", {encode_versions({7, 9})});
+  ends_with("versions 98 to 99", {encode_versions({98, 99})});
   ends_with("too long", {versions, long_announcement});
   ends_with("too long", {versions, hello, long_announcement});
   ends_with("too long", {versions, hello_for(Channel::bulk), Bytes::literal("\x7f.......")});
