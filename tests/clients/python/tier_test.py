@@ -60,7 +60,8 @@ class Reading(TierCase):
         shown = json.load(urllib.request.urlopen(f"http://{node.host}:{node.ports['http']}/api/v1/topics/t/messages?from=start&limit=2"))
         self.assertEqual([each["offset"] for each in shown["messages"]], [0, 1])
         self.assertGreater(self.figure(node, 'tier_got_bytes_total{topic="t"}'), 24000000)
-        eventually(lambda: self.figure(node, 'tier_objects{topic="t"}') == len(self.objects()))
+        # On a slow machine small objects come about, and are merged: a pack counts for each of up to eight.
+        eventually(lambda: 0 <= self.figure(node, 'tier_objects{topic="t"}') - len(self.objects()) <= 7 * len(self.keys_with("packs")))
 
     def test_the_disk_cache_spares_the_store(self):
         node = self.alone("limits.memory_budget_bytes=32MiB")
