@@ -159,6 +159,10 @@ class TierCase(ShardsCase):
     def figure(self, node, name):
         return int(re.search(rf"^braid_{re.escape(name)} (\d+)$", node.metrics(), re.M)[1])
 
+    def counts_objects(self, node, topic):
+        """Of the only one. On a slow machine small objects come about, and are merged: a pack counts for each of up to eight."""
+        return 0 <= self.figure(node, f'tier_objects{{topic="{topic}"}}') - len(self.objects()) <= 7 * len(self.keys_with("packs"))
+
     def problems(self, node):
         try:
             return urllib.request.urlopen(f"http://{node.host}:{node.ports['http']}/healthz", timeout=PATIENCE_S).read() and ""

@@ -60,8 +60,7 @@ class Reading(TierCase):
         shown = json.load(urllib.request.urlopen(f"http://{node.host}:{node.ports['http']}/api/v1/topics/t/messages?from=start&limit=2"))
         self.assertEqual([each["offset"] for each in shown["messages"]], [0, 1])
         self.assertGreater(self.figure(node, 'tier_got_bytes_total{topic="t"}'), 24000000)
-        # On a slow machine small objects come about, and are merged: a pack counts for each of up to eight.
-        eventually(lambda: 0 <= self.figure(node, 'tier_objects{topic="t"}') - len(self.objects()) <= 7 * len(self.keys_with("packs")))
+        eventually(lambda: self.counts_objects(node, "t"))
 
     def test_the_disk_cache_spares_the_store(self):
         node = self.alone("limits.memory_budget_bytes=32MiB")
@@ -155,7 +154,7 @@ class Tidiness(TierCase):
         self.create("t")
         self.produce("t", values(0, 2000))
         self.wait_until_cold("t")
-        eventually(lambda: self.is_tidy(node) and len(self.objects()) == self.figure(node, 'tier_objects{topic="t"}'))
+        eventually(lambda: self.is_tidy(node) and self.counts_objects(node, "t"))
         records_in = lambda key: int(key.rpartition("/")[2].split("-")[2]) - int(key.rpartition("/")[2].split("-")[1])
         first, second, *_ = [key for key in self.objects() if records_in(key) >= 262]  # too large to be merged
         content, stray, foreign = self.store.read(second), first.rpartition("-")[0] + "-1", self.prefix + "/notes.txt"
