@@ -341,7 +341,8 @@ void QueueHostActor::tick(QueueId from) {
       if (plain) forget_row(id);
       continue;
     }
-    trim(row);
+    // An operator's tail reads the log, and shall find there what a consumer took a moment before the tick.
+    trim(row, !is_session_queue(id));
     // Each connected client with a session has a queue, and most are empty.
     if (is_still && active.queue.ready() == 0 && !std::exchange(active.compact, true)) {
       active.queue.compact();

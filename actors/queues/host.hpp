@@ -83,6 +83,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint64_t serial = 0;  ///< no other Active had or will have it
     std::set<ConsumerKey> consumers;
     std::vector<Offset> trimmed;  ///< by priority: log starts as the journal has them
+    std::vector<Offset> settled;  ///< by priority: what they could have been at the last tick
     std::int64_t used_ms = 0;
     std::uint64_t loaded_bytes = 0;
     bool pumping = false, dirty = false, compact = false;
@@ -249,7 +250,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void put_definition(const Row& row, std::function<void(Errc)> done);
   void sync(const SyncSettlements& request, Promise<SettlementsSynced> promise);
   void when_synced(std::function<void(Errc)> done);
-  void trim(Row& row);
+  /// The log lets go of what is settled; `a_tick_late`: of what was so at the last such call already.
+  void trim(Row& row, bool a_tick_late = false);
   void snapshot_if_due(Shard& shard, bool disk_is_low = false);
   /// For a snapshot: two walks over the queues of a shard by their numbers, the first for definitions only.
   struct SnapshotPlace {

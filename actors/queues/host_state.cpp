@@ -332,13 +332,15 @@ void QueueHostActor::when_synced(std::function<void(Errc)> synced) {
   flush();
 }
 
-void QueueHostActor::trim(Row& row) {
+void QueueHostActor::trim(Row& row, bool a_tick_late) {
   Active& active = *row.active;
   std::uint64_t live = 0;
   active.trimmed.resize(active.queue.priorities(), Offset(0));
+  if (a_tick_late) active.settled.resize(active.trimmed.size(), Offset(0));
   for (std::size_t priority = 0; priority < active.trimmed.size(); ++priority) {
     const auto level = static_cast<std::uint8_t>(priority);
-    const auto first = active.queue.first(level);
+    auto first = active.queue.first(level);
+    if (first && a_tick_late) first = std::min(Offset(*first), std::exchange(active.settled[priority], *first));
     const PartitionId partition = queue_partition(row.id, level);
     if (first && *first > active.trimmed[priority]) {
       active.trimmed[priority] = *first;

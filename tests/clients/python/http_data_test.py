@@ -306,9 +306,10 @@ class Queues(HttpCase):
         channel = self.channel()
         channel.basic_consume(channel.queue_declare("q").method.queue, lambda *_: None, auto_ack=True)
         tail = self.events("/api/v1/queues/%2F/q/tail?header=wanted")
-        for i in range(20):
+        for i in range(120):  # for over a second, so that the queue trims its log meanwhile
             channel.basic_publish("", "q", str(i), pika.BasicProperties(headers={"wanted": True} if i % 10 == 9 else {}))
-        self.assertEqual([tail.message()["value"] for _ in range(2)], ["9", "19"])
+            time.sleep(0.01)
+        self.assertEqual([tail.message()["value"] for _ in range(12)], [str(i) for i in range(9, 120, 10)])
         channel.queue_delete("q")
         self.assertEqual(tail.next()[1]["code"], "unknown_queue")
 
