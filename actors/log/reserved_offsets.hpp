@@ -10,9 +10,6 @@
 
 namespace braid {
 
-/// Of the nodes: an older one takes such a log for that of a deleted partition.
-inline constexpr std::uint16_t version_of_reservations = 7;
-
 /// Above all ids that the catalog gives out.
 inline constexpr std::uint64_t kReservationsBit = kQueuePartitionBit >> 1;
 

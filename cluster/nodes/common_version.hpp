@@ -16,6 +16,9 @@ inline constexpr std::uint16_t version_of_packs = 6;
 inline constexpr std::uint16_t version_of_schema_checks = 6;
 /// Sessions tell their entrance what it needs to keep a connection without them (actors/core/briefing.hpp).
 inline constexpr std::uint16_t version_of_briefings = 7;
+/// Logs of reserved offsets (actors/log/reserved_offsets.hpp), which an older node takes for those of deleted
+/// partitions.
+inline constexpr std::uint16_t version_of_reservations = 7;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

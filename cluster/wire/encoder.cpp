@@ -86,13 +86,7 @@ class BlockAllocator final : public flatbuffers::Allocator {
     return block_->data() + seal_bytes;
   }
   void deallocate(std::uint8_t*, std::size_t) override { outgrown_ = {}; }
-
-  /// What `seal` makes, without its copy.
-  Bytes sealed_in_place(std::uint8_t* content, std::size_t size) const {
-    const std::uint64_t seal = size << 32 | crc32c(std::span<const std::uint8_t>(content, size));
-    for (std::size_t i = 0; i < seal_bytes; ++i) *(content - 1 - i) = static_cast<std::uint8_t>(seal >> 8 * i);
-    return {block_, content - seal_bytes, seal_bytes + size};
-  }
+  const BlockRef& block() const { return block_; }
 
  private:
   BlockRef block_, outgrown_;
@@ -121,7 +115,7 @@ class Packer {
   template <class Root>
   Bytes sealed(const Root& root) {
     out_.Finish(pack(root));
-    return allocator_.sealed_in_place(out_.GetBufferPointer(), out_.GetSize()).compact();
+    return seal_in_place(allocator_.block(), {out_.GetBufferPointer(), out_.GetSize()}).compact();
   }
 
  private:

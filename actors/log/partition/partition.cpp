@@ -176,7 +176,7 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
   // Offsets that a store has heard of must not be given out again after a loss of power.
   const Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
   if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
-      !services_.lane->options().version.is_before(version_of_reservations))
+      !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
       return refuse(promise, refused, to_string(refused));
   note_names(request.once, pending.base_offset);
