@@ -11,9 +11,7 @@
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
-#include <ctime>
 #include <mutex>
-#include <utility>
 
 #include "runtime/rounds.hpp"
 
@@ -42,28 +40,9 @@ std::uint64_t resident_heap_bytes(int statm) {
   return (resident - shared) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
-/// Finds the moment when work is over: what it has freed, piece by piece, would stay for good, and nobody would have to
-/// wait.
-class Calm {
- public:
-  bool has_come(std::chrono::steady_clock::time_point now) {
-    using namespace std::chrono_literals;
-    if (now - looked_at_ < 5s) return false;
-    looked_at_ = now;
-    const std::clock_t before = std::exchange(cpu_, std::clock()), used = cpu_ - before;
-    return std::exchange(was_at_work_, used > CLOCKS_PER_SEC / 10) && !was_at_work_;  // 2 % of a core
-  }
-
- private:
-  std::chrono::steady_clock::time_point looked_at_ = std::chrono::steady_clock::now();
-  std::clock_t cpu_ = std::clock();
-  bool was_at_work_ = false;
-};
-
 void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
   using Clock = std::chrono::steady_clock;
   const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-  Calm calm;
   std::mutex mutex;
   std::condition_variable_any never;
   std::unique_lock lock(mutex);
@@ -72,7 +51,7 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
        !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
     const Clock::time_point began = Clock::now();
     const std::uint64_t resident = resident_heap_bytes(statm);
-    if (calm.has_come(began) || given_up_bytes >= kWorthReturningBytes || resident > budget_bytes - budget_bytes / 8) {
+    if (given_up_bytes >= kWorthReturningBytes || resident > budget_bytes - budget_bytes / 8) {
       given_up_bytes = 0;
       ::malloc_trim(0);
     }
