@@ -63,6 +63,8 @@ class MemberRequests {
   virtual void look_at_lanes() = 0;
   /// The node stops: nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
+  /// Its replicas have stopped. Behind `hurry`, a data node passes the lead on; else this does nothing.
+  virtual void name_successor() = 0;
   virtual void leave(std::function<void()> left) = 0;
 
  protected:

@@ -49,7 +49,6 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       follow(update);
       options_.link->carry(std::move(update), std::move(seen));
     }));
-    begin_round();
     tell_problems();
     return {[](const Wake&) {}};  // its work comes over the link
   }
@@ -94,7 +93,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void watch(const cluster::ReplicaStatus& status) {
-    if (status_.leader != status.leader) look_soon();
+    look_soon();
     for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, loop().now_ms());
     for (const auto& [node, _] : status_.peers) reached_at_ms_[node] = loop().now_ms();
     status_ = status;
@@ -275,11 +274,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// A round lasts as long as a callback holds this.
   using Round = std::shared_ptr<void>;
 
-  void begin_round() {
-    next_round_ = after(kRoundMs, [this] { begin_round(); });
-    look();
-  }
-  /// Clients may be waiting for what has just happened.
+  /// With each tick of the replica, and whenever clients may be waiting for what has just happened.
   void look_soon() {
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
@@ -488,6 +483,17 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     next_round_ = after(kRoundMs, [this] { hurry(); });
   }
 
+  void name_successor() override {
+    if (options_.ended) return;
+    makes_way_ = true;
+    propose_successor();
+  }
+  bool propose_successor() {
+    const Bytes command = status_.leader && is_noted_for_data() ? owed_appointment() : Bytes();
+    if (!command.empty()) replica_->propose(command, [](const ApplyResult&) {});
+    return !command.empty();
+  }
+
   void leave(std::function<void()> left) override {
     options_.ended = nullptr;
     left_ = std::move(left);
@@ -498,10 +504,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// A node that stops names its successors, for the shards and then for the catalog, so that nobody has to miss it
   /// first.
   void make_way(int rounds) {
-    const Bytes command = status_.leader && rounds > 0 && is_noted_for_data() ? owed_appointment() : Bytes();
-    if (!command.empty()) {
-      replica_->propose(command, [](const ApplyResult&) {});
-    } else if (rounds == 0 || !replica_->make_way()) {
+    if (rounds == 0 || (!propose_successor() && !replica_->make_way())) {
       next_round_.cancel();
       return replica_->close(guard([this] { quit(); }));
     }

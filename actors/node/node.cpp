@@ -50,9 +50,6 @@ namespace braid {
 
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
-constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
-                       kCloseJournalsMs = 30000;
-
 }  // namespace
 
 std::uint64_t memory_budget_bytes(const Settings& settings) {
@@ -422,74 +419,6 @@ void Node::take_from_admin_port(Services& services, const std::string& listener,
     return;
   }
   relays_[services.loop.index().value].take(listener, std::move(stream), Admission(gate, peer.ip));
-}
-
-void Node::stop(std::function<void(bool)> done) {
-  services_.front()->health->stops();
-  Loop& home = *loops_.front();
-  // Work on every loop; `done` on the first when all have reported.
-  auto everywhere = [this, &home](std::function<void(Services&, std::function<void()>)> work) {
-    return [this, &home, work = std::move(work)](Terminator::Done finished) {
-      auto left = std::make_shared<std::size_t>(loops_.size());
-      for (std::size_t i = 0; i < loops_.size(); ++i)
-        loops_[i]->post([this, i, &home, work, left, finished] {
-          work(*services_[i], [&home, left, finished] {
-            home.post([left, finished] {
-              if (--*left == 0) finished();
-            });
-          });
-        });
-    };
-  };
-  terminator_ = std::make_unique<Terminator>(home);
-  terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
-                     for (auto& listener : listeners_[services.loop.index().value])
-                       caf::anon_send(listener, StopListening{});
-                     if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
-                     relays_[services.loop.index().value].stop();
-                     services.clients_may_come.clear();
-                     if (extensions_) extensions_->stop(services.loop.index().value);
-                     doors_[services.loop.index().value]->audit().flush();
-                     finished();
-                   }));
-  terminator_->add("finish sessions", kDrainSessionsMs,
-                   everywhere([](Services& services, std::function<void()> finished) {
-                     services.sessions.drain(std::move(finished));
-                   }));
-  terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
-    const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
-    auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
-    self->enter([&] {
-      ask(
-          self, services_.front()->catalog, CloseCatalog{}, [finished](const CatalogClosed&) { finished(); },
-          [finished](const caf::error&) { finished(); });
-    });
-  });
-  if (!has_journals()) return terminator_->run(std::move(done));
-  if (has_data())
-    terminator_->add(
-        "settle queues", kDrainPartitionsMs, everywhere([](Services& services, std::function<void()> finished) {
-          services.is_replicated() && !services.lane->serves() ? finished()
-                                                               : drain_queues(services, std::move(finished));
-        }));
-  terminator_->add("finish appends", kDrainPartitionsMs,
-                   everywhere([](Services& services, std::function<void()> finished) {
-                     services.drain_partitions(std::move(finished));
-                   }));
-  terminator_->add("close journals", kCloseJournalsMs,
-                   everywhere([](Services& services, std::function<void()> finished) {
-                     if (services.lane) services.lane->stop();
-                     auto left = std::make_shared<std::size_t>(1);
-                     auto one_less = [left, finished] {
-                       if (--*left == 0) finished();
-                     };
-                     for (auto* journal : services.journals) {
-                       ++*left;
-                       journal->close([one_less](Errc) { one_less(); });
-                     }
-                     one_less();
-                   }));
-  terminator_->run(std::move(done));
 }
 
 }  // namespace braid

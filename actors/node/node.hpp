@@ -74,8 +74,8 @@ class Node {
   /// For a node that has followed the shards, and leads them now: it gets their residents.
   /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
   bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
-  /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, syncs and closes the
-  /// journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
+  /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, has a successor named,
+  /// syncs and closes the journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
   void stop(std::function<void(bool in_time)> done);
 
   /// On loop 0, once, for a node alone: from now on the catalog is behind its link. `closed` when the file is free.

@@ -2,6 +2,7 @@
 #
 # Messages, queues, sessions and offsets outlive the node that had them (docs/cluster.md). Real processes and clients.
 import concurrent.futures
+import datetime
 import re
 import resource
 import shutil
@@ -52,6 +53,25 @@ class Failover(ShardsCase):
             self.start(dead)
             self.whole(*nodes)
         self.assertEqual([each.group_id for each in admin.list_consumer_groups().result().valid], ["g"])
+
+    def test_a_leader_that_stops_waits_for_no_client_before_it_hands_over(self):
+        """An idle pika does not answer `connection.close`, and its session would wait a whole second for that."""
+        nodes = self.formed("log.level=debug")
+
+        def stops_sooner():
+            leader = self.serving(*nodes)
+            channel = amqp_channel(leader)
+            channel.queue_declare("work", durable=True)
+            channel.basic_publish("", "work", "kept", PERSISTENT)
+            self.assertEqual(leader.stop(), 0)
+            self.assertEqual(drained(amqp_channel(self.serving(*nodes)), "work")[-1], "kept")
+            began, handed = (datetime.datetime.fromisoformat(re.findall(rf"(\S+) debug .*shutdown: {step}", leader.text())[-1])
+                             for step in ("finish sessions", "hand over"))
+            self.start(leader)
+            self.whole(*nodes)
+            return (handed - began).total_seconds() < 1
+
+        self.assertTrue(any(stops_sooner() for _ in range(5)), "a machine may stall, but not each time")
 
     def test_a_leader_whose_disk_refuses_makes_way(self):
         one, *others = nodes = self.formed()

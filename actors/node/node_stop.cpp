@@ -1,0 +1,122 @@
+// Braid, Apache-2.0.
+//
+// A node's end, in order. From its first step until a successor leads, a data node's whole cluster takes no write; so
+// there it waits for no client, and closes its journals only behind handing over.
+#include "actors/admin/admin_agent.hpp"
+#include "actors/core/listener.hpp"
+#include "actors/extensions/node_extensions.hpp"
+#include "actors/log/health/node_health.hpp"
+#include "actors/node/node.hpp"
+#include "actors/queues/host.hpp"
+#include "actors/tls/acceptor.hpp"
+#include "cluster/catalog_service.hpp"
+#include "cluster/shards/lane.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
+                       kCloseJournalsMs = 30000;
+constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200;
+
+/// Sessions that have answers to give, or a will to store, end behind their commits. When for a while no loop has had a
+/// session end or anything to commit, those that are left wait for their peers.
+struct SessionsEnding {
+  std::atomic<std::size_t> loops_with_sessions;
+  std::atomic<std::int64_t> moved_at_ms;
+};
+
+void await_standstill(Services& services, std::size_t sessions_before, const std::shared_ptr<SessionsEnding>& ending,
+                      const std::function<void()>& then) {
+  const std::size_t sessions = services.sessions.all().size();
+  const std::int64_t now_ms = services.loop.now_ms();
+  const bool commits = services.lane && services.lane->serves() && services.lane->tail_bytes > 0;
+  if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
+  if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= kStandstillMs) return then();
+  services.loop.after(kLookAtSessionsMs, [=, &services] { await_standstill(services, sessions, ending, then); });
+}
+
+}  // namespace
+
+void Node::stop(std::function<void(bool)> done) {
+  services_.front()->health->stops();
+  Loop& home = *loops_.front();
+  // Work on every loop; `done` on the first when all have reported.
+  auto everywhere = [this, &home](std::function<void(Services&, std::function<void()>)> work) {
+    return [this, &home, work = std::move(work)](Terminator::Done finished) {
+      auto left = std::make_shared<std::size_t>(loops_.size());
+      for (std::size_t i = 0; i < loops_.size(); ++i)
+        loops_[i]->post([this, i, &home, work, left, finished] {
+          work(*services_[i], [&home, left, finished] {
+            home.post([left, finished] {
+              if (--*left == 0) finished();
+            });
+          });
+        });
+    };
+  };
+  terminator_ = std::make_unique<Terminator>(home);
+  terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
+                     for (auto& listener : listeners_[services.loop.index().value])
+                       caf::anon_send(listener, StopListening{});
+                     if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
+                     relays_[services.loop.index().value].stop();
+                     services.clients_may_come.clear();
+                     if (extensions_) extensions_->stop(services.loop.index().value);
+                     doors_[services.loop.index().value]->audit().flush();
+                     finished();
+                   }));
+  const auto ending = std::make_shared<SessionsEnding>();
+  ending->loops_with_sessions = loops_.size();
+  const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
+  terminator_->add("finish sessions", kDrainSessionsMs,
+                   everywhere([ending, hands_over](Services& services, std::function<void()> finished) {
+                     if (!hands_over) return services.sessions.drain(std::move(finished));
+                     services.sessions.drain([ending] { --ending->loops_with_sessions; });
+                     await_standstill(services, SIZE_MAX, ending, finished);
+                   }));
+  terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
+    const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
+    auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
+    self->enter([&] {
+      ask(
+          self, services_.front()->catalog, CloseCatalog{}, [finished](const CatalogClosed&) { finished(); },
+          [finished](const caf::error&) { finished(); });
+    });
+  });
+  if (!has_journals()) return terminator_->run(std::move(done));
+  if (has_data())
+    terminator_->add(
+        "settle queues", kDrainPartitionsMs, everywhere([](Services& services, std::function<void()> finished) {
+          services.is_replicated() && !services.lane->serves() ? finished()
+                                                               : drain_queues(services, std::move(finished));
+        }));
+  terminator_->add("finish appends", kDrainPartitionsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     services.drain_partitions(std::move(finished));
+                   }));
+  terminator_->add("stop the replicas", kDrainPartitionsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     if (services.lane) services.lane->stop();
+                     finished();
+                   }));
+  terminator_->add("hand over", kDrainPartitionsMs, [this, hands_over](Terminator::Done finished) {
+    if (hands_over) start_.link->visit([](cluster::MemberRequests& member) { member.name_successor(); });
+    finished();
+  });
+  terminator_->add("close journals", kCloseJournalsMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     auto left = std::make_shared<std::size_t>(1);
+                     auto one_less = [left, finished] {
+                       if (--*left == 0) finished();
+                     };
+                     for (auto* journal : services.journals) {
+                       ++*left;
+                       journal->close([one_less](Errc) { one_less(); });
+                     }
+                     one_less();
+                   }));
+  terminator_->run(std::move(done));
+}
+
+}  // namespace braid
