@@ -83,6 +83,9 @@ class Stream {
   virtual std::size_t unsent_bytes() const = 0;
   /// When on_drained is called; 64 KiB and 256 KiB unless told.
   virtual void set_marks(std::size_t low_bytes, std::size_t high_bytes) = 0;
+  /// Whether what is sent from now on may wait for everything else that the machine has to do: another thread sends the
+  /// large pieces then, so that nobody on the loop waits for them. Only streams with a socket of their own heed it.
+  virtual void give_way(bool) {}
 
   /// From now on what the peer makes us keep here, bytes that it does not take and the beginning of what it has not
   /// sent whole, is counted as its own, and the connection ends when it takes nothing for `stalled_after_ms` though

@@ -288,6 +288,7 @@ void FetchWork::have(std::size_t index, const BatchesRead& read) {
   budget_ += source.offered - bytes;
   source.max_bytes = std::max<std::int64_t>(source.max_bytes - bytes, 0);
   bytes_ += bytes;
+  has_cold_ |= read.is_cold;
   source.batches.insert(source.batches.end(), read.batches.begin(), read.batches.end());
 
   if (read.error != Errc::none) fail(source, to_error_code(read.error));
@@ -482,6 +483,7 @@ void FetchWork::keep_new_session() {
 
 void FetchWork::respond() {
   const auto self = shared_from_this();
+  session_.give_way(has_cold_);
   session_.respond(call_, response_);
   session_.fetch_finished();
 }

@@ -129,7 +129,8 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::size_t reads_ = 0;    ///< under way
   bool due_ = false;         ///< answer as soon as no read is under way
   bool answered_ = false;
-  bool quiet_ = false;  ///< all reads are those that the last fetch left parked, and none was woken
+  bool has_cold_ = false;  ///< batches from an object store
+  bool quiet_ = false;     ///< all reads are those that the last fetch left parked, and none was woken
   /// What the parked reads rest on: when the first of them was made, and what the topics were.
   std::int64_t oldest_read_ms_ = INT64_MAX;
   std::uint64_t directory_version_ = 0;

@@ -191,6 +191,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Fetches of a connection wait for data one after the other (fetch_work.hpp).
   void enqueue_fetch(std::shared_ptr<FetchWork> fetch);
   void fetch_finished();
+  /// As Stream::give_way.
+  void give_way(bool gives_way) {
+    if (has_stream()) stream().give_way(gives_way);
+  }
   /// The fetch that waits for data, or the quiet one, for the memory that clients make us keep: it waits for as long as
   /// its client likes. When memory is short it is answered at once.
   void count_fetch(const FetchWork* fetch);

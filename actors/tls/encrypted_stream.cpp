@@ -76,14 +76,15 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
     low_mark_ = low_bytes;
     high_mark_ = std::max(low_bytes, high_bytes);
   }
+  void give_way(bool gives_way) { tcp_->give_way(gives_way); }
   void limit_backlog(MemoryBudget& budget) {
-    const auto give_way = [this](CloseReason reason) {
+    const auto end_for_memory = [this](CloseReason reason) {
       log_end(reason.text());
       abort(reason);
     };
     backlog_.emplace(loop_, budget, Outbox::never_stalled_ms,
                      Backlog::Connection{[this] { return outbox_.taken_bytes(); },
-                                         [this] { return outbox_.own_bytes(); }, give_way});
+                                         [this] { return outbox_.own_bytes(); }, end_for_memory});
     count_kept();
   }
 
@@ -298,6 +299,9 @@ class EncryptedStream final : public TransferableStream {
   std::size_t unsent_bytes() const override { return ours_ ? connection_->unsent_bytes() : 0; }
   void set_marks(std::size_t low_bytes, std::size_t high_bytes) override {
     if (ours_) connection_->set_marks(low_bytes, high_bytes);
+  }
+  void give_way(bool gives_way) override {
+    if (ours_) connection_->give_way(gives_way);
   }
   void limit_backlog(MemoryBudget& budget, std::int64_t) override {
     if (ours_) connection_->limit_backlog(budget);

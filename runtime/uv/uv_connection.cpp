@@ -22,6 +22,8 @@ constexpr std::size_t kChunksPerWrite = 128;
 constexpr std::size_t kBytesPerWrite = 512 << 10;
 /// A long frame goes into memory that was never touched: one read of three megabytes has taken 15 ms.
 constexpr std::size_t kBytesPerRead = 256 << 10;
+/// Less is written as quickly as it is handed to another thread.
+constexpr std::size_t kLeastBytesAside = 64 << 10;
 /// A peer that is silent so long is asked whether it still lives.
 constexpr unsigned kKeepAliveSeconds = 60;
 /// Queues of idle connections keep room for this many chunks.
@@ -85,6 +87,7 @@ void UvConnection::abandon() {
 void UvConnection::read_start() {
   if (reading_ || lost_ != 0 || state_ == State::closing) return;
   reading_ = true;
+  if (aside_) return;  // it begins when that is done
   uv_read_start(
       stream(&tcp_),
       [](uv_handle_t* uv, std::size_t, uv_buf_t* buffer) {
@@ -106,6 +109,10 @@ void UvConnection::read_start() {
         auto& self = owner(uv->data);
         self.attempt([&] { self.on_read(count); });
       });
+}
+
+void UvConnection::read_stop() {
+  if (std::exchange(reading_, false)) uv_read_stop(stream(&tcp_));
 }
 
 void UvConnection::on_read(std::ptrdiff_t count) {
@@ -138,7 +145,7 @@ void UvConnection::write(Bytes bytes) {
   if (state_ != State::open || bytes.empty()) return;
   queue_bytes_ += bytes.size();
   written_bytes_ += bytes.size();
-  queue_.push_back(writing_ ? bytes.compact() : std::move(bytes));
+  queue_.push_back(waits_for_peer() ? bytes.compact() : std::move(bytes));
   request_flush();
 }
 
@@ -190,13 +197,13 @@ void UvConnection::flush() {
   if (lost_ != 0 && (lost_ != UV_EOF || state_ != State::draining)) return end_lost();
   if (std::exchange(offer_, false) && handler_ && !paused_ && state_ == State::open && !received_.empty())
     handler_->on_read(received_);
-  const bool blocked_before = writing_;
+  const bool blocked_before = waits_for_peer();
   send_queued();
-  if (writing_ && !blocked_before) compact_queue();
+  if (waits_for_peer() && !blocked_before) compact_queue(queue_first_);
 }
 
-void UvConnection::compact_queue() {
-  for (std::size_t i = queue_first_; i < queue_.size(); ++i) queue_[i] = queue_[i].compact();
+void UvConnection::compact_queue(std::size_t from) {
+  for (std::size_t i = from; i < queue_.size(); ++i) queue_[i] = queue_[i].compact();
 }
 
 std::uint64_t UvConnection::own_unsent() const {
@@ -226,6 +233,7 @@ void UvConnection::note_backlog() {
 
 void UvConnection::send_queued() {
   for (std::size_t taken = 0; !writing_ && queue_bytes_ > 0 && state_ != State::closing;) {
+    if (gives_way_ && queue_bytes_ >= kLeastBytesAside && send_aside()) break;
     // A peer that reads as quickly as we write would keep the loop for all that is queued.
     if (taken >= kBytesPerWrite) {
       request_turn();
@@ -262,18 +270,7 @@ void UvConnection::send_queued() {
         if (i != first) chunk = chunk.compact();
         buffers[count++] = uv_buf_init(const_cast<char*>(chunk.view().data()), static_cast<unsigned>(chunk.size()));
       }
-      writing_ = true;
-      write_request_ = std::make_unique<uv_write_t>();
-      write_request_->data = tcp_.data;
-      const int error = uv_write(write_request_.get(), stream(&tcp_), buffers.data(), static_cast<unsigned>(count),
-                                 [](uv_write_t* request, int status) {
-                                   auto& self = owner(request->data);
-                                   self.attempt([&] { self.on_written(status); });
-                                 });
-      if (error != 0) {
-        writing_ = false;
-        return end({CloseReason::Kind::failed, -error});
-      }
+      write_when_taken(buffers.data(), count);
       break;
     }
     queue_bytes_ -= done;
@@ -283,6 +280,55 @@ void UvConnection::send_queued() {
   note_backlog();
   check_marks();
   shut_when_sent();
+}
+
+/// `buffers` are those of `in_flight_`.
+void UvConnection::write_when_taken(uv_buf_t* buffers, std::size_t count) {
+  write_request_ = std::make_unique<uv_write_t>();
+  write_request_->data = tcp_.data;
+  const int error = uv_write(write_request_.get(), stream(&tcp_), buffers, static_cast<unsigned>(count),
+                             [](uv_write_t* request, int status) {
+                               auto& self = owner(request->data);
+                               self.attempt([&] { self.on_written(status); });
+                             });
+  writing_ = error == 0;
+  if (error != 0) end({CloseReason::Kind::failed, -error});
+}
+
+bool UvConnection::send_aside() {
+  std::size_t count = 0, bytes = 0;
+  for (; queue_first_ + count < queue_.size() && count < kChunksPerWrite && bytes < 2 * kBytesPerWrite; ++count)
+    bytes += queue_[queue_first_ + count].size();
+  uv_os_fd_t socket = -1;
+  uv_fileno(handle(&tcp_), &socket);
+  const auto back = std::make_shared<UvConnection*>(this);
+  const auto done = [back, bytes](std::size_t sent) {
+    if (UvConnection* const self = *back) self->attempt([&] { self->on_sent_aside(sent, sent < bytes); });
+  };
+  if (!loop_.side_writer().write(socket, {&queue_[queue_first_], count}, done)) return false;
+  aside_ = back;
+  writing_ = true;
+  // A read would wait for the socket's lock, which that thread may hold while it has no core.
+  if (reading_) uv_read_stop(stream(&tcp_));
+  return true;
+}
+
+void UvConnection::on_sent_aside(std::size_t sent, bool is_full) {
+  aside_.reset();
+  writing_ = false;
+  if (std::exchange(reading_, false)) read_start();
+  queue_bytes_ -= sent;
+  drop_sent(queue_, queue_first_, sent);
+  if (is_full) {
+    // libuv waits with one byte until the system takes more, or says why it does not.
+    in_flight_.push_back(queue_[queue_first_].slice(0, 1));
+    --queue_bytes_;
+    drop_sent(queue_, queue_first_, 1);
+    uv_buf_t byte = uv_buf_init(const_cast<char*>(in_flight_[0].view().data()), 1);
+    write_when_taken(&byte, 1);
+    compact_queue(queue_first_ + 1);  // not the rest of one that is half sent
+  }
+  send_queued();
 }
 
 void UvConnection::on_written(int status) {
@@ -348,6 +394,7 @@ void UvConnection::notify(CloseReason reason) {
 void UvConnection::release(bool reset) {
   if (state_ == State::closing) return;
   state_ = State::closing;
+  if (aside_) *std::exchange(aside_, nullptr) = nullptr;
   if (deadline_.value != 0) loop_.cancel(std::exchange(deadline_, TimerId{}));
   if (queue_bytes_ >= kSlowToFreeBytes && !loop_.stopped())
     for (Bytes& chunk : queue_) let_go_of(loop_, std::move(chunk));
@@ -365,101 +412,6 @@ void UvConnection::release(bool reset) {
       delete self;
   };
   if (!reset || uv_tcp_close_reset(&tcp_, closed) != 0) uv_close(handle(&tcp_), closed);
-}
-
-UvStream::UvStream(UvConnection& connection, Address peer) : connection_(&connection), peer_(std::move(peer)) {}
-
-const Address& UvStream::local_address() const {
-  if (!local_) local_ = std::make_unique<const Address>(connection_ ? connection_->local_address() : Address{});
-  return *local_;
-}
-
-UvStream::~UvStream() {
-  if (!connection_) return;
-  assert(connection_->loop_.may_touch());
-  connection_->facade_ = nullptr;
-  connection_->handler_ = nullptr;
-  connection_->release(false);
-}
-
-void UvStream::start(StreamHandler& handler) {
-  if (!connection_ || connection_->state_ != UvConnection::State::open) return;
-  connection_->handler_ = &handler;
-  if (connection_->paused_) return;
-  connection_->read_start();
-  if (!connection_->received_.empty()) connection_->offer_later();
-}
-
-std::unique_ptr<Stream> UvStream::take_over() {
-  UvConnection* const connection = std::exchange(connection_, nullptr);
-  if (!connection) return nullptr;
-  connection->handler_ = nullptr;
-  if (std::exchange(connection->reading_, false)) uv_read_stop(stream(&connection->tcp_));
-  auto next = std::make_unique<UvStream>(*connection, peer_);
-  if (local_) next->local_ = std::make_unique<const Address>(*local_);
-  connection->facade_ = next.get();
-  return next;
-}
-
-void UvStream::stand_for(Address peer, Address local) {
-  peer_ = std::move(peer);
-  local_ = std::make_unique<const Address>(std::move(local));
-}
-
-void UvStream::write(Bytes bytes) {
-  if (connection_) connection_->write(std::move(bytes));
-}
-
-void UvStream::write(std::vector<Bytes> chunks) {
-  if (!connection_) return;
-  for (Bytes& chunk : chunks) connection_->write(std::move(chunk));
-}
-
-std::size_t UvStream::unsent_bytes() const {
-  return connection_ ? connection_->unsent() : 0;
-}
-
-void UvStream::set_marks(std::size_t low_bytes, std::size_t high_bytes) {
-  if (!connection_) return;
-  connection_->low_mark_ = low_bytes;
-  connection_->high_mark_ = std::max(low_bytes, high_bytes);
-}
-
-void UvStream::limit_backlog(MemoryBudget& budget, std::int64_t stalled_after_ms) {
-  if (!connection_) return;
-  connection_->budget_ = &budget;
-  connection_->stalled_after_ms_ = stalled_after_ms;
-}
-
-void UvStream::pause_reading() {
-  if (!connection_ || connection_->state_ != UvConnection::State::open) return;
-  connection_->paused_ = true;
-  if (std::exchange(connection_->reading_, false)) uv_read_stop(stream(&connection_->tcp_));
-}
-
-void UvStream::resume_reading() {
-  if (!connection_ || connection_->state_ != UvConnection::State::open) return;
-  connection_->paused_ = false;
-  if (!connection_->handler_) return;
-  connection_->read_start();
-  if (!connection_->received_.empty()) connection_->offer_later();
-}
-
-void UvStream::close(std::int64_t deadline_ms) {
-  if (connection_) connection_->close(deadline_ms);
-}
-
-void UvStream::close_and_forget(std::int64_t deadline_ms) {
-  if (!connection_) return;
-  connection_->handler_ = nullptr;
-  connection_->facade_ = nullptr;
-  std::exchange(connection_, nullptr)->close(deadline_ms);
-}
-
-void UvStream::abort() {
-  if (!connection_ || connection_->state_ == UvConnection::State::closing) return;
-  connection_->abort_pending_ = true;
-  connection_->release(true);
 }
 
 }  // namespace braid

@@ -70,11 +70,13 @@ class UvConnection final : public UvHandleOwner {
   void offer_later();
   std::size_t unsent() const;
   /// A peer that does not read shall not pin more than what it is shown: small slices get blocks of their own.
-  void compact_queue();
+  void compact_queue(std::size_t from);
+  bool waits_for_peer() const { return writing_ && !aside_; }
   std::uint64_t own_unsent() const;
   void note_backlog();
   void check_marks();
   void read_start();
+  void read_stop();
   /// Runs `work`; without memory for it the connection ends. Nothing may throw through libuv.
   template <class Work>
   void attempt(Work work) {
@@ -86,6 +88,10 @@ class UvConnection final : public UvHandleOwner {
   }
   void on_read(std::ptrdiff_t count);
   void end_lost();
+  /// Hands the front of the queue to the side writer. False: that cannot take it.
+  bool send_aside();
+  void on_sent_aside(std::size_t sent, bool is_full);
+  void write_when_taken(uv_buf_t* buffers, std::size_t count);
   void on_written(int status);
   void close(std::int64_t deadline_ms);
   void shut_when_sent();
@@ -108,6 +114,8 @@ class UvConnection final : public UvHandleOwner {
   // Most connections need neither of them before their end, and idle ones are many.
   std::unique_ptr<uv_write_t> write_request_;
   std::unique_ptr<uv_shutdown_t> shutdown_request_;
+  /// While the side writer has the front of `queue_`: its way back here, which is cut when the connection ends.
+  std::shared_ptr<UvConnection*> aside_;
   std::size_t low_mark_ = 64 << 10, high_mark_ = 256 << 10;
   TimerId deadline_;
   MemoryBudget* budget_ = nullptr;
@@ -117,6 +125,7 @@ class UvConnection final : public UvHandleOwner {
   int lost_ = 0;  ///< why there is nothing more to read: an error of libuv, or UV_EOF
   State state_ = State::open;
   bool writing_ = false;
+  bool gives_way_ = false;
   bool flush_requested_ = false;
   bool above_mark_ = false;
   bool paused_ = false;
@@ -139,6 +148,7 @@ class UvStream final : public ProxiedStream {
   void write(std::vector<Bytes> chunks) override;
   std::size_t unsent_bytes() const override;
   void set_marks(std::size_t low_bytes, std::size_t high_bytes) override;
+  void give_way(bool gives_way) override;
   void limit_backlog(MemoryBudget& budget, std::int64_t stalled_after_ms) override;
   void pause_reading() override;
   void resume_reading() override;

@@ -290,6 +290,7 @@ void UvLoop::arm_timer() {
 
 void UvLoop::shut_down() {
   disk_threads_.join();
+  side_writer_.join();
   // Ending one actor sends messages to others and may even start some: until there is neither.
   for (int round = 0; round < 1000; ++round) {
     take_remote();

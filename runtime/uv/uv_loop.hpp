@@ -18,6 +18,7 @@
 #include "runtime/timer_wheel.hpp"
 #include "runtime/uv/disk_threads.hpp"
 #include "runtime/uv/listen_table.hpp"
+#include "runtime/uv/side_writer.hpp"
 #include "runtime/uv/turn_clock.hpp"
 
 namespace braid {
@@ -52,6 +53,7 @@ class UvLoop final : public Loop {
   // For the bodies of network and disk.
   uv_loop_t* uv() { return &uv_; }
   DiskThreads& disk_threads() { return disk_threads_; }
+  SideWriter& side_writer() { return side_writer_; }
   /// From any thread.
   void push_remote(std::unique_ptr<RemoteQueue::Item> item);
   /// Is this the thread that what belongs to the loop may be touched on? Before the start and after the end it is the
@@ -103,6 +105,7 @@ class UvLoop final : public Loop {
   std::unique_ptr<UvNetwork> network_;
   std::unique_ptr<UvDisk> disk_;
   DiskThreads disk_threads_{*this};
+  SideWriter side_writer_{*this};
   std::thread thread_;
 };
 

@@ -92,6 +92,7 @@ struct BatchesRead {
   Offset log_start{0};
   Offset readable_from{-1};  ///< after `damaged` and `storage_failed`: where to go on behind what cannot be read
   bool parked = false;       ///< nothing there; a Wake will come
+  bool is_cold = false;      ///< only an object store has them: their reader is far behind, and can wait for others
   std::optional<EpochEnd> diverging = {};
   std::vector<AbortedTransaction> aborted = {};  ///< that some of the batches belong to; by producer, then by marker
 };

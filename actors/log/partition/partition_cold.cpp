@@ -51,6 +51,7 @@ void Partition::read_cold(const ReadBatches& request, std::shared_ptr<Promise<Ba
                          }
                          BatchesRead reply = watermarks(Errc::none);
                          reply.bytes = got.batches.size();
+                         reply.is_cold = is_cold(asked.from);
                          if (reply.bytes > 0) reply.batches.push_back(std::move(got.batches));
                          if (asked.committed_only) reply.aborted = std::move(got.aborted);
                          promise->deliver(std::move(reply));

@@ -33,6 +33,9 @@ struct Server {
   }
   void on(const std::function<void()>& work) { runtime.run_on(0, work); }
   bool eventually(const std::function<bool()>& condition) { return test::eventually(runtime, 0, condition); }
+  void give_way(bool gives_way) {
+    on([&] { side.stream->give_way(gives_way); });
+  }
   bool accepted() {
     return eventually([&] { return side.stream != nullptr; });
   }

@@ -48,6 +48,7 @@ TEST_CASE("A client that does not read makes unsent bytes grow, and draining is 
   Server server;
   PlainClient client(server.port, 4096);
   REQUIRE(server.accepted());
+  server.give_way(GENERATE(false, true));
   const std::string text = pattern(16 << 20);
   server.on([&] {
     std::vector<Bytes> chunks;
@@ -64,6 +65,49 @@ TEST_CASE("A client that does not read makes unsent bytes grow, and draining is 
   CHECK(client.receive(text.size()) == text);
   CHECK(server.eventually([&] { return server.side.stream->unsent_bytes() == 0; }));
   server.on([&] { CHECK(server.side.drained == 1); });
+}
+
+TEST_CASE("What a stream that gives way sends costs its loop little, and it reads on") {
+  Server server;
+  PlainClient client(server.port);
+  REQUIRE(server.accepted());
+  const std::string text = pattern(32 << 20);
+  const Bytes bytes = Bytes::copy(text + text + text).slice(0, text.size());  // a copy of it would show
+  const auto loop_cpu_ns = [&] {
+    timespec time{};
+    server.on([&] { ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time); });
+    return time.tv_sec * 1'000'000'000 + time.tv_nsec;
+  };
+  std::int64_t least_ns[] = {INT64_MAX, INT64_MAX};
+  for (std::size_t round = 0; round < 8; ++round) {
+    const bool gives_way = round % 2;
+    server.give_way(gives_way);
+    const std::int64_t before_ns = loop_cpu_ns();
+    server.on([&] { server.side.stream->write(bytes); });
+    REQUIRE(client.send("x"));
+    REQUIRE((client.receive(text.size()) == text));
+    least_ns[gives_way] = std::min(least_ns[gives_way], loop_cpu_ns() - before_ns);
+    REQUIRE(server.eventually([&] { return server.side.received.size() == round + 1; }));
+  }
+  CHECK(2 * least_ns[true] < least_ns[false]);
+}
+
+TEST_CASE("A stream that gives way may end at any moment, and the next client gets nothing of it") {
+  Server server;
+  const Bytes bytes = Bytes::copy(pattern(4 << 20));
+  for (std::size_t round = 0; round < 100; ++round) {
+    PlainClient client(server.port);
+    REQUIRE(server.accepted());
+    server.give_way(true);
+    server.on([&] { server.side.stream->write({Bytes::copy("first"), bytes}); });
+    const std::size_t taken = round * 5000;
+    REQUIRE((client.receive(5 + taken) == "first" + std::string(bytes.view().substr(0, taken))));
+    if (round % 2) {
+      client.reset();
+      REQUIRE(server.eventually([&] { return std::exchange(server.side.closed, 0) == 1; }));
+    }
+    server.on([&] { server.side.stream.reset(); });
+  }
 }
 
 TEST_CASE("Small writes of one turn need no draining and arrive in order") {
@@ -125,6 +169,7 @@ TEST_CASE("Closing sends what is written first, then ends in order") {
   Server server;
   PlainClient client(server.port, 4096);
   REQUIRE(server.accepted());
+  server.give_way(GENERATE(false, true));
   const std::string text = pattern(8 << 20);
   // What the client has sent and nobody reads must not turn the end into a reset.
   REQUIRE(client.send("unread"));
@@ -146,6 +191,7 @@ TEST_CASE("Closing gives up on a client that takes nothing when the deadline pas
   Server server;
   PlainClient client(server.port, 4096);
   REQUIRE(server.accepted());
+  server.give_way(GENERATE(false, true));
   server.on([&] {
     server.side.stream->write(Bytes::copy(pattern(32 << 20)));
     server.side.stream->close(50);
@@ -158,6 +204,7 @@ TEST_CASE("A stream that is closed and forgotten still delivers what was written
   Server server;
   PlainClient client(server.port, 4096);
   REQUIRE(server.accepted());
+  server.give_way(GENERATE(false, true));
   const std::string text = pattern(8 << 20);
   server.on([&] {
     server.side.stream->write(Bytes::copy(text));
