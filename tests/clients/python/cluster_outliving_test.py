@@ -170,7 +170,7 @@ class Outliving(ShardsCase):
         sizes = lambda node: {topic.name: topic.partitions[0].partition_size for topic in ask(self.kafka(node), "DescribeLogDirs", 4, topics=None).results[0].topics}
         self.assertGreater(min(sizes(first)["os"], sizes(first)["memory"]), 0)
         for node in nodes[1:]:
-            eventually(lambda: sizes(node)["os"] == sizes(first)["os"])
+            eventually(lambda: sizes(node).get("os") == sizes(first)["os"])
             self.assertNotIn("memory", sizes(node))
         consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g", auto_offset_reset="error"))
         self.addCleanup(consumer.close)

@@ -315,6 +315,10 @@ class Hostile(RulesCase):
 class ToConnectors(RulesCase):
     EXTENSIONS = "connect, rules"
 
+    def await_connect(self):
+        super().await_connect()
+        connect_case.ConnectCase.await_connect(self)
+
     def test_rows_wait_for_their_connector_and_reach_its_target(self):
         self.start()
         self.put(rule("hot", 'SELECT payload.t AS t, topic FROM "sensors/#" WHERE t > 30', {"connector": "lake"}))

@@ -368,6 +368,10 @@ class ExtensionsTest(ConnectCase):
     EXTENSIONS = "connect, rules"
     BARE = {"confluent.value.schema.validation": "true", "schema.payload.format": "bare"}
 
+    def await_connect(self):
+        super().await_connect()
+        eventually(lambda: self.http("GET", "/ext/rules/v1/rules")[0] == 200, self.broker.text)
+
     def register(self, topic, schema, language):
         status, answer = self.http("POST", f"/subjects/{topic}-value/versions", {"schema": schema, "schemaType": language})
         self.assertEqual(status, 200, answer)
