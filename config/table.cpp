@@ -264,8 +264,9 @@ void add_tier(std::vector<Setting>& t) {
                        "How often groups' offsets go to the store, if they have changed, for `braid restore`."));
   t.push_back(duration("tier.timeout", BRAID_FIELD(tier.timeout_ms), second, hour,
                        "A request to a store that makes no progress for so long has failed."));
-  t.push_back(size("tier.cache_bytes", BRAID_FIELD(tier.cache_bytes), 0, 64 * tib,
-                   "What is kept on the disk of the objects that were read."));
+  t.push_back(size(
+      "tier.cache_bytes", BRAID_FIELD(tier.cache_bytes), 0, 64 * tib,
+      "What is kept on the disk of objects: what was read twice, or ahead of more readers than memory has room for."));
   t.push_back(size("tier.read_ahead_bytes", BRAID_FIELD(tier.read_ahead_bytes), 0, 256 * mib,
                    "How much is fetched ahead of a reader of old records."));
 }

@@ -14,6 +14,8 @@ namespace braid::tier {
 namespace {
 
 constexpr std::size_t kFetchingThreads = 16;
+/// Else the names of tiny blocks would fill the memory.
+constexpr std::uint64_t kLeastNotedBytes = 64 << 10;
 
 std::string name_of(const PartWish& wish) {
   std::string name = wish.ahead ? key_of(wish.ahead->name) : key_of(wish.extent);
@@ -60,7 +62,7 @@ PartRef without_epochs(const Part& part) {
 
 }  // namespace
 
-const BlockCache::Recent::Entry* BlockCache::Recent::use(const std::string& name) {
+BlockCache::Recent::Entry* BlockCache::Recent::use(const std::string& name) {
   const auto at = by_name_.find(name);
   if (at == by_name_.end()) return nullptr;
   entries_.splice(entries_.end(), entries_, at->second);
@@ -110,10 +112,17 @@ void BlockCache::load(const PartWish& wish, std::function<void(PartRef)> loaded)
   const std::string name = name_of(wish);
   const std::lock_guard lock(mutex_);
   if (const Recent::Entry* entry = in_memory_.use(name)) return loaded ? loaded(entry->part) : void();
-  if (!loaded && (loading_.size() >= kFetchingThreads || on_disk_.use(name))) return;
+  // The disk is near enough for a block. Without an index in memory nothing behind it is read ahead.
+  if (!loaded && (loading_.size() >= kFetchingThreads || (wish.block && on_disk_.use(name)))) return;
   const auto [at, is_new] = loading_.try_emplace(name);
   if (loaded) at->second.push_back(std::move(loaded));
   if (is_new) threads_->run([this, wish, name] { bring(wish, name); });
+}
+
+void BlockCache::note_read_through(const PartWish& wish) {
+  const std::string name = name_of(wish);
+  const std::lock_guard lock(mutex_);
+  if (Recent::Entry* entry = in_memory_.use(name)) entry->is_awaited = false;
 }
 
 void BlockCache::keep(const objects::Reference& ahead, Bytes object) {
@@ -121,14 +130,23 @@ void BlockCache::keep(const objects::Reference& ahead, Bytes object) {
   const std::string name = name_of({{}, {}, false, {}, ahead});
   std::list<Recent::Entry> gone;
   const std::lock_guard lock(mutex_);
-  gone = remember(name, part);
+  gone = remember(name, part, false);
+  if (threads_ && std::ranges::any_of(gone, &Recent::Entry::is_awaited))
+    threads_->run([this, gone = std::move(gone)] { write_awaited(gone); });
 }
 
 /// What had to go for it, to be freed without the lock.
-std::list<BlockCache::Recent::Entry> BlockCache::remember(const std::string& name, const PartRef& part) {
-  auto gone = in_memory_.add({name, memory_of(*part), part}, limits_.memory_bytes);
+std::list<BlockCache::Recent::Entry> BlockCache::remember(const std::string& name, const PartRef& part,
+                                                          bool is_awaited) {
+  auto gone = in_memory_.add({name, memory_of(*part), part, is_awaited}, limits_.memory_bytes);
   memory_.set(in_memory_.bytes());
   return gone;
+}
+
+bool BlockCache::is_first_fetch(const std::string& name, std::uint64_t bytes) {
+  if (fetched_.use(name)) return false;
+  fetched_.add({name, std::max<std::uint64_t>(bytes, kLeastNotedBytes), nullptr}, limits_.disk_bytes);
+  return true;
 }
 
 void BlockCache::bring(const PartWish& wish, const std::string& name) {
@@ -148,12 +166,21 @@ void BlockCache::bring(const PartWish& wish, const std::string& name) {
   std::list<Recent::Entry> gone;
   std::unique_lock lock(mutex_);
   if (wish.block) ++(is_fetched ? misses_ : hits_);
-  if (part) gone = remember(name, part);
+  // Not an index: a reader that was parked would lose that to its own block, and wait for the store for ever. Nor a
+  // copy without epochs, of which no file could be made later.
+  const bool stays_in_memory =
+      part && is_fetched && wish.block && part == stored && is_first_fetch(name, stored->bytes.size());
+  if (part) gone = remember(name, part, stays_in_memory);
   const auto waiting = loading_.extract(name);
   lock.unlock();
   for (const auto& loaded : waiting.mapped()) loaded(part);
-  // Indexes too: a reader that was parked would else lose one to its own block, and wait for the store for ever.
-  if (part && is_fetched) write_to_disk(name, stored->bytes);
+  if (part && is_fetched && !stays_in_memory) write_to_disk(name, stored->bytes);
+  write_awaited(gone);
+}
+
+void BlockCache::write_awaited(const std::list<Recent::Entry>& gone) {
+  for (const Recent::Entry& entry : gone)
+    if (entry.is_awaited) write_to_disk(entry.name, entry.part->bytes);
 }
 
 PartRef BlockCache::fetch(const PartWish& wish) {

@@ -2,6 +2,10 @@
 //
 // Blocks and indexes of objects, for all loops: the newest in memory, more of them in files, the rest in the store.
 // Each is fetched once however many ask, and checked wherever it comes from. The files do not outlive the process.
+//
+// Most old records are read once, in order. To write all of those to the disk would push out what is read often, and
+// make the journals' syncs wait behind it. So a block gets a file when it is fetched a second time, or when it has to
+// leave memory before anybody has read it to its end.
 #pragma once
 
 #include <functional>
@@ -46,6 +50,8 @@ class BlockCache {
   /// `loaded` runs on any thread, with null after a failure. Without it the part is only brought near, if there is a
   /// thread to spare.
   void load(const PartWish& wish, std::function<void(PartRef)> loaded);
+  /// A reader has come to the end of that block.
+  void note_read_through(const PartWish& wish);
   /// What was just written ahead, so that readers at the tail need not ask the store. In memory only.
   void keep(const objects::Reference& ahead, Bytes object);
   /// Past the cache; blocks. Null after a failure.
@@ -64,8 +70,9 @@ class BlockCache {
       std::string name;
       std::uint64_t bytes;
       PartRef part;
+      bool is_awaited = false;  ///< a block that only memory has, and that its reader has yet to finish
     };
-    const Entry* use(const std::string& name);
+    Entry* use(const std::string& name);
     /// These two: what had to go.
     std::list<Entry> shrink(std::uint64_t most_bytes);
     std::list<Entry> add(Entry entry, std::uint64_t most_bytes);
@@ -78,10 +85,12 @@ class BlockCache {
   };
 
   void prepare_directory();
-  std::list<Recent::Entry> remember(const std::string& name, const PartRef& part);
+  std::list<Recent::Entry> remember(const std::string& name, const PartRef& part, bool is_awaited);
+  bool is_first_fetch(const std::string& name, std::uint64_t bytes);
   void bring(const PartWish& wish, const std::string& name);
   PartRef read_from_disk(const PartWish& wish, const std::string& name);
   void make_room(const std::string& path, std::uint64_t bytes);
+  void write_awaited(const std::list<Recent::Entry>& gone);
   void write_to_disk(const std::string& name, const Bytes& bytes);
 
   Stores& stores_;
@@ -90,6 +99,7 @@ class BlockCache {
   std::once_flag has_directory_;
   mutable std::mutex mutex_;
   Recent in_memory_, on_disk_;
+  Recent fetched_;  ///< names only, of as many blocks as the disk could have
   std::map<std::string, std::vector<std::function<void(PartRef)>>> loading_;
   std::uint64_t hits_ = 0, misses_ = 0;
   BudgetShare memory_;

@@ -245,8 +245,6 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   PartWish wish_for(const Extent& extent) const;
   /// `then` gets null after a failure and a pause.
   void with_part(const PartWish& wish, std::function<void(const PartRef&)> then);
-  /// Runs `answer`, which hands a reader so many bytes, at once unless that would hold up the loop's tails.
-  void pace(std::size_t bytes, Then answer);
   void read_ahead(PartitionId partition, const Extent& extent, const PartRef& index, Offset behind,
                   std::uint64_t bytes);
 
@@ -259,8 +257,6 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   std::map<std::string, Line> lines_;   ///< by store
   std::map<std::uint64_t, Then> outside_;
   std::uint64_t next_outside_ = 0;
-  std::uint64_t appended_seen_ = 0;
-  std::int64_t paced_until_us_ = 0, next_answer_us_ = 0;
   std::vector<Then> when_loaded_;
   std::size_t loading_ = 0;
   bool is_loaded_ = false, is_sweeping_ = false, is_removing_ = false;

@@ -9,20 +9,24 @@ namespace {
 using Block = objects::ObjectIndex::Block;
 using objects::BatchPlace;
 
-/// While a loop takes records, and so long after the last, it answers with old ones at this rate.
-constexpr std::int64_t kPacedBytesPerUs = 400, kPacedForUs = 100'000;
-/// Far less than a partition waits for an answer, however many ask.
-constexpr std::int64_t kLongestPauseUs = 10'000;
+std::uint64_t begin_of(const Part& block, const BatchPlace* batch) {
+  return batch == block.batches.data() ? 0 : std::prev(batch)->behind;
+}
 
-ColdBatches batches_of(const Part& block, const objects::ObjectIndex& index, const ReadRequest& request) {
+std::span<const BatchPlace> wanted_of(const Part& block, const ReadRequest& request) {
   const auto first = std::ranges::upper_bound(block.batches, request.from, {}, &BatchPlace::end);
-  const std::uint64_t begin = first == block.batches.begin() ? 0 : std::prev(first)->behind;
+  const std::uint64_t begin = begin_of(block, std::to_address(first));
   auto behind = std::partition_point(first, block.batches.end(), [&](const BatchPlace& it) {
     return it.behind - begin <= request.max_bytes && it.end <= request.limit;
   });
   if (behind == first && request.at_least_one) ++behind;
-  if (behind == first) return {};
-  ColdBatches got{.batches = block.bytes.slice(begin, std::prev(behind)->behind - begin)};
+  return {first, behind};
+}
+
+ColdBatches batches_of(const Part& block, std::span<const BatchPlace> wanted, const objects::ObjectIndex& index) {
+  if (wanted.empty()) return {};
+  const std::uint64_t begin = begin_of(block, wanted.data());
+  ColdBatches got{.batches = block.bytes.slice(begin, wanted.back().behind - begin)};
   // Readers are counted for what they get, and must not keep whole blocks that the cache has let go of. But the usual
   // fetch is just under half of one, and to copy that holds the loop up.
   if (3 * got.batches.size() < got.batches.pinned()) got.batches = got.batches.compact();
@@ -53,18 +57,6 @@ void Tier::with_part(const PartWish& wish, std::function<void(const PartRef&)> t
   archive_.cache.load(wish, [got, back](PartRef part) { *got = std::move(part), back(); });
 }
 
-/// Blocks come in bursts, and a megabyte takes the loop half a millisecond. A record at the tail needs several turns,
-/// and would wait for one such answer in each.
-void Tier::pace(std::size_t bytes, Then answer) {
-  const std::int64_t now = loop().now_us();
-  const std::uint64_t appended = services.metrics.records_appended;
-  if (std::exchange(appended_seen_, appended) != appended) paced_until_us_ = now + kPacedForUs;
-  if (now >= paced_until_us_) return answer();
-  const std::int64_t wait_us = std::clamp<std::int64_t>(next_answer_us_ - now, 0, kLongestPauseUs);
-  next_answer_us_ = now + wait_us + static_cast<std::int64_t>(bytes) / kPacedBytesPerUs;
-  wait_us < 1000 ? answer() : later(wait_us / 1000, std::move(answer));
-}
-
 void Tier::read(const ReadRequest& request, std::function<void(ColdBatches)> reply) {
   const Log& log = logs_.at(request.partition);
   const Offset local = local_start(request.partition, log);
@@ -82,10 +74,11 @@ void Tier::read(const ReadRequest& request, std::function<void(ColdBatches)> rep
     const auto block = std::ranges::upper_bound(index->index.blocks, request.from, {}, &Block::end);
     if (block == index->index.blocks.end()) return reply({.go_on_from = wish.extent.end});
     wish.block = *block;
-    with_part(wish, [this, index, request, reply](const PartRef& part) {
+    with_part(wish, [this, index, request, reply, wish](const PartRef& part) {
       if (!part) return reply({Errc::storage_failed});
-      const ColdBatches got = batches_of(*part, index->index, request);
-      pace(got.batches.size(), [reply, got] { reply(got); });
+      const std::span<const BatchPlace> wanted = wanted_of(*part, request);
+      if (!wanted.empty() && wanted.back().end == wish.block->end) archive_.cache.note_read_through(wish);
+      reply(batches_of(*part, wanted, index->index));
     });
     // Who asks for one batch wants to know its time.
     if (request.max_bytes > 1)
@@ -138,8 +131,7 @@ void Tier::batch_for_timestamp(PartitionId partition, Offset from, Timestamp at,
       if (!part) return reply(Errc::storage_failed, std::nullopt);
       const auto batch = std::ranges::find_if(part->batches, reaches);
       if (batch == part->batches.end()) return go_on(part->batches.back().end);
-      const std::uint32_t begin = batch == part->batches.begin() ? 0 : std::prev(batch)->behind;
-      reply(Errc::none, read_batch_header(part->bytes.slice(begin))->base_offset);
+      reply(Errc::none, read_batch_header(part->bytes.slice(begin_of(*part, &*batch)))->base_offset);
     });
   };
   enter([&] { with_part(wish_for(*extent), have_index); });

@@ -211,7 +211,7 @@ foreach(store moto minio hadoop azurite)
   add_test(NAME "clients: ${store} packages"
     COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/stores/prepare.py ${store} --cache ${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: ${store} packages" PROPERTIES FIXTURES_SETUP clients_${store} LABELS long_only TIMEOUT 1800)
-  braid_long_tier_suite("all of ${store}" ${store} tier_test)
+  braid_long_tier_suite("all of ${store}" ${store} tier_test tier_trouble_test)
 endforeach()
 set_tests_properties("clients: moto packages" PROPERTIES LABELS clients)
 braid_tier_suite(directory directory tier_test.Reading tier_test.Tidiness tier_test.Restoring tier_test.Mishaps)
@@ -219,7 +219,7 @@ braid_tier_suite(packs directory tier_test.Packing  # the rest of WithoutDisks i
   tier_test.WithoutDisks.test_no_journal_has_the_records_and_every_node_serves_them
   tier_test.WithoutDisks.test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore)
 braid_tier_suite(cluster directory tier_cluster_test)
-braid_tier_suite(trouble moto tier_test.Trouble tier_test.Encrypted)
+braid_tier_suite(trouble moto tier_trouble_test tier_test.Encrypted)
 braid_long_tier_suite("full disk" directory tier_disk_test)
 braid_long_tier_suite("object sizes" directory tier_large_test.ObjectSizes)
 braid_long_tier_suite("twenty gigabytes" directory tier_large_test.TwentyGigabytes)

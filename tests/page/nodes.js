@@ -22,6 +22,9 @@ async function threeNodes() {
     const settings = [
       `node.id=${at + 1}`,
       'node.loops=1',
+      `tier.stores=[{name: cold, kind: directory, url: ${process.env.BRAID_DIRECTORY}}]`,
+      'tier.upload_interval=300ms',
+      'storage.retention_check_interval=100ms',
       `storage.path=${process.env.BRAID_DIRECTORY}/node-${at + 1}`,
       `cluster.seeds=${seeds.map((each) => `${host}:${each}`)}`,
       `listeners.cluster.port=${own}`,

@@ -4,6 +4,7 @@
 // is checked by a client of the protocol wherever one can tell.
 'use strict';
 const assert = require('node:assert/strict');
+const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const { after, afterEach, before, describe, test } = require('node:test');
@@ -528,14 +529,19 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.sees('billing');
   });
 
-  test('a cluster: a node is drained, undrained, missed and removed', { skip: !IS_LONG }, async (t) => {
+  test('a cluster: what its store costs; a node is drained, undrained, missed and removed', { skip: !IS_LONG }, async (t) => {
     const nodes = await threeNodes();
     t.after(nodes.end);
     await nodes.formed();
     await tab.reload(nodes.origin);
+    const braid = (...words) => execFileSync(process.env.BRAID_BINARY, [...words, '--broker', new URL(nodes.origin).host]);
+    braid('topic', 'create', 'archive', '--config', 'remote.storage.enable=true');
+    braid('produce', 'archive', 'old');
     await tab.visit('cluster');
+    // One request so far, and 720 hours in a month.
+    await eventually(async () => /archive.*720/s.test(await tab.texts('tbody')), 'the costs of a tiered topic');
     const pressForLast = async (verb, outcome) => {
-      await tab.page.locator('tbody tr').last().getByRole('button', { name: verb, exact: true }).click();
+      await tab.page.getByRole('button', { name: verb, exact: true }).last().click();
       await tab.press(verb);
       await tab.sees(outcome);
     };

@@ -91,6 +91,15 @@ class TierCase(ShardsCase):
         consumer.assign([TopicPartition(topic, partition, offset)])
         return consumer
 
+    def share(self, topic):
+        """The first that a new member of the share group `sharing` gets, and accepts."""
+        member = self.kafka(confluent_kafka.ShareConsumer, group_id="sharing")
+        member.subscribe([topic])
+        got = [each.value() for each in eventually(lambda: list(member.poll(0.2)))]
+        member.commit_sync()
+        member.close()
+        return got
+
     def to_end(self, consumer):
         read = []
         while not (message := eventually(lambda: consumer.poll(1) or None, f"more than {len(read)} records")).error():

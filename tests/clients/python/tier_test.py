@@ -5,17 +5,13 @@ import concurrent.futures
 import itertools
 import json
 import os
-import random
 import re
-import signal
 import socket
 import subprocess
-import threading
 import time
 import urllib.request
 
 import confluent_kafka
-import confluent_kafka.admin
 from confluent_kafka import TopicPartition
 from kafka.record import MemoryRecordsBuilder
 
@@ -28,12 +24,12 @@ from kafka_requests import ask, found
 from tier_case import HASTY, TIERED, TierCase, bytes_below, values
 from tls_case import PATIENCE_S, content_of
 
-LONG = bool(os.environ.get("BRAID_LONG"))
+SHARES_SOON = "kafka.group_share_heartbeat_interval=200ms"
 
 
 class Reading(TierCase):
     def test_records_leave_the_disk_and_all_readers_get_them_back(self):
-        node = self.alone("tier.object_bytes=5MiB", "tier.upload_interval=1s", "kafka.group_share_heartbeat_interval=200ms")
+        node = self.alone("tier.object_bytes=5MiB", "tier.upload_interval=1s", SHARES_SOON)
         self.create("t")
         records, began = values(0, 24000), int(time.time() * 1000) - 10000
         for part, timestamp in enumerate([began, began + 2000, began + 1000]):
@@ -51,10 +47,7 @@ class Reading(TierCase):
         stream = channel.consume("t", arguments={"x-stream-offset": 7990}, inactivity_timeout=PATIENCE_S)
         self.assertEqual([body for _, _, body in itertools.islice(stream, 20)], records[7990:8010])
         self.configure("sharing", {"share.auto.offset.reset": "earliest"}, "group")
-        sharing = self.kafka(confluent_kafka.ShareConsumer, group_id="sharing")
-        sharing.subscribe(["t"])
-        self.assertEqual(eventually(lambda: list(sharing.poll(0.2)))[0].value(), records[0])
-        sharing.close()
+        self.assertEqual(self.share("t")[0], records[0])
         with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
             self.assertEqual(found(ask(connection, "DescribeLogDirs", 4, topic="t", partitions=[0]), "partition_size"), [0])
         shown = json.load(urllib.request.urlopen(f"http://{node.host}:{node.ports['http']}/api/v1/topics/t/messages?from=start&limit=2"))
@@ -62,11 +55,42 @@ class Reading(TierCase):
         self.assertGreater(self.figure(node, 'tier_got_bytes_total{topic="t"}'), 24000000)
         eventually(lambda: self.counts_objects(node, "t"))
 
+    def test_each_topic_has_its_store_its_part_on_the_disk_and_its_bill(self):
+        other = self.stores.partition("[")[2][:-1].replace("name: cold", "name: other").replace(self.prefix, self.prefix + "/other")
+        self.stores = f"{self.stores[:-1]}, {other}]"
+        node = self.alone("storage.file_bytes=64MiB")  # of a full file retention takes all or nothing
+        self.create("aged", TIERED | {"local.retention.ms": "500"})
+        self.create("sized", {"remote.storage.enable": "true", "local.retention.bytes": "500000", "remote.storage.name": "other"})
+        self.produce("aged", values(0, 1000))
+        self.produce("aged", values(1000, 1300), timestamp=int(time.time() + 600) * 1000)
+        self.produce("sized", values(0, 2000))
+        on_disk = lambda topic: self.offset(topic, -1) - self.offset(topic, -4)
+        eventually(lambda: [self.offset(topic, -5) for topic in ("aged", "sized")] == [1299, 1999] and on_disk("aged") <= 300 and on_disk("sized") < 550)
+        self.assertEqual(on_disk("aged"), 300)
+        self.assertGreater(on_disk("sized"), 450)
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            size, = found(ask(connection, "DescribeLogDirs", 4, topic="aged", partitions=[0]), "partition_size")
+        self.assertAlmostEqual(size, 305000, delta=5000)
+        for topic, count, is_other in ("aged", 1300, False), ("sized", 2000, True):
+            self.assertReads(topic, values(0, count))
+            stored = lambda: sum(len(self.store.read(key)) for key in self.objects() if ("/other/" in key) == is_other)
+            eventually(lambda: 1000 * count < (self.tried(stored) or 0) < 1100 * count)
+
+        def is_billed(counted, monthly):
+            """The first hour counts whole, and a month has 720."""
+            return 0 < 720 * self.figure(node, f'tier_{counted}_total{{topic="aged"}}') == self.figure(node, f'tier_monthly_{monthly}{{topic="aged"}}')
+
+        for names in ("puts", "writes"), ("gets", "reads"), ("put_bytes", "put_bytes"), ("got_bytes", "got_bytes"):
+            eventually(lambda: is_billed(*names), names[0])
+
     def test_the_disk_cache_spares_the_store(self):
-        node = self.alone("limits.memory_budget_bytes=32MiB")
+        node = self.alone("limits.memory_budget_bytes=32MiB", "tier.read_ahead_bytes=0")
         self.create("t")
         self.produce("t", values(0, 8000))
         self.wait_until_cold("t")
+        self.assertReads("t", values(0, 8000))
+        self.assertLess(sum("@" in file.name and file.stat().st_size for file in (node.data / "cache").iterdir()), 4000000,
+                        "blocks that are read once pass the disk by")
         self.assertReads("t", values(0, 8000))
         eventually(lambda: self.figure(node, "tier_cache_bytes") > 8000000)
         fetched = self.figure(node, "tier_cache_misses_total")
@@ -75,6 +99,18 @@ class Reading(TierCase):
         for block in (node.data / "cache").iterdir():
             block.write_bytes(block.read_bytes().replace(b"0007", b"0008"))
         self.assertReads("t", values(0, 8000))
+
+    def test_what_is_read_ahead_past_the_memory_waits_on_the_disk(self):
+        node = self.alone("limits.memory_budget_bytes=32MiB")
+        self.create("t")
+        self.produce("t", values(0, 8000))
+        self.wait_until_cold("t")
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+            stand_still = lambda: ask(connection, "Fetch", 11, topic="t", partition=0, fetch_offset=0, partition_max_bytes=1000, max_bytes=1000,
+                                      replica_id=-1, session_epoch=-1, current_leader_epoch=-1, forgotten_topics_data=[])
+            eventually(lambda: stand_still() and self.figure(node, "tier_cache_bytes") > 1000000)
+        self.assertReads("t", values(0, 8000))
+        eventually(lambda: self.figure(node, "tier_cache_hits_total") > 0)
 
     def test_transactions_are_what_they_were(self):
         node = self.alone()
@@ -272,7 +308,7 @@ class WithoutDisks(TierCase):
         self.assertFalse(self.on_disks(b"in the store only"))
 
     def test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore(self):
-        node = self.alone("tier.upload_interval=1h", "tier.gather_interval=100ms")
+        node = self.alone("tier.upload_interval=1h", "tier.gather_interval=100ms", "tier.timeout=1m")  # `write` does not try again
         self.create("t", {"storage": "object"})
         producer = self.kafka(confluent_kafka.Producer, transactional_id="a", compression_type="gzip")
         producer.init_transactions(PATIENCE_S)
@@ -334,29 +370,33 @@ class WithoutDisks(TierCase):
 
 class Restoring(TierCase):
     def test_a_new_cluster_goes_on_from_the_store_alone(self):
-        lost = self.alone("tier.upload_interval=1h", "topic_defaults.retention=30d")
+        lost = self.alone("tier.upload_interval=1h", "topic_defaults.retention=30d", SHARES_SOON)
         self.create("t", partitions=2)
         self.create("quick", {"storage": "object"})
         self.produce("t", values(0, 2000), partition=1)
         eventually(lambda: self.offset("t", -5, 1) > 1500)
         next(iter(self.admin().delete_records([TopicPartition("t", 1, 10)]).values())).result()
+        self.produce("quick", values(0, 1))
+        self.configure("sharing", {"share.auto.offset.reset": "earliest"}, "group")
+        self.assertEqual(self.share("quick"), values(0, 1))
         catalogs = lambda: [key for key in self.store.keys(self.prefix) if "/catalog/" in key]
         for group, offset in ("behind", 500), ("ahead", 2000):
             consumer = self.kafka(confluent_kafka.Consumer, group_id=group)
             consumer.commit(offsets=[TopicPartition("t", 1, offset, "a note")], asynchronous=False)
             consumer.close()
             eventually(lambda: len(keys := catalogs()) == 1 and self.tried(lambda: group.encode() in self.store.read(keys[0])))
-        self.produce("quick", values(0, 100))
+        self.produce("quick", values(1, 100))
         lost.empty()
 
-        self.nodes = self.formed(self.stores, *HASTY)
+        self.nodes = self.formed(self.stores, *HASTY, SHARES_SOON)
         entrance = self.nodes[1]
-        self.assertEqual((entrance.braid("restore", "--store", "cold", "--dry-run")["groups"], entrance.topics()), (2, set()))
+        self.assertEqual((entrance.braid("restore", "--store", "cold", "--dry-run")["groups"], entrance.topics()), (3, set()))
         entrance.braid("restore", "--store", "cold", "--yes")
         self.killed(self.nodes)
         end = self.offset("t", -1, 1)
         self.assertGreater(end, 1500)
         self.assertReads("quick", values(0, 100))
+        self.assertEqual(self.share("quick")[:1], values(1, 2))
         self.produce("t", [b"new"], partition=1)
         self.assertReads("t", values(10, end) + [b"new"], partition=1)
         for group, first in ("behind", 500), ("ahead", end):
@@ -540,126 +580,3 @@ class Encrypted(TierCase):
     @classmethod
     def setUpClass(cls):
         cls.store = object_stores.started(cls, "moto")
-
-
-class Trouble(TierCase):
-    def test_an_outage_stops_uploads_and_is_named_while_writes_go_on(self):
-        node = self.alone()
-        self.create("t")
-        self.create("quick", {"storage": "object"})
-        self.produce("t", values(0, 1000))
-        self.produce("quick", [b"first"])
-        self.wait_until_cold("t")
-        self.set_mood("failing")
-        reader = self.consumer("t")
-        waiting, answers = self.kafka(confluent_kafka.Producer, enable_idempotence=True), []
-        waiting.produce("quick", b"second", on_delivery=lambda error, _: answers.append(error))
-        self.produce("t", values(1000, 3000))
-        eventually(lambda: "'cold' cannot be written to" in self.problems(node) and "wait on the disk" in self.problems(node), lambda: self.problems(node))
-        self.assertGreater(self.figure(node, 'tier_failing_seconds{store="cold"}'), 0)
-        self.assertReads("t", values(1000, 3000), offset=1000)
-        self.assertEqual((self.offset("t", -4), self.offset("t", -5), reader.poll(0), waiting.flush(0), answers), (1000, 999, None, 1, []))
-        self.set_mood("well")
-        self.assertEqual((waiting.flush(PATIENCE_S), answers), (0, [None]))
-        self.assertEqual(self.to_end(reader), values(0, 3000))
-        self.assertReads("quick", [b"first", b"second"])
-        self.wait_until_cold("t")
-        eventually(lambda: "written" not in self.problems(node))
-
-    def test_every_acknowledged_record_is_read_once_whatever_nodes_and_store_do(self):
-        self.nodes = self.formed(self.stores, *HASTY)
-        self.create("t", partitions=5)
-        self.create("quick", {"storage": "object"}, 4)
-        # When the lead changes, one thread of librdkafka may send a batch before another has put back the one in front of it. Told of that
-        # gap it begins a new epoch, and what it sends again is new to any broker. With one record under way there is no gap.
-        one_by_one, hasty = [("t", 0), ("t", 1), ("t", 2), ("quick", 0), ("quick", 1)], [("t", 3), ("t", 4), ("quick", 2), ("quick", 3)]
-        places = one_by_one + hasty
-        seed = int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
-        print(f"BRAID_TEST_SEED={seed}")
-        chance, failures, epochs, ends = random.Random(seed), [], [], threading.Event()
-        sent, offsets = dict.fromkeys(places, 0), {place: [] for place in places}
-        settings = dict(enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000, socket_connection_setup_timeout_ms=3000,
-                        topic_metadata_refresh_interval_ms=500)
-        careful = self.kafka(confluent_kafka.Producer, linger_ms=0, **settings)
-        producer = self.kafka(confluent_kafka.Producer, statistics_interval_ms=500, **settings,
-                              stats_cb=lambda text: epochs.append(json.loads(text)["eos"]["producer_epoch"]))
-
-        def delivered(error, message):
-            failures.extend([error] if error else [])
-            offsets[message.topic(), message.partition()].append((message.offset(), message.value()))
-
-        def write():
-            while not ends.wait(0.01):
-                for place in places:
-                    if place in hasty or len(offsets[place]) == sent[place]:
-                        for value in values(sent[place], sent[place] + (3 if place in hasty else 1)):
-                            (producer if place in hasty else careful).produce(place[0], value, partition=place[1], on_delivery=delivered)
-                            sent[place] += 1
-                producer.poll(0)
-                careful.poll(0)
-
-        def goes_on():
-            wanted = {place: len(offsets[place]) + (100 if place in hasty else 1) for place in places if place[0] == "t"}
-            eventually(lambda: all(len(offsets[place]) >= wanted[place] for place in wanted), "writes go on", 90)
-
-        writer = threading.Thread(target=write)
-        writer.start()
-        self.addCleanup(ends.set)
-        moods = ["failing", "hanging", "late"] + ["failing", "hanging", "late", "cutting", "spoiling", "cutting"] * LONG
-        chance.shuffle(moods)
-        for number, mood in enumerate(moods):
-            goes_on()
-            self.set_mood(mood)
-            goes_on()
-            victim = self.serving(*self.nodes)
-            if number % 3 == 0:
-                victim.kill()
-                self.serving(*self.nodes)
-                self.set_mood("well")
-                self.start(victim)
-            elif number % 3 == 1:  # it wakes in the middle of its uploads, long after it was deposed
-                victim.freeze()
-                self.serving(*(node for node in self.nodes if node is not victim))
-                self.set_mood("well")
-                goes_on()
-                victim.process.send_signal(signal.SIGCONT)
-            self.set_mood("well")
-            self.whole(*self.nodes)
-        ends.set()
-        writer.join()
-        self.assertEqual((producer.flush(120), careful.flush(120), failures), (0, 0, []))
-        self.assertTrue(not self.proxy or self.proxy.troubled)
-        producer.poll(0)
-        told = len(epochs)
-        eventually(lambda: producer.poll(0.1) >= 0 and len(epochs) > told)
-        for place in places:
-            self.wait_until_cold(*place)
-
-        # A node that comes anew copies none of what is in the store, and serves all of it.
-        leader = self.serving(*self.nodes)
-        new = next(node for node in self.nodes if node is not leader)
-        self.produce("t", values(0, 8000), partition=0)
-        self.wait_until_cold("t")
-        new.empty()
-        self.start(new)
-        self.whole(*self.nodes)
-        self.assertLess(bytes_below(new.data / "journal"), 4 << 20)
-        leader.braid("partition", "transfer", new.id, "--yes")
-        self.serving(new)
-        # Only what the sleeper sent when its successor had long deleted it.
-        eventually(lambda: new.tells("storage", "status")["loose_objects"] == 0, timeout_s=90)
-        self.assertLessEqual({each["problem"] for each in new.braid("storage", "check", "--mend", "--yes")["findings"]}, {"stray"})
-        self.set_mood("spoiling" if self.proxy else "well")
-        readers = [self.consumer(topic, partition=partition) for topic, partition in places]
-        if self.proxy and "Hadoop" not in type(self.store).__name__:  # its data nodes are not behind the proxy
-            eventually(lambda: "does not match its checksum" in new.text())
-        self.set_mood("well")
-        jumps = lambda numbers: [pair for pair in zip([-1] + numbers, numbers + [None]) if pair[1] != pair[0] + 1]
-        for place, read in zip(places, [self.to_end(reader) for reader in readers]):
-            moved = [(offset, int(value)) for offset, value in offsets[place] if offset is not None and read[offset:offset + 1] != [value]]
-            self.assertEqual(moved, [], f"{place}: not where they were acknowledged")
-            if place in hasty and max(epochs) > 0:
-                read = list(dict.fromkeys(read))
-            wanted = values(0, sent[place]) + values(0, 8000) * (place == ("t", 0))
-            self.assertTrue(read == wanted, f"{sent[place]} were sent to {place}: {jumps(list(map(int, read)))}")
-        eventually(lambda: self.is_tidy(new), lambda: new.tries("storage", "check").stdout)

@@ -1,0 +1,158 @@
+# Braid, Apache-2.0.
+#
+# A store that fails, hangs and answers late, and nodes that die meanwhile. BRAID_STORE says which store it is.
+import json
+import os
+import random
+import signal
+import threading
+import time
+
+import confluent_kafka
+
+from broker import eventually
+from tier_case import HASTY, TierCase, bytes_below, values
+from tls_case import PATIENCE_S
+
+LONG = bool(os.environ.get("BRAID_LONG"))
+
+
+class Trouble(TierCase):
+    def test_an_outage_stops_uploads_and_is_named_while_writes_go_on(self):
+        node = self.alone()
+        self.create("t")
+        self.create("quick", {"storage": "object"})
+        self.produce("t", values(0, 1000))
+        self.produce("quick", [b"first"])
+        self.wait_until_cold("t")
+        self.set_mood("failing")
+        reader = self.consumer("t")
+        waiting, answers = self.kafka(confluent_kafka.Producer, enable_idempotence=True), []
+        waiting.produce("quick", b"second", on_delivery=lambda error, _: answers.append(error))
+        self.produce("t", values(1000, 3000))
+        eventually(lambda: "'cold' cannot be written to" in self.problems(node) and "wait on the disk" in self.problems(node), lambda: self.problems(node))
+        self.assertGreater(self.figure(node, 'tier_failing_seconds{store="cold"}'), 0)
+        self.assertReads("t", values(1000, 3000), offset=1000)
+        self.assertEqual((self.offset("t", -4), self.offset("t", -5), reader.poll(0), waiting.flush(0), answers), (1000, 999, None, 1, []))
+        self.set_mood("well")
+        self.assertEqual((waiting.flush(PATIENCE_S), answers), (0, [None]))
+        self.assertEqual(self.to_end(reader), values(0, 3000))
+        self.assertReads("quick", [b"first", b"second"])
+        self.wait_until_cold("t")
+        eventually(lambda: "written" not in self.problems(node))
+
+    def test_an_upload_that_fails_waits_longer_each_time(self):
+        node = self.alone()
+        self.create("t")
+        self.produce("t", [b"first"])
+        self.wait_until_cold("t")
+        tries = lambda: self.figure(node, 'tier_puts_total{topic="t"}')
+        before = eventually(tries)
+        self.set_mood("failing")
+        began = time.monotonic()
+        self.produce("t", [b"second"])
+        eventually(lambda: tries() >= before + 6)
+        self.assertGreater(time.monotonic() - began, 0.05 + 0.1 + 0.2 + 0.4 + 0.8)
+
+    def test_every_acknowledged_record_is_read_once_whatever_nodes_and_store_do(self):
+        self.nodes = self.formed(self.stores, *HASTY)
+        self.create("t", partitions=5)
+        self.create("quick", {"storage": "object"}, 4)
+        # When the lead changes, one thread of librdkafka may send a batch before another has put back the one in front of it. Told of that
+        # gap it begins a new epoch, and what it sends again is new to any broker. With one record under way there is no gap.
+        one_by_one, hasty = [("t", 0), ("t", 1), ("t", 2), ("quick", 0), ("quick", 1)], [("t", 3), ("t", 4), ("quick", 2), ("quick", 3)]
+        places = one_by_one + hasty
+        seed = int(os.environ.get("BRAID_TEST_SEED", random.randrange(1 << 32)))
+        print(f"BRAID_TEST_SEED={seed}")
+        chance, failures, epochs, ends = random.Random(seed), [], [], threading.Event()
+        sent, offsets = dict.fromkeys(places, 0), {place: [] for place in places}
+        settings = dict(enable_idempotence=True, retry_backoff_max_ms=200, socket_timeout_ms=3000, socket_connection_setup_timeout_ms=3000,
+                        topic_metadata_refresh_interval_ms=500)
+        careful = self.kafka(confluent_kafka.Producer, linger_ms=0, **settings)
+        producer = self.kafka(confluent_kafka.Producer, statistics_interval_ms=500, **settings,
+                              stats_cb=lambda text: epochs.append(json.loads(text)["eos"]["producer_epoch"]))
+
+        def delivered(error, message):
+            failures.extend([error] if error else [])
+            offsets[message.topic(), message.partition()].append((message.offset(), message.value()))
+
+        def write():
+            while not ends.wait(0.01):
+                for place in places:
+                    if place in hasty or len(offsets[place]) == sent[place]:
+                        for value in values(sent[place], sent[place] + (3 if place in hasty else 1)):
+                            (producer if place in hasty else careful).produce(place[0], value, partition=place[1], on_delivery=delivered)
+                            sent[place] += 1
+                producer.poll(0)
+                careful.poll(0)
+
+        def goes_on():
+            wanted = {place: len(offsets[place]) + (100 if place in hasty else 1) for place in places if place[0] == "t"}
+            eventually(lambda: all(len(offsets[place]) >= wanted[place] for place in wanted), "writes go on", 90)
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        self.addCleanup(ends.set)
+        moods = ["failing", "hanging", "late"] + ["failing", "hanging", "late", "cutting", "spoiling", "cutting"] * LONG
+        chance.shuffle(moods)
+        for number, mood in enumerate(moods):
+            goes_on()
+            self.set_mood(mood)
+            goes_on()
+            victim = self.serving(*self.nodes)
+            if number % 3 == 0:
+                victim.kill()
+                self.serving(*self.nodes)
+                self.set_mood("well")
+                self.start(victim)
+            elif number % 3 == 1:  # it wakes in the middle of its uploads, long after it was deposed
+                victim.freeze()
+                self.serving(*(node for node in self.nodes if node is not victim))
+                self.set_mood("well")
+                goes_on()
+                victim.process.send_signal(signal.SIGCONT)
+            else:
+                follower = next(node for node in self.nodes if node is not victim)
+                follower.kill()
+                goes_on()
+                self.start(follower)
+            self.set_mood("well")
+            self.whole(*self.nodes)
+        ends.set()
+        writer.join()
+        self.assertEqual((producer.flush(120), careful.flush(120), failures), (0, 0, []))
+        self.assertTrue(not self.proxy or self.proxy.troubled)
+        producer.poll(0)
+        told = len(epochs)
+        eventually(lambda: producer.poll(0.1) >= 0 and len(epochs) > told)
+        for place in places:
+            self.wait_until_cold(*place)
+
+        # A node that comes anew copies none of what is in the store, and serves all of it.
+        leader = self.serving(*self.nodes)
+        new = next(node for node in self.nodes if node is not leader)
+        self.produce("t", values(0, 8000), partition=0)
+        self.wait_until_cold("t")
+        new.empty()
+        self.start(new)
+        self.whole(*self.nodes)
+        self.assertLess(bytes_below(new.data / "journal"), 4 << 20)
+        leader.braid("partition", "transfer", new.id, "--yes")
+        self.serving(new)
+        # Only what the sleeper sent when its successor had long deleted it.
+        eventually(lambda: new.tells("storage", "status")["loose_objects"] == 0, timeout_s=90)
+        self.assertLessEqual({each["problem"] for each in new.braid("storage", "check", "--mend", "--yes")["findings"]}, {"stray"})
+        self.set_mood("spoiling" if self.proxy else "well")
+        readers = [self.consumer(topic, partition=partition) for topic, partition in places]
+        if self.proxy and "Hadoop" not in type(self.store).__name__:  # its data nodes are not behind the proxy
+            eventually(lambda: "does not match its checksum" in new.text())
+        self.set_mood("well")
+        jumps = lambda numbers: [pair for pair in zip([-1] + numbers, numbers + [None]) if pair[1] != pair[0] + 1]
+        for place, read in zip(places, [self.to_end(reader) for reader in readers]):
+            moved = [(offset, int(value)) for offset, value in offsets[place] if offset is not None and read[offset:offset + 1] != [value]]
+            self.assertEqual(moved, [], f"{place}: not where they were acknowledged")
+            if place in hasty and max(epochs) > 0:
+                read = list(dict.fromkeys(read))
+            wanted = values(0, sent[place]) + values(0, 8000) * (place == ("t", 0))
+            self.assertTrue(read == wanted, f"{sent[place]} were sent to {place}: {jumps(list(map(int, read)))}")
+        eventually(lambda: self.is_tidy(new), lambda: new.tries("storage", "check").stdout)
