@@ -1,4 +1,4 @@
-# Real clients against the real binary, over real sockets. Each file is a program of its own, so that ctest can run two
+# Real clients against the real binary, over real sockets. Each file is a program of its own, so that ctest can run several
 # at once and a slow one is seen as such; the heavy ones run alone.
 pkg_check_modules(RDKAFKA REQUIRED IMPORTED_TARGET rdkafka)
 pkg_check_modules(MOSQUITTO REQUIRED IMPORTED_TARGET libmosquitto)

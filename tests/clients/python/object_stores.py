@@ -91,8 +91,8 @@ class Store:
 
     port = process = None
 
-    def __init__(self):
-        self.directory, self.held = pathlib.Path(tempfile.mkdtemp(prefix="braid-store-")), launch.Ports()
+    def __init__(self, below=None):
+        self.directory, self.held = pathlib.Path(tempfile.mkdtemp(prefix="braid-store-", dir=below)), launch.Ports()
 
     def serve(self, *command, ready, **environment):
         with open(self.directory / "log", "w") as log:
@@ -240,7 +240,7 @@ class Azurite(Store):
 
 def started(case, name=None):
     """The store that BRAID_STORE names, for as long as the tests of this class run."""
-    store = {each.__name__.lower(): each for each in (Directory, Moto, Minio, Hadoop, Azurite)}[name or os.environ["BRAID_STORE"]]()
+    store = {each.__name__.lower(): each for each in (Directory, Moto, Minio, Hadoop, Azurite)}[name or os.environ["BRAID_STORE"]](getattr(case, "STORE_BELOW", None))
     case.addClassCleanup(store.close)
     store.start()
     return store

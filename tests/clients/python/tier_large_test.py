@@ -90,7 +90,8 @@ def tail(address):
 
 
 class ColdReads(LargeCase):
-    ROUNDS, RECORDS = 4, 600
+    ROUNDS, RECORDS = 7, 600
+    STORE_BELOW = "/dev/shm"  # on the broker's disk its reads would stand in front of the journal's syncs
 
     def test_they_get_what_the_network_gives_and_leave_a_tail_alone_that_is_synced(self):
         self.compare_turns("sync")
@@ -136,7 +137,7 @@ class ColdReads(LargeCase):
             p99[name] = statistics.median(statistics.quantiles(some, n=100)[-1] for some in times)
             print(f"\n{name}: {rates[name] / 1e6:.0f} MB/s; the tail beside it: median {statistics.median(sum(times, [])):.2f} ms, p99 {p99[name]:.2f} ms", end="")
         self.assertGreater(rates["reader"], 0.8 * rates["curl"])
-        self.assertLess(p99["reader"], 1.5 * max(p99["nothing"], p99["curl"]) + 0.5)
+        self.assertLess(p99["reader"], 1.25 * max(p99["nothing"], p99["curl"]) + 0.15)
 
     def timed(self, *command):
         """When it began and ended, and the sum of the sizes that it printed."""

@@ -56,10 +56,10 @@ TEST_CASE("A client that does not read makes unsent bytes grow, and draining is 
     server.side.stream->write(std::move(chunks));
     CHECK(server.side.stream->unsent_bytes() == text.size());
   });
-  // A turn later the system has taken what it has room for, and no more.
+  // The system takes what it has room for, and no more.
+  REQUIRE(server.eventually([&] { return server.side.stream->unsent_bytes() < text.size(); }));
   server.on([&] {
     CHECK(server.side.stream->unsent_bytes() > (4u << 20));
-    CHECK(server.side.stream->unsent_bytes() < text.size());
     CHECK(server.side.drained == 0);
   });
   CHECK(client.receive(text.size()) == text);
