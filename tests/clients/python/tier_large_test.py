@@ -40,7 +40,7 @@ class LargeCase(TierCase):
 
 class TwentyGigabytes(LargeCase):
     def test_they_keep_less_than_one_on_the_disk(self):
-        node, = self.nodes = self.start(self.node(1, self.stores, "storage.file_bytes=64MiB", "storage.retention_check_interval=500ms"))
+        node, = self.nodes = self.start(self.node(1, self.stores, "storage.retention_check_interval=500ms"))
         self.create("t", SMALL_DISK)
         count, sizes, ends = int(os.environ.get("BRAID_GIGABYTES", 20)) * 10**9 // RECORD_BYTES, [0], threading.Event()
         self.addCleanup(ends.set)

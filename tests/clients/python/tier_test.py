@@ -555,6 +555,19 @@ class Mishaps(TierCase):
 
 
 class Encrypted(TierCase):
+    HAS_TLS = True
+
+    def test_a_client_with_tls_gets_old_records_beside_readers_that_leave_midway(self):
+        node = self.alone("tier.object_bytes=5MiB", "tier.upload_interval=1s")
+        self.create("t")
+        self.produce("t", values(0, 8000))
+        self.wait_until_cold("t")
+        words = ["-b", f"localhost:{node.tls_ports['kafka']}", "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={node.authority.certificate}"]
+        with concurrent.futures.ThreadPoolExecutor() as others:
+            first_only = [others.submit(self.kcat, node, *words * (number % 2), "-C", "-q", "-t", "t", "-c", "1") for number in range(6)]
+            self.assertTrue(self.kcat(node, *words, "-C", "-e", "-q", "-t", "t", "-X", "check.crcs=true").encode().split() == values(0, 8000))
+        self.assertEqual({each.result().strip().encode() for each in first_only}, set(values(0, 1)))
+
     def test_a_store_is_trusted_by_its_certificate_only(self):
         node = self.node(1, *HASTY)
         authority = Authority(node.directory, "stores")
