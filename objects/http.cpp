@@ -62,7 +62,9 @@ std::size_t take_body(char* from, std::size_t, std::size_t size, void* context) 
 } catch (const std::bad_alloc&) {
   return 0;
 }
+/// Also called between the steps by which a request is prepared, which together take longer than one of a body.
 int ends_early(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  end_step();
   return *static_cast<Transfer*>(context)->stopping;
 }
 
@@ -152,7 +154,9 @@ StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const H
   set_tls(curl, handle, tls);
   set_request(curl, handle, request, transfer);
   curl_slist* const headers = set_headers(curl, handle, request);
+  end_step();
   const CURLcode result = curl.curl_easy_perform(handle);
+  end_step();
   HttpAnswer answer;
   const char* location = nullptr;
   curl.curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
