@@ -33,6 +33,8 @@ constexpr std::size_t kTreeBytesPerByte = 8;
 constexpr std::int64_t kLeastBytesPerMs = 64;
 /// Further requests wait while more than this is unsent.
 constexpr std::size_t kLowMark = 64 << 10, kHighMark = 256 << 10;
+/// Through a change of the data node a request waits as long as a client of any other protocol.
+constexpr std::int64_t kAwaitDataNodeMs = 3000, kLookForDataNodeMs = 50;
 
 /// Also all that the page asks, and whatever has to do with a cookie: only the node that has given one knows it. And
 /// changes with If-Match, which take turns there. But who says `self` means the node that it has dialled.
@@ -124,9 +126,13 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     http::RequestParser ahead;
     const auto event = ahead.advance(start);
     if (event == http::RequestParser::Event::need_more) return false;
-    if (event != http::RequestParser::Event::failed && is_for_data_node(ahead.head()) && port_.reaches_data_node())
-      return give_to(port_.pass_on);
-    return known_ = true;
+    if (event == http::RequestParser::Event::failed || !is_for_data_node(ahead.head())) return known_ = true;
+    if (port_.reaches_data_node()) return give_to(port_.pass_on);
+    if (draining_ || !port_.expects_data_node() || loop().now_ms() - phase_began_ms_ >= kAwaitDataNodeMs)
+      return known_ = true;
+    stream().pause_reading();
+    look_again_ = after(kLookForDataNodeMs, [this] { stream().resume_reading(); });
+    return false;
   }
   bool give_to(const std::function<void(std::unique_ptr<Stream>)>& taker) {
     taker(take_over(stream()));
@@ -515,7 +521,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   http::RequestParser parser_;
   Phase phase_ = Phase::reading;
   std::int64_t phase_began_ms_ = 0, phase_ms_ = 0, received_bytes_ = 0;
-  Timer deadline_;
+  Timer deadline_, look_again_;
   bool spoke_ = false;                       ///< something was received
   bool known_ = false;                       ///< to speak HTTP
   bool draining_ = false;                    ///< no request is taken behind this one

@@ -33,8 +33,8 @@ struct AdminPort {
   /// there is no such path.
   std::function<void(std::unique_ptr<Stream>)> take_mqtt = {};
   /// Whether another node leads the shards. Then each request has a connection of its own, and one that is for that
-  /// node goes to `pass_on`, as to `take_mqtt`, if it is in reach.
-  std::function<bool()> is_entrance = [] { return false; }, reaches_data_node = {};
+  /// node goes to `pass_on`, as to `take_mqtt`, if it is in reach. While one is only expected, it waits a little.
+  std::function<bool()> is_entrance = [] { return false; }, reaches_data_node = {}, expects_data_node = {};
   std::function<void(std::unique_ptr<Stream>)> pass_on = {};
   bool is_behind_entrance = false;   ///< so the next request may be for the other node
   std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body

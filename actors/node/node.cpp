@@ -374,9 +374,9 @@ void Node::open_admin_ports() {
     if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
       port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
     port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
-    port.reaches_data_node = [&relay = relays_[services->loop.index().value]] {
-      return relay.find_target().has_value();
-    };
+    const relay::Relay& relay = relays_[services->loop.index().value];
+    port.reaches_data_node = [&relay] { return relay.find_target().has_value(); };
+    port.expects_data_node = [&relay] { return !relay.lets_clients_go() && relay.reaches_majority(); };
     port.pass_on = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "relayed http");
     relayed_admin_ports_.push_back({.api = port.api, .is_behind_entrance = true});
     admin_ports_.push_back(std::move(port));

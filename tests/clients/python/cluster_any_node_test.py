@@ -131,6 +131,26 @@ class AnyNode(ShardsCase):
         self.assertIsNone(self.tries_to_connect(alone))
         self.assertGreater(time.monotonic() - began, 2)
 
+    def test_so_does_a_request_to_the_admin_port(self):
+        def declares(node):
+            port = http.client.HTTPConnection(HOST, node.ports["http"], PATIENCE_S)
+            self.addCleanup(port.close)
+            began = time.monotonic()
+            port.request("PUT", "/api/queues/%2F/work", "{}", {"Content-Type": "application/json"})
+            return port.getresponse().status, time.monotonic() - began
+
+        one, *others = self.formed()
+        one.kill()
+        eventually(lambda: others[0].probe("/readyz") == 503 or any(node.leads() for node in others), pause_s=0.01)
+        status, waited_s = declares(others[0])
+        self.assertTrue(status == 201 or waited_s > 2, (status, waited_s))
+
+        leader = self.serving(*others)
+        leader.kill()
+        alone, = set(others) - {leader}
+        eventually(lambda: alone.probe("/readyz") == 503)
+        self.assertEqual(declares(alone)[0], 503)
+
     def tries_to_connect(self, node):
         try:
             return raw_mqtt(node)
