@@ -127,7 +127,8 @@ MqttClient::MqttClient(std::uint16_t port, MqttOptions options) : version_(optio
 }
 
 MqttClient::~MqttClient() {
-  mosquitto_disconnect(handle_);
+  // A thread that `drop` has cancelled in the middle of a write has left the library's lock taken.
+  if (connected()) mosquitto_disconnect(handle_);
   mosquitto_loop_stop(handle_, true);
   mosquitto_destroy(handle_);
 }
