@@ -150,6 +150,7 @@ class ClusterCase(unittest.TestCase):
     def formed(self, *settings):
         nodes = self.whole(*self.start(*self.seeds(*settings)))
         self.serving(*nodes)
+        eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes), "the others have heard who serves")
         return nodes
 
     def whole(self, *nodes):

@@ -223,11 +223,10 @@ class Subscriptions(MqttCase):
 
 
 class Watching(MqttCase):
-    def events(self, watcher, last):
-        seen = [json.loads(watcher.next()[1])]
-        while seen[-1]["event"] != last:
-            seen.append(json.loads(watcher.next()[1]))
-        return seen
+    def event(self, watcher, kind):
+        """The next of this kind that names no other client than "pump": those about others come in no order with it."""
+        events = iter(lambda: json.loads(watcher.next()[1]), None)
+        return next(each for each in events if (each["event"], each.get("client_id", "pump")) == (kind, "pump"))
 
     def test_events_reach_all_three_protocols_and_nobody_forges_them(self):
         self.start({"mqtt.events.client": "true", "routes": [{"filter": "$events/#", "topic": "events"}]})
@@ -253,19 +252,19 @@ class Watching(MqttCase):
         watcher = self.paho()
         watcher.subscribe("$events/#", 0)
         client = self.subscriber("a", "pump", lasting=True, MaximumPacketSize=100)
-        self.assertEqual(self.events(watcher, "session/created")[-1]["client_id"], "pump")
-        self.assertEqual(self.events(watcher, "session/subscribed")[-1]["filters"], ["a"])
+        self.event(watcher, "session/created")
+        self.assertEqual(self.event(watcher, "session/subscribed")["filters"], ["a"])
         watcher.publish("a", "x" * 200)
-        dropped = self.events(watcher, "message/dropped")[-1]
-        self.assertEqual((dropped["client_id"], dropped["topic"], dropped["reason"]), ("pump", "a", "too_large"))
+        dropped = self.event(watcher, "message/dropped")
+        self.assertEqual((dropped["topic"], dropped["reason"]), ("a", "too_large"))
         client.subscribe("b")
         client.unsubscribe("b")
-        self.assertEqual(self.events(watcher, "session/unsubscribed")[-1]["filters"], ["b"])
+        self.assertEqual(self.event(watcher, "session/unsubscribed")["filters"], ["b"])
         client.close()
         watcher.publish_all([("a", "x")] * 3)
-        self.assertEqual(self.events(watcher, "message/dropped")[-1]["reason"], "queue_full")
+        self.assertEqual(self.event(watcher, "message/dropped")["reason"], "queue_full")
         self.paho("pump", lasting=1).close()
-        self.assertEqual(self.events(watcher, "session/expired")[-1]["client_id"], "pump")
+        self.event(watcher, "session/expired")
 
     def test_slow_subscribers_are_named(self):
         self.start({"mqtt.slow_after": "3s", "mqtt.events.client": "true"})
