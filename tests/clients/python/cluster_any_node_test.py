@@ -135,21 +135,22 @@ class AnyNode(ShardsCase):
         def declares(node):
             port = http.client.HTTPConnection(HOST, node.ports["http"], PATIENCE_S)
             self.addCleanup(port.close)
-            began = time.monotonic()
             port.request("PUT", "/api/queues/%2F/work", "{}", {"Content-Type": "application/json"})
-            return port.getresponse().status, time.monotonic() - began
+            return port
 
         one, *others = self.formed()
         one.kill()
-        eventually(lambda: others[0].probe("/readyz") == 503 or any(node.leads() for node in others), pause_s=0.01)
-        status, waited_s = declares(others[0])
-        self.assertTrue(status == 201 or waited_s > 2, (status, waited_s))
+        eventually(lambda: others[0].probe("/readyz") == 503 or any(node.leads() for node in others))
+        began, port = time.monotonic(), declares(others[0])
+        eventually(lambda: others[0].probe("/readyz") == 200)
+        is_in_time = time.monotonic() - began < 2.5  # a busy machine may take longer over it than a request waits
+        self.assertIn(port.getresponse().status, [201] if is_in_time else [201, 503])
 
         leader = self.serving(*others)
         leader.kill()
         alone, = set(others) - {leader}
         eventually(lambda: alone.probe("/readyz") == 503)
-        self.assertEqual(declares(alone)[0], 503)
+        self.assertEqual(declares(alone).getresponse().status, 503)
 
     def tries_to_connect(self, node):
         try:
