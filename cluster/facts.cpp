@@ -9,7 +9,8 @@ namespace {
 
 using FactTexts = std::map<std::string, std::string>;
 constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
-                     *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes";
+                     *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes",
+                     *loans_key = "loans", *borrowers_key = "borrowers";
 
 std::optional<Json> read_fact(const FactTexts& texts, const char* key) {
   if (!texts.contains(key)) return std::nullopt;
@@ -43,10 +44,17 @@ Json::Object fact_of(const KafkaEndpoints& it) {
   return {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
 }
 
-Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value) {
+DefinitionEdit known_fact(const FactTexts& texts, const char* key) {
   DefinitionEdit known{DefinitionKind::cluster, Bytes::copy(key), {}};
   if (texts.contains(key)) known.value = Bytes::copy(texts.at(key));
-  return encode(AlterDefinitions{{{known.kind, known.key, Bytes::copy(to_json(value))}}, {known}});
+  return known;
+}
+
+/// If it is as it is known, and so is the fact that it rests on.
+Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value, const char* rests_on = nullptr) {
+  std::vector known{known_fact(texts, key)};
+  if (rests_on) known.push_back(known_fact(texts, rests_on));
+  return encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(to_json(value))}}, known});
 }
 
 }  // namespace
@@ -104,10 +112,74 @@ Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers) const {
 
 Wishes Facts::wishes() const {
   const auto it = read_fact(texts_, wishes_key);
-  return it ? Wishes{nodes_in(*it, "drained"), nodes_in<std::vector<NodeId>>(*it, "replicas")} : Wishes{};
+  if (!it) return {};
+  Wishes wishes{nodes_in(*it, "drained"), nodes_in<std::vector<NodeId>>(*it, "replicas")};
+  for (const Json& order : it->items("orders"))
+    wishes.orders[ShardId{number_in<std::uint32_t>(order, "shard")}] = nodes_in<std::vector<NodeId>>(order, "nodes");
+  return wishes;
 }
 Bytes Facts::note(const Wishes& it) const {
-  return replace_fact(texts_, wishes_key, {{"drained", fact_of(it.drained)}, {"replicas", fact_of(it.replicas)}});
+  Json::Array orders;
+  for (const auto& [shard, nodes] : it.orders)
+    orders.push_back(Json::Object{{"shard", std::int64_t{shard.value}}, {"nodes", fact_of(nodes)}});
+  return replace_fact(
+      texts_, wishes_key,
+      {{"drained", fact_of(it.drained)}, {"replicas", fact_of(it.replicas)}, {"orders", std::move(orders)}});
+}
+
+Loans Facts::loans() const {
+  const auto data = data_node();
+  Loans loans{.generation = data ? data->generation : 0};
+  const auto it = read_fact(texts_, loans_key);
+  if (!it || number_in<std::uint64_t>(*it, "generation") != loans.generation) return loans;
+  loans.changes = number_in<std::uint64_t>(*it, "changes");
+  loans.vetted = PartitionId{number_in<std::uint64_t>(*it, "vetted")};
+  const auto nodes = nodes_in<std::vector<NodeId>>(*it, "borrowers");
+  for (const Json& epoch : it->items("epochs")) {
+    if (loans.shards.size() == nodes.size() || !epoch.get<std::int64_t>()) break;
+    const NodeId node = nodes[loans.shards.size()];
+    loans.shards.push_back({node.value < 0 ? std::nullopt : std::optional(node),
+                            LeaderEpoch{static_cast<std::int32_t>(*epoch.get<std::int64_t>())}});
+  }
+  return loans;
+}
+Bytes Facts::note(const Loans& it) const {
+  Json::Array nodes, epochs;
+  for (const Loan& loan : it.shards) {
+    nodes.emplace_back(loan.borrower.value_or(NodeId{-1}).value);
+    epochs.emplace_back(loan.epoch.value);
+  }
+  return replace_fact(texts_, loans_key,
+                      {{"generation", static_cast<std::int64_t>(it.generation)},
+                       {"changes", static_cast<std::int64_t>(it.changes)},
+                       {"vetted", static_cast<std::int64_t>(it.vetted.value)},
+                       {"borrowers", std::move(nodes)},
+                       {"epochs", std::move(epochs)}},
+                      data_node_key);
+}
+
+std::vector<Borrower> Facts::borrowers() const {
+  std::vector<Borrower> all;
+  if (const auto list = read_fact(texts_, borrowers_key))
+    for (const Json& it : list->items("all")) {
+      all.push_back({NodeId{number_in<std::int32_t>(it, "node")}, number_in<bool>(it, "willing")});
+      if (it.find("voters"))
+        all.back().followers = {nodes_in(it, "voters"), nodes_in(it, "in sync"), nodes_in(it, "members")};
+    }
+  return all;
+}
+Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
+  Json::Array all;
+  for (const Borrower& it : borrowers) {
+    Json::Object fact{{"node", it.node.value}, {"willing", std::int32_t{it.is_willing}}};
+    if (it.followers) {
+      fact.emplace_back("voters", fact_of(it.followers->voters));
+      fact.emplace_back("in sync", fact_of(it.followers->in_sync));
+      fact.emplace_back("members", fact_of(it.followers->members));
+    }
+    all.push_back(std::move(fact));
+  }
+  return replace_fact(texts_, borrowers_key, {{"all", std::move(all)}});
 }
 
 std::optional<NodeAuthority> Facts::authority() const {
@@ -135,7 +207,8 @@ Bytes Facts::note(const std::vector<Invitation>& invitations) const {
 
 Bytes Facts::forget_all() {
   AlterDefinitions command;
-  for (const char* key : {data_node_key, kafka_key, authority_key, invitations_key, brokers_key, wishes_key})
+  for (const char* key :
+       {data_node_key, kafka_key, authority_key, invitations_key, brokers_key, wishes_key, loans_key, borrowers_key})
     command.edits.push_back({DefinitionKind::cluster, Bytes::copy(key), {}});
   return encode(command);
 }

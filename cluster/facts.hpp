@@ -3,14 +3,16 @@
 // What a cluster notes of itself in the catalog: definitions of the kind `cluster`, each a JSON object.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "cluster/raft/types.hpp"
+#include "cluster/shards/loans.hpp"
 #include "persistence/catalog/results.hpp"
 
 namespace braid::cluster {
 
-/// The node that leads all data shards, and has their residents.
+/// The node that has the residents, and leads all shards that it has not lent.
 struct DataNode {
   raft::ReplicaId replica;
   bool is_heir = false;          ///< it has founded them anew, since a majority of their replicas was given up
@@ -27,6 +29,8 @@ struct DataNode {
 struct Wishes {
   std::set<NodeId> drained{};
   std::vector<NodeId> replicas{};  ///< the preferred leader first; empty: the cluster chooses
+  /// Without `replicas`: those that a shard has, its preferred leader first.
+  std::map<ShardId, std::vector<NodeId>> orders{};
   friend bool operator==(const Wishes&, const Wishes&) = default;
 };
 
@@ -59,6 +63,9 @@ class Facts {
   /// Of all nodes.
   std::vector<KafkaEndpoints> brokers() const;
   Wishes wishes() const;
+  /// Of the present generation.
+  Loans loans() const;
+  std::vector<Borrower> borrowers() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
 
@@ -67,6 +74,9 @@ class Facts {
   Bytes note(const KafkaEndpoints& endpoints) const;
   Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
   Bytes note(const Wishes& wishes) const;
+  /// Also refused if the data node has changed.
+  Bytes note(const Loans& loans) const;
+  Bytes note(const std::vector<Borrower>& borrowers) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
   /// A command after which the catalog is that of a node alone.

@@ -15,6 +15,11 @@ bool MemberStatus::reaches_majority() const {
   return voters.empty() || 2 * std::ranges::count_if(voters, is_in_reach) > std::ssize(voters);
 }
 
+std::size_t MemberStatus::shards_led_by(NodeId node) const {
+  const auto lent = std::ranges::count_if(loans->shards, [](const Loan& it) { return it.borrower.has_value(); });
+  return loans->count_of(node) + (node == data_node() ? shards - static_cast<std::size_t>(lent) : 0);
+}
+
 std::vector<NodeId> MemberStatus::possible_keepers() const {
   auto nodes = replica.roster.with_role(&Traits::is_journal);
   std::erase_if(nodes, [&](NodeId node) { return wishes.drained.contains(node); });
@@ -22,7 +27,7 @@ std::vector<NodeId> MemberStatus::possible_keepers() const {
 }
 
 bool MemberStatus::is_drained_empty(NodeId node) const {
-  if (!wishes.drained.contains(node) || node == data_node()) return false;
+  if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
   if (!data || !data->keeps_any(node)) return true;
   const auto others = possible_keepers();
   return others.size() < replicas && 2 * others.size() > data->copies.size() &&

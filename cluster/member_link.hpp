@@ -12,6 +12,7 @@
 #include "cluster/catalog_backend.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
+#include "cluster/shards/claims.hpp"
 #include "cluster/shards/order.hpp"
 #include "runtime/loop.hpp"
 
@@ -23,7 +24,7 @@ class Lane;
 enum class Duty : std::uint8_t {
   waiting,  ///< says on its admin port whom it waits for
   catalog,  ///< answers from the catalog and changes it; follows the shards; sends or relays clients to the data node
-  data,     ///< leads all shards, and serves every protocol
+  data,     ///< leads the shards that are at home, and serves every protocol
 };
 
 struct MemberAnswer {
@@ -38,9 +39,11 @@ struct Direction {
     undrain,
     place,  ///< on these nodes; on none: where the cluster likes
     lead,
+    order,  ///< the replicas of single shards
   };
   Kind kind;
-  std::vector<NodeId> nodes;  ///< one, but to place
+  std::vector<NodeId> nodes;  ///< one, but to place and to order
+  std::map<ShardId, std::vector<NodeId>> orders{};
 };
 
 /// What can be asked of a member, on its loop.
@@ -59,9 +62,9 @@ class MemberRequests {
   /// The node listens; with an epoch as the data node.
   virtual void announce(KafkaEndpoints endpoints) = 0;
   virtual void send(NodeId to, Cargo cargo) = 0;
-  /// `MemberLink::lanes` may have changed.
+  /// `MemberLink::lanes` or its claims may have changed.
   virtual void look_at_lanes() = 0;
-  /// The node stops: nothing is to wait for a majority that is not there.
+  /// The node stops: it gives up its loans, and nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
   /// Its replicas have stopped. Behind `hurry`, a data node passes the lead on; else this does nothing.
   virtual void name_successor() = 0;
@@ -83,10 +86,14 @@ struct MemberStatus {
   bool lacks_majority = false;  ///< the catalog has had no leader for longer than an election takes
   /// When each other node was in reach last, by the loops' clock; one that never was, when it was first heard of.
   std::map<NodeId, std::int64_t> reached_at_ms{};
+  std::shared_ptr<const Loans> loans = std::make_shared<const Loans>();
+  std::size_t shards = 0;
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.
   bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
+  /// How many shards the catalog wants that node to lead.
+  std::size_t shards_led_by(NodeId node) const;
   /// Whether most of the catalog's voters are in reach now, this node included. Sooner known than `lacks_majority`.
   bool reaches_majority() const;
   /// So many nodes are to keep the shards.
@@ -135,6 +142,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
 
   /// For the next node of the process.
   std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
+  ShardClaims& claims() { return claims_; }
   /// Null while the node is alone. These four from any thread.
   std::shared_ptr<const MemberStatus> status() const;
   /// Waits until there is a member.
@@ -171,6 +179,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void answer(std::uint64_t batch, std::vector<ApplyResult> results);
 
   const Grow grow_;
+  ShardClaims claims_;
   Publish publish_;  ///< the home loop's
   // The member's.
   std::deque<std::function<void()>> unseen_;

@@ -28,4 +28,8 @@ std::string join_config_list(const std::vector<std::string>& items) {
   return text;
 }
 
+bool is_listed(std::string_view list, std::string_view name) {
+  return std::ranges::any_of(split_config_list(list), [&](const std::string& it) { return it == name || it == "*"; });
+}
+
 }  // namespace braid

@@ -14,5 +14,7 @@ std::string_view without_blanks_around(std::string_view text);
 /// Without empty items.
 std::vector<std::string> split_config_list(std::string_view text);
 std::string join_config_list(const std::vector<std::string>& items);
+/// By its name, or by `*`.
+bool is_listed(std::string_view list, std::string_view name);
 
 }  // namespace braid

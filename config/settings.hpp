@@ -315,6 +315,8 @@ struct MemberSettings {
   std::string ca;
   std::uint32_t replicas = 3;
   std::uint64_t copy_bytes_per_second = 100ull << 20;
+  bool spreads_leaders = true;
+  std::int64_t spread_after_ms = 300'000;
 
   bool seeks_cluster() const { return !seeds.empty() || !service.empty() || !join_token.empty(); }
 };

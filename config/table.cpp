@@ -124,6 +124,14 @@ void add_cluster(std::vector<Setting>& t) {
                    "What a node that is new, or was away, fetches at most. More than clients write, or it never "
                    "catches up."));
   t.back().since_version = 3;
+  t.push_back(boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
+                      "Partitions that only Kafka's clients use are led by all nodes that keep them "
+                      "([cluster.md](cluster.md#who-leads-a-partition)). Off, the data node leads all."));
+  t.back().since_version = 8;
+  t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
+                       "The data node keeps a partition for so long after MQTT, AMQP, a transaction or a share group "
+                       "has used it."));
+  t.back().since_version = 8;
 }
 
 void add_security(std::vector<Setting>& t) {
@@ -486,6 +494,7 @@ bool must_not_differ(std::string_view name) {
                                              "security.",
                                              "cluster.replicas",
                                              "cluster.copy_bytes_per_second",
+                                             "cluster.spread_",
                                              "kafka.auto_create_topics",
                                              "kafka.default_partitions",
                                              "kafka.group_",

@@ -19,9 +19,9 @@ inline constexpr std::string_view kAuditTopic = "__audit";  ///< clients see it 
 inline constexpr std::string_view kSchemasTopic = "_schemas";
 inline constexpr std::string_view kRetainedTopic = "__retained";
 inline constexpr std::string_view kSpillTopic = "__spill";  ///< lent to queues, see actors/log/spill/partition_pool.hpp
-inline constexpr std::string_view kQueuesTopic = "__queues";      ///< one partition per shard
+inline constexpr std::string_view kQueuesTopic = "__queues";      ///< one partition in each *state shard*
 inline constexpr std::string_view kSessionsTopic = "__sessions";  ///< likewise, see actors/sessions/session_log.hpp
-inline constexpr std::string_view kTierTopic = "__tier";          ///< likewise, from the first tiered topic on
+inline constexpr std::string_view kTierTopic = "__tier";          ///< one in each shard, from the first tiered topic on
 /// Before the name of an extension: its state (actors/extensions/shard.hpp).
 inline constexpr std::string_view kExtensionTopics = "__extension.";
 

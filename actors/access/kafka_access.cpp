@@ -112,7 +112,11 @@ std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs(
 }
 
 bool Access::has_fewer_in_sync(const Topic& topic) const {
-  return services_.lane && services_.lane->lacks_in_sync(static_cast<std::size_t>(topic.settings.min_in_sync_replicas));
+  const auto least = static_cast<std::size_t>(topic.settings.min_in_sync_replicas);
+  if (services_.lane && services_.lane->lacks_in_sync(least)) return true;
+  // On a borrower this loop may lead nothing.
+  const auto status = services_.data_elsewhere ? member_status() : nullptr;
+  return status && status->data && status->data->in_sync.size() < std::min(least, status->data->copies.size());
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {

@@ -181,7 +181,7 @@ class Access final : public ConnectionAccess {
   void catch_up(std::function<void()> done);
   template <class Self>
   void unpark(Self* self, PartitionId partition) {
-    services_.partitions.tell(self, partition, Unpark{self->id()});
+    services_.led_partitions.tell(self, partition, Unpark{self->id()});
   }
   LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return services_.leader_epoch(partition); }
   /// Null while the node is alone. These two for who may describe the cluster.
@@ -198,6 +198,12 @@ class Access final : public ConnectionAccess {
   }
   /// Than its min.insync.replicas asks for. All shards have the same, so this loop's speak for them.
   bool has_fewer_in_sync(const Topic& topic) const;
+  /// On a node without residents: whether the partition is here all the same.
+  bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
+    return services_.has_borrowed(partition.shard) && services_.lending.may_be_lent(topic);
+  }
+  /// Sends it to the data node, for what only residents can do. The client finds it there when it asks again.
+  void send_home(const OpenTopic& topic) { services_.lending.claim(*topic); }
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }
@@ -209,7 +215,7 @@ class Access final : public ConnectionAccess {
     OpenTopic open;
     if (!topic) open.error_ = otherwise;
     open.topic_ = std::move(topic);
-    open.client_ = &services_.partitions;
+    open.client_ = &services_.led_partitions;
     return open;
   }
   OpenTopic open_limited(Verb verb, std::string_view name);

@@ -83,8 +83,10 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           const ShardLog& shard = there.log_of(log.shard);
           const LogState state = shard.state(log.partition);
           log.start = there.cold ? there.cold->log_start(log.partition, state.log_start) : state.log_start;
-          log.end =
-              is_queue_partition(log.partition) ? state.end : std::max(shard.committed_end(log.partition), log.start);
+          // A follower hears of a commit only with the next heartbeat.
+          log.end = is_queue_partition(log.partition) || there.is_led_elsewhere(log.shard)
+                        ? state.end
+                        : std::max(shard.committed_end(log.partition), log.start);
           log.bytes = state.bytes;
         }
         if (next < logs->size()) return true;

@@ -77,13 +77,13 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
       const Behind one = behind_.back();
       behind_.pop_back();
       ++reading_;
-      self_->services.partitions.request(self_, one.partition, ReadBatches{one.from, 1},
-                                         [self = shared_from_this(), lag = one.lag](const BatchesRead& found) {
-                                           if (!found.batches.empty())
-                                             lag->age_ms = self->age_ms(found.batches.front());
-                                           --self->reading_;
-                                           self->read_some();
-                                         });
+      self_->services.kept_partitions.request(self_, one.partition, ReadBatches{one.from, 1},
+                                              [self = shared_from_this(), lag = one.lag](const BatchesRead& found) {
+                                                if (!found.batches.empty())
+                                                  lag->age_ms = self->age_ms(found.batches.front());
+                                                --self->reading_;
+                                                self->read_some();
+                                              });
     }
   }
 

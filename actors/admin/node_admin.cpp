@@ -24,10 +24,19 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
-bool lacks_leader_of_shards(const Services& services) {
+std::size_t count_leaderless_shards(const Services& services) {
   const auto status = services.member->status();
-  if (!status || services.duty == cluster::Duty::data) return false;
-  return !services.data_elsewhere || !status->leads_in_reach(services.data_elsewhere->node);
+  if (!status) return 0;
+  const bool has_data_node = services.duty == cluster::Duty::data ||
+                             (services.data_elsewhere && status->leads_in_reach(services.data_elsewhere->node));
+  std::size_t count = 0;
+  for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
+    const auto borrower = services.loans->of(shard).borrower;
+    count += !(!borrower                      ? has_data_node
+               : services.has_borrowed(shard) ? status->reaches_majority()
+                                              : status->replica.peers.contains(*borrower));
+  }
+  return count;
 }
 
 AdminError error_of(Errc code, std::string text) {
@@ -147,13 +156,13 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
       reply(std::move(*description));
     };
     for (std::size_t i = 0; i < count; ++i)
-      services_.partitions.request(self, topic->partitions[i].id, DescribeLog{},
-                                   [description, i, failure, one_less](const LogDescription& log) {
-                                     if (log.error != Errc::none) *failure = log.error;
-                                     description->partitions[i] = {PartitionIndex(static_cast<std::int32_t>(i)),
-                                                                   log.log_start, log.high_watermark, log.bytes};
-                                     one_less();
-                                   });
+      services_.kept_partitions.request(self, topic->partitions[i].id, DescribeLog{},
+                                        [description, i, failure, one_less](const LogDescription& log) {
+                                          if (log.error != Errc::none) *failure = log.error;
+                                          description->partitions[i] = {PartitionIndex(static_cast<std::int32_t>(i)),
+                                                                        log.log_start, log.high_watermark, log.bytes};
+                                          one_less();
+                                        });
     one_less();
   });
 }
@@ -275,8 +284,8 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
                                                *data != status->replica.replica.node &&
                                                !status->replica.peers.contains(*data))
       report.checks.back().problems.emplace_back("the node that leads the shards is not in reach");
-    if (probe == Probe::healthy && lacks_leader_of_shards(services_))
-      report.checks.back().problems.emplace_back("the shards are leaderless: no node in reach serves them");
+    if (probe == Probe::healthy && (count_leaderless_shards(services_) > 0 || services_.duty == cluster::Duty::waiting))
+      report.checks.back().problems.emplace_back("shards are leaderless: no node in reach serves them");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
   }
@@ -319,7 +328,7 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
           node.is_behind.emplace_back(id, !status->data->in_sync.contains(id));
         for (const NodeId id : status->data->moving) node.is_behind.emplace_back(id, true);
       }
-      if (lacks_leader_of_shards(services_)) node.leaderless_shards = services_.shard_homes.size();
+      node.leaderless_shards = count_leaderless_shards(services_);
       probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });
       done(node);
     }));

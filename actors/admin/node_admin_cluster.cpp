@@ -35,6 +35,7 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
                                  : !has_copy                  ? (data && data->keeps_any(id) ? "behind" : "none")
                                  : data->in_sync.contains(id) ? "in sync"
                                                               : "behind"},
+                      {"leads", status ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
                       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
                       {"roles", roles_of(traits)},
                       {"rack", traits.rack},

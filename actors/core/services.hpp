@@ -40,6 +40,7 @@ struct LoopServices {
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::string cluster_id;
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
+  std::shared_ptr<const cluster::Loans> loans = std::make_shared<const cluster::Loans>();  ///< never null
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.
   StartGate clients_may_come;

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <set>
 
 #include "actors/kafka/session.hpp"
@@ -16,8 +17,11 @@ namespace {
 constexpr std::int64_t kNamedAfterLossMs = 9000;
 }  // namespace
 
-Brokers::Brokers(const Session& session) : leader(session.node_id()) {
-  const auto status = session.access().member_status();
+Brokers::Brokers(const Session& session)
+    : leader(session.node_id()),
+      start_epoch(session.access().start_epoch()),
+      loans(session.services().loans),
+      status(session.access().member_status()) {
   const auto rack_of = [&](NodeId node) {
     const cluster::NodeCard* card = status ? status->replica.roster.card_of(node) : nullptr;
     return card ? card->traits.rack : status ? "" : session.services().settings.rack;
@@ -56,6 +60,18 @@ Brokers::Brokers(const Session& session) : leader(session.node_id()) {
   for (const std::int32_t id : present)
     if (std::ranges::count(replicas, id) == 0) removing.push_back(id);
   replicas.insert(replicas.end(), removing.begin(), removing.end());
+}
+
+std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
+  std::vector<std::int32_t> nodes = replicas;
+  if (!status || !status->wishes.replicas.empty()) return nodes;
+  const auto put_first = [&](std::int32_t node) {
+    if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
+  };
+  put_first(leader_of(shard));
+  if (const auto order = status->wishes.orders.find(shard); order != status->wishes.orders.end())
+    for (const NodeId node : order->second | std::views::reverse) put_first(node.value);
+  return nodes;
 }
 
 bool Brokers::can_hold(const std::vector<std::int32_t>& wished) const {

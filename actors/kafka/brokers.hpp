@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
-// listener which the client has dialled. All partitions have the same leader, and those that are stored the same
-// replicas.
+// listener which the client has dialled. All partitions that are stored have the same replicas. Any thread may look.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +10,7 @@
 
 #include "cluster/member_link.hpp"
 #include "codecs/kafka/errors.hpp"
-#include "config/topic_settings.hpp"
+#include "persistence/catalog/topic.hpp"
 
 namespace braid::kafka {
 
@@ -36,14 +35,30 @@ struct Brokers {
     return topic.durability == Durability::memory ? std::vector{leader} : nodes;
   }
 
-  std::vector<Broker> reached;    ///< the leader first, then by id
+  /// Fills in leader, epoch, replicas and those in sync, of a partition of Metadata or DescribeTopicPartitions.
+  template <class Place>
+  void describe(const Topic& topic, const PartitionPlacement& partition, Place& place) const {
+    place.leader_id = leader_of(partition.shard);
+    place.leader_epoch = std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch)).value;
+    place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard));
+    place.isr_nodes = keeping(topic.settings, in_sync);
+    if (std::ranges::count(place.isr_nodes, place.leader_id) == 0) place.isr_nodes.push_back(place.leader_id);
+  }
+  std::int32_t leader_of(ShardId shard) const { return loans->of(shard).borrower.value_or(NodeId{leader}).value; }
+  /// Its preferred leader first: the one that was wished, else the one that it has.
+  std::vector<std::int32_t> replicas_of(ShardId shard) const;
+
+  std::vector<Broker> reached;    ///< the data node first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too
-  std::int32_t leader;
+  std::int32_t leader;            ///< the data node
+  LeaderEpoch start_epoch;        ///< its
+  std::shared_ptr<const cluster::Loans> loans;
   std::vector<std::int32_t> replicas;  ///< in the order that was wished, else the leader first
   std::vector<std::int32_t> in_sync;
   /// Of the replicas, while they move to where they were wished.
   std::vector<std::int32_t> adding, removing;
   bool is_reassigning = false;
+  std::shared_ptr<const cluster::MemberStatus> status;  ///< null while the node is alone
 };
 
 /// What the cluster has said to an operator's request: `refused` if it will not, a time-out if it could not.

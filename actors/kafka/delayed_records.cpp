@@ -35,9 +35,7 @@ DelayedRecords wrap_for_queue(const DelayTerms& terms, std::int64_t delay_ms, Ba
 }  // namespace
 
 bool takes_delays(const KafkaSettings& settings, std::string_view topic) {
-  return !settings.delayed_topics.empty() &&
-         std::ranges::any_of(split_config_list(settings.delayed_topics),
-                             [&](const std::string& listed) { return listed == topic || listed == "*"; });
+  return !settings.delayed_topics.empty() && is_listed(settings.delayed_topics, topic);
 }
 
 BatchRefusal take_out_delayed(const DelayTerms& terms, Bytes& batch, std::vector<DelayedRecords>& delayed) {

@@ -45,15 +45,18 @@ constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
   return serve<Request, Work>(first, last, first);
 }
 
-/// The node that led last is gone, or has made way, and the next one is about to serve.
+/// The data node or a borrower is gone, or has made way, and the next one is about to serve.
 bool is_leader_changing(const Session& session) {
   const auto& led_last = session.services().data_elsewhere;
-  if (!led_last || session.draining()) return false;
   const auto status = session.access().member_status();
-  if (led_last->node != status->data_node()) return true;
-  const auto reached = status->reached_at_ms.find(led_last->node);
-  return !status->replica.peers.contains(led_last->node) && reached != status->reached_at_ms.end() &&
-         session.services().loop.now_ms() < reached->second + kChangeOfLeaderMs;
+  if (!status || session.draining()) return false;
+  if (led_last && led_last->node != status->data_node()) return true;
+  return std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
+    const auto& [node, at_ms] = reached;
+    return node != status->replica.replica.node && !status->replica.peers.contains(node) &&
+           session.services().loop.now_ms() < at_ms + kChangeOfLeaderMs &&
+           ((led_last && led_last->node == node) || session.services().loans->count_of(node) > 0);
+  });
 }
 
 void await_leader(Session& session, std::int64_t until_ms, std::function<void()> then) {

@@ -16,14 +16,18 @@ inline bool wants_leader(ErrorCode error) {
 template <class Response, class Partition>
 void add_leader_hint(const Session& session, const PartitionPlacement& partition, Response& response,
                      Partition& place) {
-  place.current_leader.leader_id = session.node_id();
+  const std::int32_t leader =
+      session.services().loans->of(partition.shard).borrower.value_or(NodeId{session.node_id()}).value;
+  if (std::ranges::count(response.node_endpoints, leader, &Response::NodeEndpoint::node_id) == 0) {
+    const Endpoint there = session.endpoint_of(leader);
+    if (there.host.empty()) return;
+    auto& endpoint = response.node_endpoints.emplace_back();
+    endpoint.node_id = leader;
+    endpoint.host = Text(there.host);
+    endpoint.port = there.port;
+  }
+  place.current_leader.leader_id = leader;
   place.current_leader.leader_epoch = session.access().leader_epoch(partition).value;
-  if (!response.node_endpoints.empty()) return;
-  typename Response::NodeEndpoint endpoint;
-  endpoint.node_id = session.node_id();
-  endpoint.host = Text(session.endpoint().host);
-  endpoint.port = session.endpoint().port;
-  response.node_endpoints.push_back(std::move(endpoint));
 }
 
 }  // namespace braid::kafka

@@ -46,7 +46,7 @@ std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
 bool is_for_leader(ApiKey key) {
   using enum ApiKey;
   return key == produce || key == fetch || key == list_offsets || key == offset_for_leader_epoch ||
-         key == delete_records;
+         key == delete_records || key == describe_producers;
 }
 
 /// What members of a group send. kafkajs looks for another coordinator when it is told to, not when a connection ends.
@@ -207,14 +207,25 @@ Endpoint Session::endpoint() const {
   return there ? Endpoint{there->host, there->port} : Endpoint{};
 }
 
+Endpoint Session::endpoint_of(std::int32_t node) const {
+  if (node == node_id()) return endpoint();
+  if (node == services_.settings.node_id) return endpoint_;
+  const auto status = access_.member_status();
+  const auto known = std::ranges::find(status->brokers, NodeId{node}, &cluster::KafkaEndpoints::node);
+  if (known == status->brokers.end()) return {};
+  const auto there = parse_host_port(is_encrypted_ ? known->tls : known->plain);
+  return there ? Endpoint{there->host, there->port} : Endpoint{};
+}
+
 bool Session::has_gap_lasted() {
   constexpr std::int64_t lasts_after_ms = 1000, forgotten_after_ms = 60'000;
   if (!gap_found_ms_ || loop().now_ms() - *gap_found_ms_ > forgotten_after_ms) gap_found_ms_ = loop().now_ms();
   return loop().now_ms() - *gap_found_ms_ >= lasts_after_ms;
 }
 
-/// This node leads no partition and coordinates nothing. Who asks for a partition is told the leader, if one is in
-/// reach. Else the connection is closed: that makes a client ask other nodes too, which may know more.
+/// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the
+/// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
+/// may know more.
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
@@ -223,6 +234,7 @@ bool Session::points_to_data(ApiKey key) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
   }
+  if ((is_for_leader(key) || key == ApiKey::share_fetch) && borrows() && status->reaches_majority()) return true;
   const bool there = !endpoint().host.empty();
   if (there &&
       (needs_only_catalog(key) || is_for_coordinator(key) || (is_for_leader(key) && status->leads_in_reach(data.node))))

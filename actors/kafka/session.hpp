@@ -70,12 +70,18 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   const Access& access() const { return access_; }
   FetchSessions& fetch_sessions() const { return fetch_sessions_; }
   const KafkaSettings& settings() const { return services_.settings.kafka_protocol; }
-  /// Of the broker that leads all partitions and coordinates all groups.
+  /// Of the data node: it coordinates all groups and transactions, and leads the partitions that it has not lent.
   std::int32_t node_id() const {
     return services_.data_elsewhere ? services_.data_elsewhere->node.value : services_.settings.node_id;
   }
   /// Its address, as of now: the leader may change while a request waits. No host if it lacks this listener.
   Endpoint endpoint() const;
+  /// Likewise, of any node.
+  Endpoint endpoint_of(std::int32_t node) const;
+  /// This node has no residents, but partitions that it has borrowed.
+  bool borrows() const {
+    return services_.data_elsewhere && services_.loans->count_of(NodeId{services_.settings.node_id}) > 0;
+  }
   /// The address that the client dialled, unless the settings name another.
   const Endpoint& own_endpoint() const { return endpoint_; }
   bool is_encrypted() const { return is_encrypted_; }

@@ -45,6 +45,11 @@ class PublishNames {
   void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now);
   /// Forgets what is too old.
   void trim(Timestamp now);
+  /// By this loop, and not too old yet.
+  bool are_noted_in(ShardId shard) const {
+    const auto at = noted_.find(shard);
+    return at != noted_.end() && !at->second.marks.empty();
+  }
 
   /// Reads what was noted in a shard before this start. `finished` runs on the loop, at once when all is in memory.
   void load(ShardLog& log, Timestamp now, std::function<void(std::vector<std::uint64_t>)> finished);

@@ -17,6 +17,7 @@ LogServices::LogServices(Loop& own_loop, std::size_t number_of_loops, const Sett
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
   journals = std::move(own_journals);
   shard_homes = std::move(homes);
+  state_shards = static_cast<std::uint32_t>(shard_homes.size());
   shard_logs.resize(shard_homes.size());
   for (std::uint32_t shard = 0; shard < shard_homes.size(); ++shard) {
     ShardHome& home = shard_homes[shard];
@@ -29,6 +30,20 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
 
 bool LogServices::is_replicated() const {
   return lane && lane->is_replicated();
+}
+
+bool LogServices::has_partitions_of(ShardId shard) const {
+  if (!lane) return has_residents;
+  const cluster::ShardReplica& replica = lane->replica_of(shard);
+  return replica.has_tenure() && (has_residents || replica.is_lent());
+}
+
+std::uint32_t LogServices::tenure_of(ShardId shard) const {
+  return lane ? lane->replica_of(shard).tenure() : 0;
+}
+
+bool LogServices::serves(ShardId shard) const {
+  return !is_replicated() || lane->replica_of(shard).serves();
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {

@@ -14,6 +14,7 @@
 #include "actors/core/services.hpp"
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/interest.hpp"
+#include "actors/log/lending.hpp"
 #include "actors/log/partition/client.hpp"
 #include "actors/log/producer_ids.hpp"
 #include "actors/log/publish_names.hpp"
@@ -57,13 +58,17 @@ struct LogServices : LoopServices {
   /// callback that its actor has guarded.
   std::vector<std::function<void()>> when_disk_is_low;
   Directory directory;
-  PartitionClient partitions;
+  /// By what they ask of a partition's place; see Reach.
+  PartitionClient partitions, led_partitions, kept_partitions;
+  Lending lending{*this};
   InterestTable interest;  ///< kept by the loop's router
   /// This loop's: one, and one more for each loop of an earlier start that is no more and had some records.
   std::vector<Journal*> journals;
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
-  cluster::Lane* lane = nullptr;                      ///< their replicas; null where there are none
+  /// So many, from the first, have queues, sessions and the broker's own topics, and are never lent.
+  std::uint32_t state_shards = 0;
+  cluster::Lane* lane = nullptr;  ///< their replicas; null where there are none
   /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
@@ -79,6 +84,8 @@ struct LogServices : LoopServices {
   /// For the ordered end, set by the partition host: wait until every append that this loop's
   /// partitions have taken is finished.
   std::function<void(std::function<void()>)> drain_partitions;
+  /// Likewise set by the host, for the lane.
+  std::function<void(ShardId)> tenure_changed = [](ShardId) {};
 
   CatalogActor catalog;
   std::vector<PartitionHost> hosts;  ///< these two by loop
@@ -88,7 +95,9 @@ struct LogServices : LoopServices {
   PartitionPool partition_pool;
 
   /// As clients are told it.
-  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return std::max(partition.epoch, start_epoch); }
+  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const {
+    return std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch));
+  }
   /// Before any actor runs. `homes`: of all shards of the node, by their numbers.
   void open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes);
   std::size_t loop_of(ShardId shard) const { return shard_homes.at(shard.value).loop; }
@@ -103,6 +112,14 @@ struct LogServices : LoopServices {
   ShardLog& log_of(ShardId shard) const { return *shard_logs.at(shard.value); }
   Journal& journal_of(ShardId shard) const { return *shard_homes.at(shard.value).journal; }
   bool is_replicated() const;
+  /// These three of a shard of this loop. Whether its partitions are on this node, as the data node's or as borrowed;
+  /// a number that changes with that; and whether they may be written to.
+  bool has_partitions_of(ShardId shard) const;
+  std::uint32_t tenure_of(ShardId shard) const;
+  bool serves(ShardId shard) const;
+  /// These two by the catalog, whoever leads the shard by now.
+  bool is_led_elsewhere(ShardId shard) const { return loans->of(shard).borrower && !has_borrowed(shard); }
+  bool has_borrowed(ShardId shard) const { return loans->of(shard).borrower == NodeId{settings.node_id}; }
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
   Errc append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const;
 

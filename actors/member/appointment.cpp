@@ -7,16 +7,6 @@ namespace {
 using cluster::DataNode;
 using cluster::ReplicaId;
 
-bool is_in_reach(const Situation& now, NodeId node) {
-  return node == now.catalog.replica.node || now.catalog.peers.contains(node);
-}
-
-bool is_welcome_to_lead(const Situation& now, NodeId node) {
-  const cluster::NodeCard* card = now.catalog.roster.card_of(node);
-  return card && card->traits.is_journal && !now.wishes.drained.contains(node) &&
-         (now.wishes.replicas.empty() || std::ranges::count(now.wishes.replicas, node) > 0);
-}
-
 /// Its place among the wished replicas, or one behind them.
 std::ptrdiff_t rank_in_wish(const Situation& now, NodeId node) {
   return std::ranges::find(now.wishes.replicas, node) - now.wishes.replicas.begin();
@@ -71,10 +61,12 @@ DataNode as_data_node(const Situation& now) {
   const bool is_alone_and_broken = now.catalog.roster.enrolled().size() == 1 && is_only_voter_broken(next, now.lanes);
   if (!next.copies.empty() && (is_alone_and_broken || !has_majority_of_copies(now.catalog.roster, next)))
     return {next.replica, !now.serves, now.chance};
-  if (now.lanes && now.lanes->leads_all) {
-    next.copies = now.lanes->voters;
-    next.in_sync = now.lanes->in_sync;
-    next.moving = now.lanes->members;
+  if (now.lanes && now.lanes->leads_all && now.lanes->own) {
+    cluster::Followers all = *now.lanes->own;
+    if (now.of_loans) all.add(*now.of_loans);
+    next.copies = std::move(all.voters);
+    next.in_sync = std::move(all.in_sync);
+    next.moving = std::move(all.members);
     std::erase_if(next.moving, [&](NodeId node) { return next.copies.contains(node); });
   }
   const auto successor = find_successor(now, next.in_sync);
@@ -103,6 +95,16 @@ DataNode as_catalog_leader(const Situation& now) {
 }
 
 }  // namespace
+
+bool is_in_reach(const Situation& now, NodeId node) {
+  return node == now.catalog.replica.node || now.catalog.peers.contains(node);
+}
+
+bool is_welcome_to_lead(const Situation& now, NodeId node) {
+  const cluster::NodeCard* card = now.catalog.roster.card_of(node);
+  return card && card->traits.is_journal && !now.wishes.drained.contains(node) &&
+         (now.wishes.replicas.empty() || std::ranges::count(now.wishes.replicas, node) > 0);
+}
 
 DataNode next_appointment(const Situation& now) {
   if (!now.catalog.roster.is_enrolled(now.catalog.replica)) return now.noted;

@@ -22,7 +22,11 @@ struct Situation {
   std::uint64_t chance = 0;
   cluster::Wishes wishes{};
   std::size_t replicas = 3;
+  std::optional<cluster::Followers> of_loans{};  ///< as their borrowers have said
 };
+
+bool is_in_reach(const Situation& now, NodeId node);
+bool is_welcome_to_lead(const Situation& now, NodeId node);
 
 /// What this node would have the catalog say instead; or the same.
 cluster::DataNode next_appointment(const Situation& now);

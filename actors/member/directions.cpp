@@ -23,7 +23,16 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   const auto noted = facts.data_node();
   if (!noted) return Unexpected{"the shards are not founded yet"};
   cluster::Wishes wishes = facts.wishes();
+  if (direction.kind == order) {
+    for (const auto& [shard, nodes] : direction.orders) {
+      if (!wishes.replicas.empty() || !std::ranges::is_permutation(nodes, noted->copies))
+        return Unexpected{"the replicas of all partitions are being moved"};
+      wishes.orders[shard] = nodes;
+    }
+    return facts.note(wishes);
+  }
   if (direction.kind == place) {
+    wishes.orders.clear();
     wishes.replicas = direction.nodes;
     if (wishes.replicas.empty() || can_be_replicas(wishes.replicas, status)) return facts.note(wishes);
     return Unexpected{fmt::format(
@@ -53,6 +62,7 @@ cluster::Wishes lasting_wishes(const cluster::MemberStatus& status) {
   cluster::Wishes wishes = status.wishes;
   std::erase_if(wishes.drained, [&](NodeId node) { return !status.replica.roster.card_of(node); });
   if (!can_be_replicas(wishes.replicas, status)) wishes.replicas.clear();
+  std::erase_if(wishes.orders, [&](const auto& order) { return !can_be_replicas(order.second, status); });
   return wishes;
 }
 

@@ -16,19 +16,20 @@ TopicId random_topic_id(Loop& loop) {
   return id;
 }
 
-Bytes create_own_topics(const Settings& settings, std::uint32_t shards, Loop& loop) {
+Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Loop& loop) {
   CreateTopics own;
   const TopicConfig forever{{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"durability", "sync"}};
   const auto add = [&](std::string_view name, std::int32_t partitions, const TopicConfig& config) {
     own.topics.push_back({std::string(name), random_topic_id(loop), partitions, config, true, {}});
   };
+  // These first: the catalog places the others by them.
+  for (const std::string_view each_shard : {kQueuesTopic, kSessionsTopic}) {
+    add(each_shard, static_cast<std::int32_t>(state_shards), forever);
+    for (std::uint32_t shard = 0; shard < state_shards; ++shard) own.topics.back().placement.emplace_back(shard);
+  }
   add(kOffsetsTopic, settings.kafka_protocol.offsets_partitions, forever);
   add(kRetainedTopic, 1, forever);
   add(kSpillTopic, 1, spill_config());
-  for (const std::string_view each_shard : {kQueuesTopic, kSessionsTopic}) {
-    add(each_shard, static_cast<std::int32_t>(shards), forever);
-    for (std::uint32_t shard = 0; shard < shards; ++shard) own.topics.back().placement.emplace_back(shard);
-  }
   return encode(own);
 }
 

@@ -12,9 +12,21 @@ namespace braid::member {
 
 TopicId random_topic_id(Loop& loop);
 
+/// Of all shards, those for the broker's own state. They are never lent, so clients' topics get the other half, unless
+/// a node is too old to know.
+constexpr std::uint32_t state_shards_of(std::uint32_t shards, bool knows_loans = true) {
+  return knows_loans ? (shards + 1) / 2 : shards;
+}
+
+/// Of leaders that begin with that command of the catalog. Past the largest epoch it stands still, and clients don't
+/// notice any more.
+constexpr LeaderEpoch epoch_of_index(std::uint64_t index) {
+  return LeaderEpoch{static_cast<std::int32_t>(std::min<std::uint64_t>(index, INT32_MAX))};
+}
+
 /// The broker's own topics. Those that are there are refused one by one, and the catalog's index moves all the same,
 /// which makes each start a new epoch.
-Bytes create_own_topics(const Settings& settings, std::uint32_t shards, Loop& loop);
+Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Loop& loop);
 
 /// Gives the cluster this node's value of each shared setting that it has none for, and that its `version` knows.
 /// Empty if there is none.

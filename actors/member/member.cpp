@@ -5,10 +5,13 @@
 #include "actors/member/member.hpp"
 
 #include "actors/door/follower.hpp"
+#include "actors/log/lending.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/join_token.hpp"
+#include "actors/member/lender.hpp"
+#include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "config/check.hpp"
@@ -26,6 +29,7 @@ constexpr std::int64_t kNoMajorityAfterMs = 5000;
 /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
 constexpr std::int64_t kStartAnewAfterMs = 1000;
+constexpr std::int64_t kDistrustDiskMs = 30'000;
 constexpr int kRoundsToLeave = 100, kRoundsToMakeWay = 10;
 constexpr std::size_t kMostInvitations = 100;
 
@@ -86,6 +90,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     brokers_ = facts_.brokers();
     wishes_ = facts_.wishes();
     served_ = facts_.kafka();
+    loans_ = std::make_shared<const cluster::Loans>(facts_.loans());
+    borrowers_ = facts_.borrowers();
+    of_loans_ = followers_of_loans(*loans_, borrowers_);
     has_authority_ = facts_.authority().has_value();
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
@@ -127,7 +134,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             wishes_,
             in_force_.cluster.replicas,
             lacks_majority(),
-            reached_at_ms_};
+            reached_at_ms_,
+            loans_,
+            state_.shards};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
@@ -207,13 +216,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (Bytes command = owed_appointment(); !command.empty()) return command;
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
       if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
-    return owed_endpoints();
+    if (Bytes command = owed_endpoints(); !command.empty()) return command;
+    return owed_for_loans();
   }
 
   Situation situation() {
     return {
         status_,    *noted_,         lanes(), options_.duty == Duty::data, loop().now_ms() >= data_node_missed_at_ms_,
-        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas};
+        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  of_loans_};
   }
 
   Bytes owed_appointment() {
@@ -233,6 +243,63 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
     });
     all.push_back(own);
+    return facts_.note(all);
+  }
+
+  Bytes owed_for_loans() {
+    if (!noted_ || options_.duty == Duty::waiting || status_.roster.version() < cluster::version_of_loans) return {};
+    const Bytes command = owed_loans();
+    return command.empty() ? owed_word_as_borrower() : command;
+  }
+
+  /// Not while a data node begins: it counts on the shards that it has found at home.
+  Bytes owed_loans() {
+    cluster::ShardClaims& claims = options_.link->claims();
+    const LeaderEpoch epoch = epoch_of_index(state_.applied_index + 1);
+    cluster::Loans next;
+    if (is_noted_for_data() && endpoints_ && endpoints_->epoch.value != 0) {
+      const Fitness fitness = lender_.judge(situation(), willing(), !loans_->shards.empty(), loop().now_ms());
+      auto asked = claims.take(*loans_, fitness.is_settled);
+      // A shard that this node has to catch up with first would serve nobody meanwhile.
+      std::erase_if(asked.recalled, [&](ShardId shard) {
+        const auto word = std::ranges::find(borrowers_, *loans_->of(shard).borrower, &cluster::Borrower::node);
+        return word != borrowers_.end() && fitness.may_keep.contains(word->node) && word->followers &&
+               !word->followers->in_sync.contains(options_.place.node);
+      });
+      next = next_loans(*loans_, asked, fitness, epoch);
+    } else if (served_ && served_->node == data_node() && !is_noted_for_data()) {
+      next = with_recalls(*loans_, claims.take(*loans_, false).recalled, epoch);
+    }
+    return next.changes > loans_->changes ? facts_.note(next) : Bytes();
+  }
+
+  std::set<NodeId> willing() const {
+    std::set<NodeId> nodes;
+    if (!served_ || !takes_part_in_loans(in_force_)) return nodes;
+    for (const cluster::Borrower& each : borrowers_) {
+      const auto ports = std::ranges::find(brokers_, each.node, &cluster::KafkaEndpoints::node);
+      if (each.is_willing && ports != brokers_.end() && ports->plain.empty() <= served_->plain.empty() &&
+          ports->tls.empty() <= served_->tls.empty())
+        nodes.insert(each.node);
+    }
+    if (is_stopping_) nodes.erase(options_.place.node);
+    return nodes;
+  }
+
+  Bytes owed_word_as_borrower() const {
+    const auto own = lanes();
+    const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
+                          loop().now_ms() >= disk_trusted_from_ms_;
+    const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
+    const cluster::Borrower word{
+        options_.place.node,
+        is_sound && listens && !is_stopping_ && options_.place.traits.is_journal && takes_part_in_loans(in_force_),
+        own ? own->borrowed : std::nullopt};
+    const auto said = std::ranges::find(borrowers_, word.node, &cluster::Borrower::node);
+    if (word == (said == borrowers_.end() ? cluster::Borrower{word.node} : *said)) return {};
+    auto all = borrowers_;
+    std::erase_if(all, [&](const auto& each) { return each.node == word.node || !status_.roster.card_of(each.node); });
+    all.push_back(word);
     return facts_.note(all);
   }
 
@@ -307,7 +374,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     Bytes command = owed_command();
     // Any command makes the index grow, and the index is the epoch.
     const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
-    if (begins_epoch) command = create_own_topics(own_, state_.shards, loop());
+    if (begins_epoch)
+      command = create_own_topics(
+          own_, state_shards_of(state_.shards, status_.roster.version() >= cluster::version_of_loans), loop());
     if (!command.empty())
       return replica_->propose(command, guard([this, round, begins_epoch](const ApplyResult& result) {
                                  if (result.error == Errc::invalid_setting) return end(result.reason);
@@ -384,7 +453,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void look_at_lanes() override {
-    if (const auto told = options_.link->lanes(); told && told->has_disk_failed) makes_way_ = true;
+    if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
+      makes_way_ = true;
+      disk_trusted_from_ms_ = loop().now_ms() + kDistrustDiskMs;
+    }
     look_soon();
   }
 
@@ -479,8 +551,18 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void hurry() override {
     options_.ended = nullptr;
+    is_stopping_ = true;
     if (!status_.leader) return replica_->close([] {});
+    give_up_loans();
     next_round_ = after(kRoundMs, [this] { hurry(); });
+  }
+  void give_up_loans() {
+    if (!round_.expired() || makes_way_) return;
+    const Bytes command = owed_for_loans();
+    if (command.empty()) return;
+    const Round round = std::make_shared<char>();
+    round_ = round;
+    replica_->propose(command, [round](const ApplyResult&) {});
   }
 
   void name_successor() override {
@@ -522,10 +604,13 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   CatalogState state_;
   SharedSettings shared_;
   cluster::Facts facts_;
-  std::optional<cluster::DataNode> noted_;  ///< these five as the facts have them, which each round would parse
+  std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
   std::vector<cluster::KafkaEndpoints> brokers_;
   cluster::Wishes wishes_;
   std::optional<cluster::KafkaEndpoints> served_;
+  std::shared_ptr<const cluster::Loans> loans_ = std::make_shared<const cluster::Loans>();
+  std::vector<cluster::Borrower> borrowers_;
+  std::optional<cluster::Followers> of_loans_;
   bool has_authority_ = false;
   security::Accounts accounts_;  ///< only while the node waits
 
@@ -534,7 +619,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::optional<cluster::KafkaEndpoints> endpoints_;
   std::vector<DamagedRange> suspects_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
+  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false, is_stopping_ = false;
+  Lender lender_;
+  std::int64_t disk_trusted_from_ms_ = INT64_MIN;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms();
   std::map<NodeId, std::int64_t> reached_at_ms_;

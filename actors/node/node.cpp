@@ -93,6 +93,7 @@ Outcome<std::string> Node::open() {
     services_.back()->has_residents = has_data();
     if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
     services_.back()->member = start_.link;
+    services_.back()->lending.open(start_.link);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->telemetry = telemetry;
@@ -318,6 +319,11 @@ void Node::spawn_residents() {
   std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
   std::vector<QueueHost> queues;
+  for (auto& services : services_) {
+    if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
+      services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
+    services->lending.begin();
+  }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));

@@ -1,8 +1,6 @@
 // Braid, Apache-2.0.
 //
 // What a node takes from the catalog, at its start and from then on: topics, settings, users, where the data is.
-#include <limits>
-
 #include "actors/admin/routes.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/log/health/node_health.hpp"
@@ -10,6 +8,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/version_of_link.hpp"
 #include "cluster/catalog_door.hpp"
+#include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
 #include "runtime/log.hpp"
 
@@ -23,7 +22,7 @@ Outcome<std::string> Node::read_store() {
   if (const std::string& given = settings_.cluster_id; first_start_)
     commands.push_back(
         encode(InitializeCatalog{given.empty() ? format_topic_id(member::random_topic_id(loop)) : given, shards}));
-  commands.push_back(member::create_own_topics(settings_, shards, loop));
+  commands.push_back(member::create_own_topics(settings_, member::state_shards_of(shards), loop));
   if (const auto applied = store_->apply(commands); !applied) return Unexpected{applied.error().what};
   auto whole = store_->load_whole();
   if (!whole) return Unexpected{whole.error().what};
@@ -37,11 +36,9 @@ Outcome<std::string> Node::read_store() {
   return ok;
 }
 
-/// Residents begin behind a command, so this grows each time. Past the largest epoch it stands still, and clients don't
-/// notice any more.
+/// Residents begin behind a command, so this grows each time.
 LeaderEpoch Node::epoch_at(const CatalogState& state) {
-  return LeaderEpoch{static_cast<std::int32_t>(
-      std::min<std::uint64_t>(state.applied_index, std::numeric_limits<std::int32_t>::max()))};
+  return member::epoch_of_index(state.applied_index);
 }
 
 Outcome<std::string> Node::open_catalog() {
@@ -73,11 +70,16 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
     put_in_force(change.settings->shared, settings_, view.settings);
     view.routes = RouteTable(view.settings.routes);
     mqtt_extensions_[loop]->follow_settings();
+    services.lending.follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);
     if (!doors_.empty()) doors_[loop]->follow_settings();
   }
   if (change.facts.empty()) return;
   view.facts.follow(change);
+  if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
+    services.loans = std::make_shared<const cluster::Loans>(std::move(loans));
+    if (services.lane) services.lane->follow(services.loans);
+  }
   if (services.duty == cluster::Duty::catalog) {
     services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
     services.start_epoch = services.data_elsewhere->epoch;

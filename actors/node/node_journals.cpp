@@ -179,7 +179,14 @@ void Node::open_lanes() {
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     options.version = common_version_at(start_.link);
+    options.is_disk_low = [space = services->disk_space] { return space->low(); };
+    options.confirm = [&own = *services](std::function<void(bool)> done) {
+      own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
+    };
+    options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
+    options.tenure_changed = [&own = *services](ShardId shard) { own.tenure_changed(shard); };
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
+    services->lane->follow(services->loans);
     all.push_back(services->lane);
   }
   start_.link->open_lanes(std::move(all));

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// A node's end, in order. From its first step until a successor leads, a data node's whole cluster takes no write; so
-// there it waits for no client, and closes its journals only behind handing over.
+// A node's end, in order. It serves until others have its loans. From then until a successor leads, a data node's whole
+// cluster takes no write; so there it waits for no client, and closes its journals only behind handing over.
 #include "actors/admin/admin_agent.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/extensions/node_extensions.hpp"
@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
+constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10;
 constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200;
 
 /// Sessions that have answers to give, or a will to store, end behind their commits. When for a while no loop has had a
@@ -34,6 +35,16 @@ void await_standstill(Services& services, std::size_t sessions_before, const std
   if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
   if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= kStandstillMs) return then();
   services.loop.after(kLookAtSessionsMs, [=, &services] { await_standstill(services, sessions, ending, then); });
+}
+
+/// Its member has told the data node (MemberRequests::hurry). Who is left behind takes them without being handed them.
+void await_return_of_loans(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
+  const auto status = services.member->status();
+  const bool is_heard = status && status->reaches_majority() && status->data &&
+                        (services.has_residents || status->leads_in_reach(*status->data_node()));
+  const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any_loan();
+  if (!is_heard || !serves_any || services.loop.now_ms() >= until_ms) return then();
+  services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
 }
 
 }  // namespace
@@ -56,6 +67,10 @@ void Node::stop(std::function<void(bool)> done) {
     };
   };
   terminator_ = std::make_unique<Terminator>(home);
+  terminator_->add("give up loans", 2 * kGiveUpLoansMs,
+                   everywhere([](Services& services, std::function<void()> finished) {
+                     await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
+                   }));
   terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
                      for (auto& listener : listeners_[services.loop.index().value])
                        caf::anon_send(listener, StopListening{});

@@ -197,6 +197,8 @@ class Router : public Pinned<RouterActor::base> {
   Unsubscribed unsubscribe(std::uint64_t session, const std::vector<Bytes>& filters);
   routing::SubscriptionIndex::Unsubscribed remove(std::string_view filter, std::uint32_t slot);
   Rebound rebind(const Rebind& request);
+  caf::result<InterestNoted> note_interest(const InterestChanged& change);
+  void answer_when_at_home(InterestChanged change, std::shared_ptr<Promise<InterestNoted>> promise);
   void tell_interest(const InterestChanged& news, const std::function<void()>& noted);
   /// Nobody, when the session has no subscriptions here.
   std::uint32_t slot_of(std::uint64_t session) const { return slots_.find(high_half(session), low_half(session)); }

@@ -221,6 +221,23 @@ Rebound Router::rebind(const Rebind& request) {
   return {};
 }
 
+/// A borrower knows of no subscriber, so interest is in force only when its topics are at home.
+caf::result<InterestNoted> Router::note_interest(const InterestChanged& change) {
+  services_.interest.note(change);
+  if (loop().index().value != 0 || services_.lending.claim(change)) return InterestNoted{};
+  const auto promise = std::make_shared<Promise<InterestNoted>>(this);
+  auto later = promise->later();
+  answer_when_at_home(change, promise);
+  return later;
+}
+
+void Router::answer_when_at_home(InterestChanged change, std::shared_ptr<Promise<InterestNoted>> promise) {
+  loop().after(Lending::kAskAgainMs, guard([this, change = std::move(change), promise = std::move(promise)] {
+                 services_.lending.claim(change) ? promise->deliver(InterestNoted{})
+                                                 : answer_when_at_home(change, promise);
+               }));
+}
+
 void Router::tell_interest(const InterestChanged& news, const std::function<void()>& noted) {
   if (news.empty()) return;
   for (const auto& router : services_.routers)

@@ -138,6 +138,11 @@ void Registry::adopt_shards() {
   ++reading_;
   for (auto& shard : shards_)
     if (shard) load(*shard);
+  for (ShardId of_topics{services_.state_shards}; of_topics.value < services_.shard_homes.size(); ++of_topics.value) {
+    if (!services_.has(of_topics)) continue;
+    ++reading_;
+    load_names(of_topics);
+  }
   read_one();
 }
 
@@ -237,13 +242,17 @@ void Registry::adopt_some(Shard& shard) {
       [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
-        services_.publish_names.load(services_.log_of(shard.id), services_.expiry_clock.now(),
-                                     guard([this](const std::vector<std::uint64_t>& names) {
-                                       names_.insert(names_.end(), names.begin(), names.end());
-                                       read_one();
-                                     }));
+        load_names(shard.id);
       },
       [this](caf::error reason) { quit(std::move(reason)); });
+}
+
+void Registry::load_names(ShardId shard) {
+  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(),
+                               guard([this](const std::vector<std::uint64_t>& names) {
+                                 names_.insert(names_.end(), names.begin(), names.end());
+                                 read_one();
+                               }));
 }
 
 void Registry::adopt(Shard& shard, Loading loading) {

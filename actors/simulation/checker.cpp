@@ -31,6 +31,7 @@ Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
     if (client.publishes) continue;
     Reader& reader = reader_of(client);
     if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
+    if (client.from_ms != 0) reader.sent_before_all = SIZE_MAX;
   }
 }
 
@@ -71,6 +72,7 @@ void Checker::see(const Event& event) {
   if (event.kind == subscribed) {
     reader.acknowledged_when_asked = reader.acknowledged;
     reader.sent_before_it = messages_.size();
+    reader.sent_before_all = std::min(reader.sent_before_all, messages_.size());
   }
   if (event.kind == received) see_received(event, reader);
   if (event.kind == retained) see_retained(event, reader);
@@ -91,7 +93,7 @@ void Checker::see_acknowledged(const Event& event) {
   const Message& message = messages_.at(event.value);
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
   for (auto& [_, reader] : readers_) {
-    if (!is_promised(*message.writer, *reader.plan)) continue;
+    if (!is_promised(*message.writer, *reader.plan) || message.number <= reader.sent_before_all) continue;
     if (reader.plan->retain) {
       reader.acknowledged[message.writer] = message.number;
       std::erase_if(reader.owed,

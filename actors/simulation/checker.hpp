@@ -53,6 +53,7 @@ class Checker {
     std::map<std::int32_t, std::int64_t> committed{};
     std::optional<Event> stale{};           ///< the first such answer on this connection
     std::size_t sent_before_it = 0;         ///< messages, when it subscribed last
+    std::size_t sent_before_all = 0;        ///< messages that are not promised to it
     std::set<std::string> may_lack_mark{};  ///< docs/amqp.md: what a consumer has found waiting
   };
 

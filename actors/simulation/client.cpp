@@ -8,6 +8,8 @@ constexpr std::int64_t kUnansweredBursts = 8;
 }  // namespace
 
 void Client::begin() {
+  if (const std::int64_t early_ms = plan.from_ms - stage_.loop.now_ms(); early_ms > 0)
+    return void(stage_.loop.after(early_ms, [this] { begin(); }));
   connect();
   if (plan.publishes) make_messages();
   if (plan.away_ms != 0) go_away_sometimes();

@@ -50,6 +50,7 @@ class Client : public Dialler {
 
   std::map<std::int64_t, Outgoing> unanswered_;  ///< by number
   std::int32_t sent_to_node_ = 0;                ///< by the one before: for the next connection
+  const std::uint16_t port_;
 
  private:
   void on_hung_up(const std::string& why, bool was_connected) override;
@@ -57,7 +58,6 @@ class Client : public Dialler {
   void make_messages();
   void go_away_sometimes();
 
-  const std::uint16_t port_;
   std::int64_t made_ = 0, made_before_healing_ = 0;
   bool has_subscribed_ = false, was_served_healed_ = false, is_going_away_ = false;
 };

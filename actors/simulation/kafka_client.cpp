@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
 //
 // An idempotent producer, with transactions if asked (as of KIP-890), and consumers of what is committed. Each has one
-// connection and one request on it: to the leader of the first partition, since one node leads all.
+// request under way. Its own connection is to the coordinator if it needs one, else to any node; further ones are to
+// the leaders of its partitions.
 #include "actors/simulation/client.hpp"
+#include "actors/simulation/kafka_link.hpp"
 #include "codecs/kafka/committed_records.hpp"
 #include "codecs/kafka/header.hpp"
 #include "codecs/kafka/messages/consumer_group_heartbeat.hpp"
@@ -24,12 +26,17 @@ class KafkaClient : public Client {
   using Client::Client;
 
  protected:
-  /// The connection is the leader's, and free.
+  /// The leaders are known, and no request is under way.
   virtual void ask_next() = 0;
 
   template <class Response, class Request, class Take>
   void ask(const Request& request, std::int16_t version, Take take) {
-    write(*kafka::encode_request(request, version, 0, plan.name));
+    ask_node<Response>(dialled(), request, version, take);
+  }
+  template <class Response, class Request, class Take>
+  void ask_node(std::int32_t node, const Request& request, std::int16_t version, Take take) {
+    auto encoded = *kafka::encode_request(request, version, 0, plan.name);
+    node == dialled() ? write(std::move(encoded)) : link_to(node).ask(std::move(encoded));
     awaited_ = [this, version, take](Bytes frame) {
       const auto response = kafka::decode_response<Response>(std::move(frame), version);
       response ? take(response->body) : hang_up_on_nonsense(kafka::to_string(response.error()));
@@ -43,52 +50,67 @@ class KafkaClient : public Client {
   std::int32_t partitions() const { return static_cast<std::int32_t>(stage_.scenario.topics.at(plan.address)); }
 
   std::uint64_t connections_ = 0;
+  std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
 
  private:
+  KafkaLink& link_to(std::int32_t node) {
+    return links_
+        .try_emplace(node, stage_, node, port_, std::bind_front(&KafkaClient::take_answer, this),
+                     [this](const std::string& why) { hang_up(why); })
+        .first->second;
+  }
   void on_connected() override {
     ++connections_;
-    ask_for_leader();
+    ask_for_leaders();
   }
-  void ask_for_leader() {
+  void ask_for_leaders() {
     kafka::MetadataRequest request;
     request.topics->push_back({{}, plan.address});
     request.allow_auto_topic_creation = false;
     ask<kafka::MetadataResponse>(request, 9, [this](const kafka::MetadataResponse& answer) {
-      if (has_failed(answer.topics.at(0).error_code) || has_failed(answer.topics[0].partitions.at(0).error_code))
-        return;
-      if (const std::int32_t leader = answer.topics[0].partitions[0].leader_id; leader != dialled()) {
-        sent_to_node_ = std::max(leader, 0);
-        return hang_up("the leader is node " + std::to_string(leader));
+      if (has_failed(answer.topics.at(0).error_code)) return;
+      if ((plan.transactions || !plan.group.empty()) && answer.controller_id != dialled()) {
+        sent_to_node_ = std::max(answer.controller_id, 0);
+        return hang_up("the coordinator is node " + std::to_string(answer.controller_id));
       }
-      const std::int32_t epoch = answer.topics[0].partitions[0].leader_epoch;
-      if (epoch < std::exchange(newest_epoch_, std::max(newest_epoch_, epoch)))
-        return hang_up("it leads an older epoch");
-      if (!std::exchange(is_at_leader_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
+      for (const auto& partition : answer.topics[0].partitions) {
+        if (has_failed(partition.error_code)) return;
+        std::int32_t& newest = newest_epochs_[partition.partition_index];
+        if (partition.leader_epoch < std::exchange(newest, std::max(newest, partition.leader_epoch)))
+          return hang_up("it knows an older epoch");
+        if (partition.leader_id <= 0) return hang_up("it knows no leader");
+        leaders_[partition.partition_index] = partition.leader_id;
+      }
+      if (!std::exchange(knows_leaders_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
     });
   }
   void forget_connection() override {
-    is_at_leader_ = false;
+    knows_leaders_ = false;
     awaited_ = nullptr;
+    for (auto& [node, link] : links_) link.give_up();
   }
   void keep_alive() override {
-    if (!awaited_) ask_for_leader();
+    are_leaders_old_ = true;
+    send_waiting();
   }
   void send_waiting() override {
-    if (is_at_leader_ && !awaited_) ask_next();
+    if (knows_leaders_ && !awaited_) std::exchange(are_leaders_old_, false) ? ask_for_leaders() : ask_next();
   }
   bool take_frame(ReceiveBuffer& received) override {
-    if (received.size() < 4) return false;
-    const std::size_t size = ByteReader(received.shared()).u32();
-    if (received.size() < 4 + size) return false;
-    if (!awaited_) return hang_up_on_nonsense("an answer to no request"), false;
-    std::exchange(awaited_, nullptr)(received.take(4 + size).slice(4));
+    auto frame = take_kafka_frame(received);
+    if (frame) take_answer(std::move(*frame));
+    return frame.has_value();
+  }
+  void take_answer(Bytes frame) {
+    if (!awaited_) return hang_up_on_nonsense("an answer to no request");
+    std::exchange(awaited_, nullptr)(std::move(frame));
     send_waiting();
-    return true;
   }
 
   std::function<void(Bytes)> awaited_;
-  bool is_at_leader_ = false;
-  std::int32_t newest_epoch_ = -1;
+  std::map<std::int32_t, KafkaLink> links_;  ///< by node
+  bool knows_leaders_ = false, are_leaders_old_ = false;
+  std::map<std::int32_t, std::int32_t> newest_epochs_;  ///< by partition
 };
 
 class KafkaProducer final : public KafkaClient {
@@ -148,14 +170,15 @@ class KafkaProducer final : public KafkaClient {
         -1,
         kTimeoutMs,
         {{plan.address, {}, {{batch.partition, kafka::Records(records.finish(Compression::none, producer_))}}}}};
-    ask<kafka::ProduceResponse>(request, 12, [this](const kafka::ProduceResponse& answer) {
-      const auto& produced = answer.responses.at(0).partition_responses.at(0);
-      if (gives_up_on(produced.error_code) || has_failed(produced.error_code)) return;
-      Batch& taken = batches_.back();
-      taken.base_offset = produced.base_offset;
-      sequences_[taken.partition] += static_cast<std::int32_t>(taken.numbers.size());
-      if (!plan.transactions) answer_batches(Event::Kind::acknowledged);
-    });
+    ask_node<kafka::ProduceResponse>(leaders_.at(batch.partition), request, 12,
+                                     [this](const kafka::ProduceResponse& answer) {
+                                       const auto& produced = answer.responses.at(0).partition_responses.at(0);
+                                       if (gives_up_on(produced.error_code) || has_failed(produced.error_code)) return;
+                                       Batch& taken = batches_.back();
+                                       taken.base_offset = produced.base_offset;
+                                       sequences_[taken.partition] += static_cast<std::int32_t>(taken.numbers.size());
+                                       if (!plan.transactions) answer_batches(Event::Kind::acknowledged);
+                                     });
   }
 
   void end_transaction() {
@@ -223,14 +246,20 @@ class KafkaReader : public KafkaClient {
 
   void fetch() {
     has_just_committed_ = false;
+    // One leader after the other.
+    std::set<std::int32_t> nodes;
+    for (const auto& [partition, offset] : next_) nodes.insert(leaders_.at(partition));
+    const auto behind = nodes.upper_bound(fetched_from_);
+    fetched_from_ = behind == nodes.end() ? *nodes.begin() : *behind;
     kafka::FetchRequest request;
-    request.max_wait_ms = 500;
+    request.max_wait_ms = 500 / static_cast<std::int32_t>(nodes.size());
     request.min_bytes = 1;
     request.isolation_level = 1;
     auto& wanted = request.topics.emplace_back(kafka::FetchRequest::Topic{plan.address, {}, {}}).partitions;
     for (const auto& [partition, offset] : next_)
-      wanted.push_back({.partition = partition, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
-    ask<kafka::FetchResponse>(request, 12, [this](const kafka::FetchResponse& answer) {
+      if (leaders_.at(partition) == fetched_from_)
+        wanted.push_back({.partition = partition, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
+    ask_node<kafka::FetchResponse>(fetched_from_, request, 12, [this](const kafka::FetchResponse& answer) {
       if (has_failed(answer.error_code)) return;
       for (const auto& topic : answer.responses)
         for (const auto& fetched : topic.partitions) take_fetched(fetched);
@@ -286,6 +315,7 @@ class KafkaReader : public KafkaClient {
   }
 
   std::uint64_t begun_on_ = 0;  ///< the connection
+  std::int32_t fetched_from_ = 0;
   bool has_just_committed_ = false;
 };
 

@@ -91,6 +91,7 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
   if (protocol == Protocol::mqtt && publishes) names.emplace_back("will");
+  if (protocol == Protocol::mqtt && !publishes) names.emplace_back("from");
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
   if (protocol == Protocol::amqp) names.emplace_back("exchange");
@@ -120,6 +121,7 @@ ClientPlan read_client(const YamlNode& node, const Scenario& scenario, Random& c
     if (name == "member") plan.member = choice_in(*value, {"false", "true"}) == 1;
     if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
     if (name == "exchange") plan.exchange = text_in(*value);
+    if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "away") plan.away_ms = duration_in(*value, 1);
   }
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");

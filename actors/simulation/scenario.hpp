@@ -35,6 +35,7 @@ struct ClientPlan {
   std::int64_t away_ms = 0;  ///< not 0: it goes about so often, for at most so long
   bool will = false;         ///< its messages are the wills of its connections
   bool member = false;       ///< of its group, whose members share the partitions
+  std::int64_t from_ms = 0;  ///< not 0: a subscriber that comes then, and whom no publisher waits for
   std::string exchange{};    ///< a fanout, between its publishers and the queues of its subscribers
 
   std::string value_of(std::int64_t number) const;

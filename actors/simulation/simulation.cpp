@@ -65,7 +65,8 @@ class Run {
 
   void go_on() {
     stage_.run_for(kLookMs);
-    stage_.may_publish = std::ranges::all_of(clients_, &Client::is_ready);
+    stage_.may_publish =
+        std::ranges::all_of(clients_, [](const auto& it) { return it->is_ready() || it->plan.from_ms != 0; });
     if (const Machine* leader = cluster_.leader(); leader && std::exchange(leader_, leader) != leader)
       stage_.record({.kind = Event::Kind::leads, .node = leader->id});
     if (cluster_.problem().empty()) faults_.note_whole();

@@ -442,8 +442,7 @@ std::vector<Command> make_commands() {
       {"cluster status", "", cluster_status, "Show leader, nodes and problems, as the node that is asked sees them",
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,
-       "Take `braid partition move` back: the cluster spreads the copies over its racks by itself again\n"
-       "It does not spread the work: one node leads all partitions.",
+       "Take `braid partition move` back: the cluster spreads copies over racks and leaders over nodes by itself again",
        "braid cluster rebalance", asking},
       {"cluster join-token", "", cluster_join_token,
        "Print a token for new nodes; a node alone becomes a cluster\n"
@@ -459,8 +458,8 @@ std::vector<Command> make_commands() {
        "They are as many as have them now. Single partitions cannot be moved.",
        "braid partition move 1 2 4", waiting},
       {"partition transfer", "ID", partition_transfer,
-       "Have a node that is in sync lead all partitions and queues\n"
-       "All clients have to connect again, as when the node that leads is stopped.",
+       "Make a node that is in sync the data node, which leads queues, sessions and all that it has not lent\n"
+       "Clients have to connect again, as when the data node is stopped.",
        "braid partition transfer 2", waiting},
       {"node list", "", node_list, "List the nodes", "braid node list", listing},
       {"node status", "[ID]", node_status,

@@ -19,6 +19,8 @@ inline constexpr std::uint16_t version_of_briefings = 7;
 /// Logs of reserved offsets (actors/log/reserved_offsets.hpp), which an older node takes for those of deleted
 /// partitions.
 inline constexpr std::uint16_t version_of_reservations = 7;
+/// Shards without the broker's own state, and their loans (cluster/shards/loans.hpp).
+inline constexpr std::uint16_t version_of_loans = 8;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

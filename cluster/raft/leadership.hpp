@@ -27,6 +27,9 @@ class Leadership {
   /// §4.2.2: a leader that removes itself leads until that is committed.
   bool is_removed() const { return !log_.members().is_voter(self_) && !log_.is_changing_members(); }
 
+  /// It takes no proposal then.
+  bool is_handing_over() const { return transfer_ || !log_.members().is_voter(self_); }
+
   Result<Position, Refusal> propose(Bytes body);
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
   Outcome<Refusal> transfer_to(ReplicaId id);
@@ -48,7 +51,6 @@ class Leadership {
 
   /// Before that a leader does not know what former terms have committed (§6.4).
   bool has_committed_in_term() const { return log_.commit() >= first_index_; }
-  bool is_handing_over() const { return transfer_ || !log_.members().is_voter(self_); }
   Position next_position() const { return {term_, index_after(log_.last().index)}; }
   void send_to(ReplicaId to, Payload payload);
   void track_members();

@@ -32,12 +32,12 @@ std::size_t weight_of(const ShardMessage& message) {
 
 void LaneStatus::add(const LaneStatus& other) {
   leads_all &= other.leads_all;
-  std::erase_if(voters, [&](NodeId node) { return !other.voters.contains(node); });
-  std::erase_if(in_sync, [&](NodeId node) { return !other.in_sync.contains(node); });
-  members.insert(other.members.begin(), other.members.end());
+  for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
+    if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
   without_copy += other.without_copy;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
   has_disk_failed |= other.has_disk_failed;
+  is_disk_low |= other.is_disk_low;
   if (ending.empty()) ending = other.ending;
 }
 
@@ -65,6 +65,7 @@ void Lane::follow(const LaneOrder& order) {
   order_ = order;
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
+  if (is_first) pass_on_loans();
   for (const auto& replica : replicas_) {
     if (is_first) replica->log().replicate(*replica);
     replica->follow_order(is_wanted_as_leader() && !was_wanted);
@@ -73,6 +74,38 @@ void Lane::follow(const LaneOrder& order) {
   if (!is_first) return;
   loop_.after(lane_tick_ms, [this] { tick(); });
   read_suspects();
+}
+
+void Lane::follow(std::shared_ptr<const Loans> loans) {
+  loans_ = std::move(loans);
+  if (order_ && !is_stopped_) pass_on_loans();
+}
+
+void Lane::pass_on_loans() {
+  for (const auto& replica : replicas_)
+    replica->follow_loan(loans_->generation == order_->generation ? loans_->of(replica->shard()) : Loan{});
+}
+
+/// One question to the catalog for all replicas that have one.
+void Lane::pursue_loans() {
+  if (is_confirming_ || is_stopped_) return;
+  are_loans_due_ = false;
+  std::vector<std::pair<ShardReplica*, ShardReplica::Pursuit>> asking;
+  for (const auto& replica : replicas_)
+    if (const auto pursuit = replica->pursuit()) asking.emplace_back(replica.get(), *pursuit);
+  if (asking.empty()) return;
+  is_confirming_ = true;
+  options_.confirm([this, asking = std::move(asking)](bool is_confirmed) {
+    is_confirming_ = false;
+    if (!is_confirmed || is_stopped_) return;  // the next tick asks again
+    for (const auto& [replica, pursuit] : asking)
+      if (replica->pursuit() == pursuit) replica->pursue();
+    if (are_loans_due_) schedule();
+  });
+}
+
+bool Lane::leads_any_loan() const {
+  return std::ranges::any_of(replicas_, [](const auto& replica) { return replica->is_lent() && replica->leads(); });
 }
 
 void Lane::read_suspects() {
@@ -86,11 +119,11 @@ void Lane::read_suspects() {
 LaneFigures Lane::figures() const {
   LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
   for (const auto& replica : replicas_) {
-    const LaneStatus shard = replica->status();
-    ++(shard.leads_all || !is_replicated() ? figures.led
-       : shard.without_copy                ? figures.without_copy
-                                           : figures.followed);
-    figures.under_replicated += shard.leads_all && shard.in_sync.size() < voters_among_keepers(order_->keepers.size());
+    ++(replica->leads() || !is_replicated() ? figures.led
+       : replica->lacks_copy()              ? figures.without_copy
+                                            : figures.followed);
+    figures.under_replicated +=
+        replica->leads() && replica->in_sync().size() < voters_among_keepers(order_->keepers.size());
   }
   return figures;
 }
@@ -102,9 +135,12 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
 }
 
 bool Lane::serve() {
-  serves_ = !is_stopped_ && order_ && is_wanted_as_leader() &&
-            std::ranges::all_of(replicas_, [](const auto& replica) { return replica->status().leads_all; });
+  serves_ = !is_stopped_ && order_ && is_wanted_as_leader() && std::ranges::all_of(replicas_, [](const auto& replica) {
+    return replica->is_lent() || replica->is_able();
+  });
   if (!serves_) end("a term ended before the residents began");
+  for (const auto& replica : replicas_)
+    if (serves_ && !replica->is_lent()) replica->begin_tenure();
   return serves_;
 }
 
@@ -157,7 +193,7 @@ void Lane::stop() {
 void Lane::end(std::string why) {
   if (ending_.empty()) ending_ = std::move(why);
   serves_ = false;
-  for (const auto& replica : replicas_) replica->give_up_answers();
+  for (const auto& replica : replicas_) replica->lose_term();
   report();  // before any resident finds out
 }
 
@@ -217,13 +253,21 @@ bool Lane::write_ended(std::size_t bytes, Errc error) {
 }
 
 void Lane::term_ended(ShardId shard) {
-  if (serves_) end(fmt::format("this node leads shard {} no more", shard.value));
+  // Residents count on all shards that they have at home. A borrower's partitions simply end.
+  ShardReplica& replica = *by_shard_[shard.value];
+  if (replica.serves() && !replica.is_lent()) end(fmt::format("this node leads shard {} no more", shard.value));
+  replica.lose_term();
   offers_changed();
   status_changed();
 }
 
 void Lane::offers_changed() {
   are_offers_due_ = true;
+  schedule();
+}
+
+void Lane::loans_changed() {
+  are_loans_due_ = true;
   schedule();
 }
 
@@ -247,6 +291,7 @@ void Lane::tick() {
   loop_.after(lane_tick_ms, [this] { tick(); });
   for (const auto& replica : replicas_) replica->tick();
   repair();
+  loans_changed();
   status_changed();
 }
 
@@ -286,6 +331,7 @@ void Lane::end_turn() {
     oldest.replica->forget_through(oldest.index);
   }
   if (std::exchange(are_offers_due_, false)) make_offers();
+  if (are_loans_due_) pursue_loans();
   for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);
   if (std::exchange(is_status_due_, false)) report();
   for (std::size_t left = std::min(answers_.size(), answers_at_once); left > 0; --left) {
@@ -305,9 +351,8 @@ void Lane::make_offers() {
 
 void Lane::report() {
   if (!order_) return;
-  LaneStatus status = replicas_.front()->status();
-  for (std::size_t i = 1; i < replicas_.size(); ++i) replicas_[i]->add_status_to(status);
-  status.generation = order_->generation;
+  LaneStatus status{.generation = order_->generation, .leads_all = true, .is_disk_low = options_.is_disk_low()};
+  for (const auto& replica : replicas_) replica->add_status_to(status);
   for (const Journal* journal : journals_)
     std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));
   status.has_disk_failed = has_disk_failed_;

@@ -27,6 +27,15 @@ struct LaneOptions {
   std::size_t tail_bytes = 256 << 20;
   std::size_t most_producers = SIZE_MAX;  ///< of a partition
   CommonVersion version{};                ///< for residents: what they write, another node may have to read
+  std::function<bool()> is_disk_low = [] { return false; };
+
+  // For loans.
+
+  /// Read index: answers later, with true when the lane has followed all loans that were made before the call.
+  std::function<void(std::function<void(bool)>)> confirm{};
+  std::function<bool(NodeId)> is_in_reach{};
+  /// See ShardReplica::tenure. Perhaps within a resident's call.
+  std::function<void(ShardId)> tenure_changed = [](ShardId) {};
 };
 
 class Lane {
@@ -50,13 +59,20 @@ class Lane {
   LaneFigures figures() const;
   /// Whether fewer replicas are in sync than this, and than there are.
   bool lacks_in_sync(std::size_t least) const {
-    return reported_ && reported_->in_sync.size() < std::min(least, reported_->voters.size());
+    if (!reported_) return false;
+    const std::optional<Followers>& led = reported_->own ? reported_->own : reported_->borrowed;
+    return led && led->in_sync.size() < std::min(least, led->voters.size());
   }
+  const ShardReplica& replica_of(ShardId shard) const { return *by_shard_[shard.value]; }
+  /// It leads a shard that is lent, to this node or to one that has not got it yet.
+  bool leads_any_loan() const;
 
   void follow(const LaneOrder& order);
+  void follow(std::shared_ptr<const Loans> loans);
   /// Takes what is for its own shards.
   void hear(NodeId from, const Parcel& parcel);
-  /// Lets residents write, for as long as it leads all shards in these terms. If it does not now, it has an ending.
+  /// Lets residents write, for as long as it leads all shards that are at home in these terms. If it does not now, it
+  /// has an ending.
   bool serve();
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
@@ -68,7 +84,8 @@ class Lane {
   const LaneOptions& options() const { return options_; }
   const LaneOrder& order() const { return *order_; }
   bool serves() const { return serves_; }
-  bool is_wanted_as_leader() const { return order_->leader == order_->own.node && ending_.empty(); }
+  bool is_wanted_as_leader() const { return order_->leader == order_->own.node && !has_ending(); }
+  bool has_ending() const { return !ending_.empty(); }
   bool is_disk_behind() const { return unsynced_bytes_ > options_.tail_bytes / 4; }
   bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
   void count_copied(std::size_t bytes);
@@ -85,6 +102,8 @@ class Lane {
   /// The disk is bad, and another node's may be better.
   void make_way(std::string why);
   void offers_changed();
+  /// A replica may have a step to take for its loan.
+  void loans_changed();
   void status_changed();
   std::size_t tail_bytes = 0;
   std::uint64_t terms_won = 0;
@@ -113,6 +132,8 @@ class Lane {
   void end_turn();
   void send_parcel(NodeId to, Outbox& outbox);
   void make_offers();
+  void pass_on_loans();
+  void pursue_loans();
   void read_suspects();
   void repair();
   void report();
@@ -127,9 +148,10 @@ class Lane {
   std::vector<ShardReplica*> by_shard_;
   std::set<Journal*> journals_;
   std::optional<LaneOrder> order_;
+  std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
   bool serves_;
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
-  bool are_offers_due_ = false, is_status_due_ = false;
+  bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   std::string ending_;
   std::optional<LaneStatus> reported_;
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/raft/types.hpp"
+#include "cluster/shards/loans.hpp"
 #include "persistence/journal/journal.hpp"
 
 namespace braid::cluster {
@@ -21,7 +22,7 @@ struct LaneOrder {
   std::uint64_t generation = 0;
   raft::ReplicaId own{};
 
-  std::optional<NodeId> leader{};  ///< who is to lead all shards
+  std::optional<NodeId> leader{};  ///< who is to lead all shards that are at home
   bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
   std::set<NodeId> keepers{};      ///< who is to have them; none: as it is
   std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
@@ -33,13 +34,12 @@ struct LaneOrder {
 /// Of a lane, or of all of a node's.
 struct LaneStatus {
   std::uint64_t generation = 0;
-  bool leads_all = false;
-  /// While it leads all: who votes in every shard; and who of these answers, and needs no copy.
-  std::set<NodeId> voters{}, in_sync{};
-  std::set<NodeId> members{};    ///< and who is a member of any
+  bool leads_all = false;  ///< that are at home
+  /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
+  std::optional<Followers> own{}, borrowed{};
   std::size_t without_copy = 0;  ///< shards that have no whole replica here
   std::vector<DamagedRange> damaged{};
-  bool has_disk_failed = false;
+  bool has_disk_failed = false, is_disk_low = false;
   /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.
   std::string ending{};
 

@@ -28,6 +28,9 @@ ShardReplica::Written ShardReplica::Written::of(const ReplicatedEntry& entry, st
   return written;
 }
 
+ShardReplica::ShardReplica(Lane& lane, ShardLog& log, bool is_whole)
+    : lane_(lane), log_(log), journal_(log.journal()), is_whole_(is_whole), has_tenure_(lane.serves()) {}
+
 raft::ReplicaId ShardReplica::id() const {
   return {lane_.order().own.node, mark_.incarnation};
 }
@@ -41,7 +44,7 @@ void ShardReplica::send(raft::ReplicaId to, ShardMessage::Body body) {
 void ShardReplica::follow_order(bool is_newly_wanted) {
   if (mark_.incarnation == 0) start();
   if (lane_.order().founds && raft_ && mark_.members.voters.empty()) found(journal_.shard_position(shard()));
-  if (is_newly_wanted && raft_) raft_->take_over();
+  if (is_newly_wanted && raft_ && !is_lent()) raft_->take_over();
   is_steering_due_ = true;
   lane_.wake(*this);
 }
@@ -108,7 +111,7 @@ bool ShardReplica::is_standing() const {
 }
 
 void ShardReplica::stop() {
-  give_up_answers();
+  lose_term();
   raft_.reset();
   copy_.reset();
   led_term_.reset();
@@ -151,7 +154,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
   // Who is to lead lacks entries, and only a leader can give them to it.
-  if (request && from.node == lane_.order().leader && request->last < raft_->log().last() && !raft_->leader() &&
+  if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
       raft_->role() != raft::Role::candidate)
     raft_->campaign();
   if (raft_->leadership() && !raft_->log().members().learners.empty())
@@ -164,7 +167,9 @@ void ShardReplica::tick() {
   // A follower has only counted. A leader that has just given up has no leader.
   if (raft_->leadership() || !raft_->leader()) lane_.wake(*this);
   ticks_as_candidate_ = raft_->role() == raft::Role::candidate ? ticks_as_candidate_ + 1 : 0;
-  if (lane_.is_wanted_as_leader() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
+  ticks_as_leader_ = leads() ? ticks_as_leader_ + 1 : 0;
+  ++ticks_of_loan_;
+  if (is_wanted() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
   if (raft_->leadership()) count_silence();
   if (mark_.is_copying) tick_copying();
 }
@@ -202,7 +207,9 @@ void ShardReplica::end_turn() {
     if (output.term_began) {
       led_term_ = output.term_began;
       is_steering_due_ = true;
+      ticks_as_leader_ = 0;
       ++lane_.terms_won;
+      lane_.loans_changed();
       lane_.status_changed();
     }
     if (output.loads.empty() && !(is_steering_due_ && raft_->leadership())) return;
@@ -239,7 +246,7 @@ void ShardReplica::write_batch(raft::Position position, ShardBatch batch) {
   journal_.append_entry(shard(), {position.term, position.index, std::move(batch)}, count_write(bytes.size()));
   // Where residents are, it is the partition that does this.
   const auto header = read_batch_header(bytes);
-  if (lane_.serves() || !header || !header->has_producer()) return;
+  if (serves() || !header || !header->has_producer()) return;
   ProducerStates& producers = journal_.producers(first.partition);
   producers.appended(*header, bytes, first.base_offset, now);
   producers.keep_at_most(lane_.options().most_producers);
@@ -300,7 +307,7 @@ void ShardReplica::apply(const std::vector<raft::Entry>& entries) {
     if (entry.members) {
       mark_.members = *entry.members;
       has_new_members = is_steering_due_ = true;
-    } else if (written.behind_marker.value >= 0 && !lane_.serves()) {
+    } else if (written.behind_marker.value >= 0 && !serves()) {
       if (auto* transactions = journal_.transactions(written.targets.front().partition))
         transactions->settle(written.behind_marker);
     } else if (written.targets.empty() && !entry.body.empty()) {
@@ -320,6 +327,7 @@ void ShardReplica::apply(const std::vector<raft::Entry>& entries) {
   if (has_new_members) lane_.status_changed();
   while (!answers_.empty() && answers_.front().index <= applied_.index)
     lane_.answer(answers_.pop_front().done, Errc::none);
+  if (!has_tenure_ && answers_.empty() && leads()) is_steering_due_ = true;  // it may have waited with handing over
 }
 
 void ShardReplica::drop_for_good(PartitionId partition) {

@@ -22,8 +22,7 @@ class Lane;
 class ShardReplica final : public Quorum {
  public:
   /// `is_whole`: the journal has every entry that it ever had.
-  ShardReplica(Lane& lane, ShardLog& log, bool is_whole)
-      : lane_(lane), log_(log), journal_(log.journal()), is_whole_(is_whole) {}
+  ShardReplica(Lane& lane, ShardLog& log, bool is_whole);
 
   ShardId shard() const { return log_.shard(); }
   ShardLog& log() const { return log_; }
@@ -48,13 +47,37 @@ class ShardReplica final : public Quorum {
   Errc drop(PartitionId, AppendDone done) override;
   /// The lane serves, and has room.
   void append_batch(ShardBatch batch, AppendDone done);
-  void give_up_answers();
+
+  // replica_tenure.cpp
+  /// A *tenure* is a time in which the shard's partitions are on this node, in one term and by one loan. The number
+  /// changes when one begins or ends. At home one ends only by a loan: else the node starts anew.
+  std::uint32_t tenure() const { return tenure_; }
+  bool has_tenure() const { return has_tenure_; }
+  /// Residents may write.
+  bool serves() const;
+  bool is_lent() const { return loan_.borrower.has_value(); }
+  void follow_loan(const Loan& loan);
+  /// What it wants to go on with, once the catalog has confirmed the loan.
+  struct Pursuit {
+    Loan loan;
+    std::optional<Term> led_term;  ///< with one it begins a tenure, without one an election
+    friend bool operator==(const Pursuit&, const Pursuit&) = default;
+  };
+  std::optional<Pursuit> pursuit() const;
+  void pursue();
+  /// It leads, and is not handing over.
+  bool is_able() const;
+  void begin_tenure();
+  /// What waits has an unknown outcome.
+  void lose_term();
 
   // replica_leading.cpp
   /// It leads, and has applied all that others committed.
-  bool leads() const { return led_term_.has_value(); }
-  LaneStatus status() const;
-  /// As `all.add(status())`, without making a set: it is done for every shard at every tick.
+  bool leads() const { return led_term_ && raft_ && raft_->leadership(); }
+  bool lacks_copy() const;
+  /// Nobody, unless it leads.
+  std::set<NodeId> in_sync() const;
+  /// Mostly without making a set: it is done for every shard at every tick.
   void add_status_to(LaneStatus& all) const;
   /// Of copies that are on their way from here.
   std::size_t open_offers() const;
@@ -113,10 +136,13 @@ class ShardReplica final : public Quorum {
   void answer_in_turn(AppendDone done);
   void forget_applied(const ShardChange& change);
 
+  std::optional<NodeId> wanted_leader() const;
+  bool is_wanted() const;
+  void end_tenure();
+
   void lead();
   bool are_members_as_wanted() const;
   void steer_members();
-  bool lacks_copy() const;
   /// Of a voter, while this replica leads.
   bool is_in_sync(raft::ReplicaId voter) const;
   void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
@@ -144,6 +170,11 @@ class ShardReplica final : public Quorum {
   Fifo<std::pair<std::uint64_t, std::function<void()>>> when_written_;
   std::uint32_t ticks_as_candidate_ = 0;
 
+  Loan loan_;
+  std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
+  bool has_tenure_;
+  bool has_stood_for_loan_ = false;
+
   // Of residents: what they have asked is in force for them at once.
   Fifo<Answer> answers_;
   std::map<PartitionId, Offset> moving_starts_;
@@ -151,6 +182,7 @@ class ShardReplica final : public Quorum {
 
   // Of a leader.
   std::optional<Term> led_term_;
+  std::uint32_t ticks_as_leader_ = 0;
   std::map<NodeId, std::uint64_t> incarnations_;  ///< as the nodes have said in this term
   std::map<raft::ReplicaId, Offer> offers_;
   bool is_steering_due_ = false;

@@ -13,6 +13,8 @@ namespace {
 /// A second, and two.
 constexpr raft::Limits answers_soon{.election_ticks = 4}, answers_at_all{.election_ticks = 8};
 constexpr std::uint32_t offer_ticks = 8;
+/// Behind a loan's move a follower that has not answered yet is not taken to be behind.
+constexpr std::uint32_t first_ticks = 4;
 /// A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
 
@@ -21,10 +23,11 @@ constexpr std::uint32_t reads_before_loss = 10;
 void ShardReplica::lead() {
   if (!std::exchange(is_steering_due_, false) || !leads()) return;
   if (!lane_.order().keepers.empty() && !are_members_as_wanted()) steer_members();
-  if (lane_.is_wanted_as_leader()) return;
+  // What it has taken is answered first, so that a move leaves no outcome unknown.
+  if (is_wanted() || !answers_.empty()) return;
   bool is_cut_off = false;
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
-    if (follower.node != lane_.order().leader) continue;
+    if (follower.node != wanted_leader()) continue;
     if (progress.is_alive(answers_soon) && !offers_.contains(follower))
       return void(raft_->transfer_leadership(follower));
     is_cut_off = !progress.is_alive(answers_at_all);
@@ -87,9 +90,9 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
     if (piece.lost_until > piece.wanted.start) {
-      if (!lane_.is_wanted_as_leader())  // else the catalog sees to it
+      if (!is_wanted())  // else the catalog sees to it
         for (const auto voter : mark_.members.voters)
-          if (status().in_sync.contains(voter.node)) (void)raft_->transfer_leadership(voter);
+          if (in_sync().contains(voter.node)) (void)raft_->transfer_leadership(voter);
       // A voter that is away may have it. The shard rather stands still.
       const auto lacks_it_too = [this](raft::ReplicaId voter) { return voter == id() || offers_.contains(voter); };
       if (++open->second.failed_reads < reads_before_loss || !std::ranges::all_of(mark_.members.voters, lacks_it_too))
@@ -165,31 +168,34 @@ bool ShardReplica::is_in_sync(raft::ReplicaId voter) const {
   const raft::Leadership& leadership = *raft_->leadership();
   const auto progress = leadership.followers().find(voter);
   if (progress == leadership.followers().end()) return voter == id();
+  if (loan_.epoch.value != 0 && ticks_as_leader_ < first_ticks) return !offers_.contains(voter);
   return progress->second.is_alive(answers_soon) && !offers_.contains(voter) &&
          progress->second.match() >= std::max(leadership.first_index(), raft_->log().base().index);
 }
 
-LaneStatus ShardReplica::status() const {
-  LaneStatus status{.leads_all = true};
-  for (const auto voter : mark_.members.voters) status.voters.insert(voter.node);
-  status.in_sync = status.voters;
-  add_status_to(status);
-  return status;
+std::set<NodeId> ShardReplica::in_sync() const {
+  std::set<NodeId> nodes;
+  for (const auto voter : mark_.members.voters)
+    if (leads() && is_in_sync(voter)) nodes.insert(voter.node);
+  return nodes;
 }
 
 void ShardReplica::add_status_to(LaneStatus& all) const {
   all.without_copy += lacks_copy();
-  if (!leads() || !raft_->leadership()) {
-    all.leads_all = false;
-    all.voters.clear();
-    return all.in_sync.clear();
-  }
+  all.leads_all &= is_lent() || is_able();
+  if (!leads() || (is_lent() && !is_wanted())) return;
   const auto& voters = mark_.members.voters;
+  std::optional<Followers>& led = is_lent() ? all.borrowed : all.own;
+  if (!led) {
+    led.emplace();
+    for (const auto voter : voters) led->voters.insert(voter.node);
+    led->in_sync = led->voters;
+  }
   for (const auto* members : {&voters, &mark_.members.learners})
-    for (const auto member : *members) all.members.insert(member.node);
+    for (const auto member : *members) led->members.insert(member.node);
   const auto voter_on = [&](NodeId node) { return std::ranges::find(voters, node, &raft::ReplicaId::node); };
-  std::erase_if(all.voters, [&](NodeId node) { return voter_on(node) == voters.end(); });
-  std::erase_if(all.in_sync, [&](NodeId node) { return !all.voters.contains(node) || !is_in_sync(*voter_on(node)); });
+  std::erase_if(led->voters, [&](NodeId node) { return voter_on(node) == voters.end(); });
+  std::erase_if(led->in_sync, [&](NodeId node) { return !led->voters.contains(node) || !is_in_sync(*voter_on(node)); });
 }
 
 }  // namespace braid::cluster

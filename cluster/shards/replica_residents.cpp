@@ -33,16 +33,15 @@ Offset ShardReplica::committed_end(PartitionId partition) const {
 void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> done) {
   journal_.read(request, [this, done = std::move(done)](ReadResult result) {
     if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
-      if (status().in_sync.size() > 1)
-        lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
-      if (!lane_.serves()) result.error = Errc::storage_failed;
+      if (in_sync().size() > 1) lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
+      if (!serves()) result.error = Errc::storage_failed;
     }
     done(std::move(result));
   });
 }
 
 Errc ShardReplica::append(AppendRequest request, AppendDone done) {
-  if (!lane_.serves()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   if (dropping_.contains(request.partition)) return Errc::unknown_partition;
   if (request.durability == Durability::memory) {
     if (answers_.empty()) return journal_.append(std::move(request), std::move(done));
@@ -73,7 +72,7 @@ void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
 }
 
 Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone done) {
-  if (!lane_.serves()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   for (const LogStart& start : starts) {
     if (!knows(start.partition)) return Errc::unknown_partition;
     if (start.offset.value < 0 || start.offset > journal_.state(start.partition).end) return Errc::offset_out_of_range;
@@ -93,7 +92,7 @@ Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone d
 }
 
 Errc ShardReplica::drop(PartitionId partition, AppendDone done) {
-  if (!lane_.serves()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   dropping_.insert(partition).second ? propose(DropLog{partition}, std::move(done)) : answer_in_turn(std::move(done));
   return Errc::none;
 }
@@ -121,10 +120,6 @@ void ShardReplica::forget_applied(const ShardChange& change) {
   for (const LogStart& start : std::get<std::vector<LogStart>>(change))
     if (const auto at = moving_starts_.find(start.partition); at != moving_starts_.end() && at->second <= start.offset)
       moving_starts_.erase(at);
-}
-
-void ShardReplica::give_up_answers() {
-  while (!answers_.empty()) lane_.answer(answers_.pop_front().done, Errc::unknown_outcome);
 }
 
 }  // namespace braid::cluster

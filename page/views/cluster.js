@@ -73,6 +73,7 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
           ['Rack', ({ rack }) => rack || null, 'narrow minor'],
           ['Catalog', ({ role }) => role, 'narrow minor'],
           ['Shards', ({ shards }) => shards || null, 'narrow minor'],
+          ['Leads', ({ leads }) => (leads == null ? null : String(leads)), 'narrow minor'],
           ['Note', (node) => (node.note && h('span', { title: node.note }, node.note)) || null, 'minor'],
           session.administers && !isAlone && ['Drain', drainButton, 'buttons'],
           session.administers &&

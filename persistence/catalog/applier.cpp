@@ -158,13 +158,25 @@ std::string Applier::room_problem(std::int64_t topic_partitions, std::int64_t ne
   return {};
 }
 
+std::size_t Applier::count_state_shards() {
+  const auto found = topics_.find_folded(kQueuesTopic);
+  if (!found) return state_.shards;
+  if (!queues_ || queues_->id != found->id) queues_ = topics_.load(found->number);
+  return queues_->partitions.size();
+}
+
 void Applier::add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement) {
   topic.partitions.reserve(topic.partitions.size() + count);
+  // The broker's own topics lie in the shards that queues are in, and clients' topics in the others, if there are any.
+  const std::uint64_t of_state = count_state_shards();
+  const bool is_apart = of_state > 0 && of_state < state_.shards;
+  const std::uint64_t first = is_apart && !topic.internal ? of_state : 0;
+  const std::uint64_t shards = is_apart && topic.internal ? of_state : state_.shards - first;
   for (std::size_t i = 0; i < count; ++i) {
     const PartitionId id{state_.next_partition_id++};
     // Ids are consecutive, so this goes round the shards over all topics, the small ones included.
     const ShardId shard =
-        placement.empty() ? ShardId{static_cast<std::uint32_t>(id.value % state_.shards)} : placement[i];
+        placement.empty() ? ShardId{static_cast<std::uint32_t>(first + id.value % shards)} : placement[i];
     topic.partitions.push_back({id, shard, LeaderEpoch{0}});
   }
 }

@@ -74,6 +74,7 @@ class Applier {
   std::optional<std::string> store_setting(std::string_view key, std::optional<std::string_view> value);
   void topic_defaults_changed(const ClusterSettings& before, ApplyResult& result);
   bool is_as_expected(const catalog_wire::AlterDefinitions& command);
+  std::size_t count_state_shards();
   void add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement);
   std::string room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const;
 
@@ -83,6 +84,7 @@ class Applier {
   ResourceConfigsRef& resources_;
   TopicTable& topics_;
   const TopicDefaults& defaults_;
+  TopicRef queues_;  ///< as it was read last
   sqlite::Statement write_setting_, read_setting_, delete_setting_, write_quota_, delete_quota_;
   sqlite::Statement read_definition_, write_definition_, delete_definition_, write_resource_, delete_resource_;
 };

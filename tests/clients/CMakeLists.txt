@@ -138,7 +138,8 @@ set_tests_properties("clients: python http crowd" "clients: python idle" PROPERT
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load;
 # `./dev test long cuts` is ten runs of 300 s with kills, pauses, cuts and full disks, or BRAID_RUNS.
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
-    shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test faults_test.Faults faults_test.Upgrades cuts_test
+    shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
+    spread_test.Lending spread_test.ComingHome faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
@@ -152,7 +153,7 @@ set_tests_properties("clients: python cluster cuts" "clients: python cluster tra
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
-# Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds of two mixtures, or BRAID_SEEDS.
+# Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds of three mixtures, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000

@@ -35,7 +35,9 @@ struct Gathered {
   NodeFigures node;
   LoopMetrics counted;
   std::string identity;
-  std::uint64_t node_id = 0, replicas = 1, in_sync = 1, least_disk_bytes = 0;
+  NodeId node_id;
+  std::shared_ptr<const cluster::Loans> loans;
+  std::uint64_t replicas = 1, in_sync = 1, least_disk_bytes = 0;
   bool memory_is_short = false, disk_is_low = false;
 };
 
@@ -113,7 +115,8 @@ constexpr Family kKafkaExporter[] = {
      BRAID_FIGURE(it.partitions[i].log.end.value)},
     {"kafka_topic_partition_oldest_offset", "The first record that it still has", kOfPartition,
      BRAID_FIGURE(it.partitions[i].log.start.value)},
-    {"kafka_topic_partition_leader", "The node that leads it", kOfPartition, BRAID_FIGURE(it.node_id)},
+    {"kafka_topic_partition_leader", "The node that leads it", kOfPartition,
+     BRAID_FIGURE(it.loans->of(it.partitions[i].log.shard).borrower.value_or(it.node_id).value)},
     {"kafka_topic_partition_replicas", "Nodes that keep it", kOfPartition, BRAID_FIGURE(it.replicas)},
     {"kafka_topic_partition_in_sync_replica", "Those of them that are in sync", kOfPartition, BRAID_FIGURE(it.in_sync)},
     {"kafka_topic_partition_under_replicated_partition", "1 while not all are", kOfPartition,
@@ -287,7 +290,8 @@ void compatible_figures(AdminCall& call) {
     it->counted = node.counted();
     it->identity = metric_label("rabbitmq_node", node_name(services)) + ',' +
                    metric_label("rabbitmq_cluster", services.cluster_id);
-    it->node_id = static_cast<std::uint64_t>(services.settings.node_id);
+    it->node_id = NodeId{services.settings.node_id};
+    it->loans = services.loans;
     it->least_disk_bytes = services.settings.limits.disk_free_bytes;
     it->memory_is_short = services.budget.exceeded();
     it->disk_is_low = services.disk_space->low();

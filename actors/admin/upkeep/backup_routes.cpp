@@ -26,6 +26,9 @@ void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std
 }
 
 void begin_backup(AdminCall& call) {
+  // Of a shard that is lent the data node may lack what was acknowledged last.
+  if (call.services.has_residents && !call.services.lending.claim_all())
+    return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call] { begin_backup(call); })));
   using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
   const auto held = std::make_shared<Held>(nullptr);
   auto answer = call.guard([&call, held] {

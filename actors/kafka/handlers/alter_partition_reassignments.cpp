@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// AlterPartitionReassignments: all partitions have the same replicas, so a wish for one of them moves all, and there
-// can be only one wish at a time. To take it back leaves the replicas where they have got to.
+// AlterPartitionReassignments: the replicas that a partition has, in another order, are a wish for the leader of its
+// shard. But all shards have the same replicas, so a wish for other nodes moves all, and there can be only one such
+// wish at a time. To take it back leaves the replicas where they have got to.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -15,6 +16,16 @@ struct Reassignment {
   AlterPartitionReassignmentsResponse response;
   std::optional<Wish> wish;  ///< of the partitions that exist
   bool has_other_wishes = false;
+  /// While leaders are spread, and all wishes are only other orders.
+  std::optional<std::map<ShardId, std::vector<NodeId>>> orders;
+  bool has_two_for_a_shard = false;
+
+  void note_order(const Brokers& brokers, const PartitionPlacement* partition, const Wish& order) {
+    if (!order || !std::ranges::is_permutation(*order, brokers.replicas)) orders.reset();
+    if (!orders || !partition) return;
+    const std::vector<NodeId> nodes(order->begin(), order->end());
+    has_two_for_a_shard |= orders->try_emplace(partition->shard, nodes).first->second != nodes;
+  }
 };
 
 /// For all partitions that have no error of their own.
@@ -34,6 +45,13 @@ void conclude(Session& session, const Call& call, std::shared_ptr<Reassignment> 
 void reassign(Session& session, const Call& call, const std::shared_ptr<Reassignment>& work) {
   const auto end = std::bind_front(conclude, std::ref(session), call, work);
   if (!work->wish) return end(ErrorCode::none, "");
+  const auto answer = session.guard([end](const cluster::MemberAnswer& done) {
+    end(error_of(done, ErrorCode::invalid_replica_assignment), done.text);
+  });
+  if (work->orders && work->has_two_for_a_shard)
+    return end(ErrorCode::invalid_replica_assignment,
+               "some of these partitions are in one shard, and cannot have different leaders");
+  if (work->orders) return session.access().direct({cluster::Direction::Kind::order, {}, *work->orders}, answer);
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,
                "these partitions share their replicas, and cannot have different ones");
@@ -50,9 +68,7 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   if (wish && !brokers.can_hold(*wish)) return end(ErrorCode::invalid_replica_assignment, brokers.sentence());
   cluster::Direction direction{cluster::Direction::Kind::place, {}};
   for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
-  session.access().direct(direction, session.guard([end](const cluster::MemberAnswer& done) {
-    end(error_of(done, ErrorCode::invalid_replica_assignment), done.text);
-  }));
+  session.access().direct(direction, answer);
 }
 
 }  // namespace
@@ -63,13 +79,15 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
   work->response.allow_replication_factor_change = request.allow_replication_factor_change;
   if (!session.access().allow(Verb::alter, kCluster))
     work->response.error_code = ErrorCode::cluster_authorization_failed;
+  const auto brokers = std::make_shared<const Brokers>(session);
+  if (!brokers->loans->borrowers().empty() && brokers->status->wishes.replicas.empty()) work->orders.emplace();
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {
         work->response.responses.push_back({asked.name, {}});
         return session.access().open_topic(Verb::describe, asked.name.view());
       },
-      [work](std::size_t t, std::size_t, const OpenTopic& known, const Asked::Partition& asked) {
+      [work, brokers, &session](std::size_t t, std::size_t, const OpenTopic& known, const Asked::Partition& asked) {
         auto& place = work->response.responses[t].partitions.emplace_back();
         place.partition_index = asked.partition_index;
         // It takes no rule of the topic, and without one does not tell whether there is such a topic.
@@ -79,6 +97,10 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
         if (place.error_code != ErrorCode::none) return;
         if (!work->wish) work->wish.emplace(asked.replicas);
         work->has_other_wishes |= *work->wish != asked.replicas;
+        const Access& access = session.access();
+        const TopicRef topic = access.find_marked_topic(access.whole_topic(work->response.responses[t].name.view()));
+        work->note_order(*brokers, topic ? topic->partition(PartitionIndex{asked.partition_index}) : nullptr,
+                         asked.replicas);
       },
       [work, &session, call] { reassign(session, call, work); });
 }

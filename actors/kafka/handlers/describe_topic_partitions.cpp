@@ -60,10 +60,7 @@ DescribedTopics::Topic describe(const Session& session, const Topic& topic, std:
   for (std::int32_t index = first; index < end; ++index) {
     DescribedTopics::Partition& partition = place.partitions.emplace_back();
     partition.partition_index = index;
-    partition.leader_id = session.node_id();
-    partition.leader_epoch = session.access().leader_epoch(*topic.partition(PartitionIndex{index})).value;
-    partition.replica_nodes = brokers.keeping(topic.settings, brokers.replicas);
-    partition.isr_nodes = brokers.keeping(topic.settings, brokers.in_sync);
+    brokers.describe(topic, *topic.partition(PartitionIndex{index}), partition);
     partition.eligible_leader_replicas.emplace();
     partition.last_known_elr.emplace();
   }

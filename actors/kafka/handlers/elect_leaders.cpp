@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// ElectLeaders: all partitions have one leader, so to ask for one of them is to ask for all. The preferred one is the
-// first replica, which is another only after a reassignment. An unclean election is never needed, or never safe.
+// ElectLeaders: the preferred leader is the first replica, which is another only after a reassignment. A shard that is
+// lent goes to its own by itself, so that is only waited for. Behind a move of all replicas the first one becomes the
+// data node, whichever partition is asked for. An unclean election is never needed, or never safe.
 #include <algorithm>
 
 #include "actors/kafka/brokers.hpp"
@@ -13,6 +14,8 @@ namespace braid::kafka {
 namespace {
 constexpr std::int8_t kPreferred = 0, kUnclean = 1;
 constexpr std::int16_t kFirstElectLeadersWithError = 1;
+/// Longer than the data node waits behind a node's return before it moves a shard for no need.
+constexpr std::int64_t kAwaitPreferredMs = 4000;
 
 /// That exists; a name with a slip in it should not move all others. Of very many the first ones say enough.
 bool names_any(Session& session, const ElectLeadersRequest& request) {
@@ -25,8 +28,15 @@ bool names_any(Session& session, const ElectLeadersRequest& request) {
   });
 }
 
-/// `outcome` is that of each partition that exists.
-void answer_election(Session& session, const Call& call, ElectLeadersRequest request, ErrorCode outcome) {
+/// Of a partition that exists; null if the client may not know.
+using Outcomes = std::function<ErrorCode(const OpenPartition*)>;
+
+Outcomes always(ErrorCode outcome) {
+  return [outcome](const OpenPartition*) { return outcome; };
+}
+
+void answer_election(Session& session, const Call& call, ElectLeadersRequest request, const Outcomes& outcome_of) {
+  const ErrorCode outcome = outcome_of(nullptr);
   ElectLeadersResponse response;
   const bool allowed = session.access().allow(Verb::alter, kCluster);
   if (!allowed && call.version >= kFirstElectLeadersWithError)
@@ -49,13 +59,14 @@ void answer_election(Session& session, const Call& call, ElectLeadersRequest req
         work->replica_election_results[t].topic = asked.topic;
         return session.access().open_topic(Verb::describe, asked.topic.view());
       },
-      [work, allowed, outcome](std::size_t t, std::size_t, const OpenTopic& known, std::int32_t index) {
+      [work, allowed, outcome_of](std::size_t t, std::size_t, const OpenTopic& known, std::int32_t index) {
         auto& place = work->replica_election_results[t].partition_result.emplace_back();
         place.partition_id = index;
         // It takes no rule of the topic, and without one does not tell whether there is such a topic.
-        place.error_code = !allowed                                      ? ErrorCode::cluster_authorization_failed
-                           : known.partition(index) || known.is_denied() ? outcome
-                                                                         : known.error();
+        const auto partition = known.partition(index);
+        place.error_code = !allowed                         ? ErrorCode::cluster_authorization_failed
+                           : partition || known.is_denied() ? outcome_of(partition ? &*partition : nullptr)
+                                                            : known.error();
       },
       [work, &session, call] {
         respond_with(session, call, work->replica_election_results.size(),
@@ -63,16 +74,44 @@ void answer_election(Session& session, const Call& call, ElectLeadersRequest req
       });
 }
 
+bool is_any_on_its_way(const Brokers& brokers) {
+  return std::ranges::any_of(brokers.status->wishes.orders, [&](const auto& wish) {
+    const auto& [shard, order] = wish;
+    return brokers.loans->of(shard).borrower && brokers.leader_of(shard) != order.front().value &&
+           std::ranges::count(brokers.in_sync, order.front().value) > 0;
+  });
+}
+
+void await_preferred(Session& session, const Call& call, ElectLeadersRequest request, const Brokers& before,
+                     std::int64_t until_ms) {
+  constexpr std::int64_t look_again_ms = 20;
+  const Brokers now(session);
+  if (is_any_on_its_way(now) && session.loop().now_ms() < until_ms)
+    return void(
+        session.loop().after(look_again_ms, session.guard([=, &session, request = std::move(request)]() mutable {
+          await_preferred(session, call, std::move(request), before, until_ms);
+        })));
+  answer_election(session, call, std::move(request), [before, now](const OpenPartition* partition) {
+    if (!partition) return ErrorCode::election_not_needed;
+    const std::int32_t preferred = now.replicas_of(partition->shard).front();
+    return now.leader_of(partition->shard) != preferred      ? ErrorCode::preferred_leader_not_available
+           : before.leader_of(partition->shard) != preferred ? ErrorCode::none
+                                                             : ErrorCode::election_not_needed;
+  });
+}
+
 }  // namespace
 
 void elect_leaders(Session& session, const Call& call, ElectLeadersRequest request) {
   const Brokers brokers(session);
+  if (request.election_type == kPreferred && brokers.status && !brokers.status->wishes.orders.empty())
+    return await_preferred(session, call, std::move(request), brokers, session.loop().now_ms() + kAwaitPreferredMs);
   if (request.election_type != kPreferred || brokers.replicas.front() == brokers.leader || !names_any(session, request))
-    return answer_election(session, call, std::move(request), ErrorCode::election_not_needed);
+    return answer_election(session, call, std::move(request), always(ErrorCode::election_not_needed));
   session.access().direct(
       {cluster::Direction::Kind::lead, {NodeId{brokers.replicas.front()}}},
       session.guard([&session, call, request = std::move(request)](const cluster::MemberAnswer& done) {
-        answer_election(session, call, request, error_of(done, ErrorCode::preferred_leader_not_available));
+        answer_election(session, call, request, always(error_of(done, ErrorCode::preferred_leader_not_available)));
       }));
 }
 

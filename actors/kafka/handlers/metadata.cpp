@@ -27,7 +27,6 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   const Call call;
   const MetadataRequest request;
   const security::Rights rights = session.access().rights();
-  const LeaderEpoch start_epoch = session.access().start_epoch();
   const Brokers brokers{session};
   TopicList all = {};  ///< that the answer is about, or else these:
   std::vector<OpenTopic> topics = {};
@@ -103,10 +102,7 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       MetadataResponse::Partition& partition = place.partitions[i];
       partition.partition_index = static_cast<std::int32_t>(i);
-      partition.leader_id = brokers.leader;
-      partition.leader_epoch = std::max(topic.partitions[i].epoch, start_epoch).value;
-      partition.replica_nodes = brokers.keeping(topic.settings, brokers.replicas);
-      partition.isr_nodes = brokers.keeping(topic.settings, brokers.in_sync);
+      brokers.describe(topic, topic.partitions[i], partition);
     }
     return place;
   }

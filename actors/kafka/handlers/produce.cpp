@@ -157,7 +157,8 @@ class Appender {
           work_->session.access().open_transaction(Verb::write, request_.transactional_id->view()));
       if (transaction_->is_denied()) refused_ = transaction_->error;
     }
-    if (refused_ != ErrorCode::none || is_led_elsewhere_ || !work_->session.services().disk_space->low()) return;
+    if (refused_ != ErrorCode::none || !work_->session.services().disk_space->low()) return;
+    if (lacks_residents_ && !work_->session.borrows()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).
     refused_ = ErrorCode::kafka_storage_error;
     reason_ = "the broker's disk has too little room";
@@ -201,6 +202,7 @@ class Appender {
     Access& access = work_->session.access();
     known_ =
         by_id() ? access.open_topic(Verb::write, given.topic_id) : access.open_topic(Verb::write, given.name.view());
+    if (known_ && lacks_residents_ && transaction_ && refused_ == ErrorCode::none) access.send_home(known_);
   }
 
   Next fail(ErrorCode error, std::string_view reason = {}) {
@@ -220,7 +222,8 @@ class Appender {
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
-    if (is_led_elsewhere_) {
+    if (lacks_residents_ &&
+        (transaction_ || !work_->session.access().has_borrowed(*known_, *known_.partition(data.index)))) {
       work_->refused(place(), *known_.partition(data.index),
                      {Errc::not_leader, Offset{-1}, Timestamp{-1}, Offset{-1}, {}, {}});
       return ++p_, Next{};
@@ -357,7 +360,7 @@ class Appender {
   }
 
   std::shared_ptr<ProduceWork> work_;
-  const bool is_led_elsewhere_ = work_->session.services().data_elsewhere.has_value();
+  const bool lacks_residents_ = work_->session.services().data_elsewhere.has_value();
   ErrorCode refused_;
   std::string_view reason_;
   ProduceRequest request_;

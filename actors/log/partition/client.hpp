@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/log/partition/interface.hpp"
+#include "runtime/loop.hpp"
 
 namespace braid {
 
@@ -21,6 +22,10 @@ class PartitionClient {
   /// before it wait.
   using Opener = std::function<void(PartitionId)>;
   void set_opener(Opener opener);
+  /// For Reach::home: `claim` is called for the shards that are in use, and is false when one is not at home.
+  void set_claimer(Loop& loop, std::function<bool(ShardId)> claim);
+  /// Readers that are parked use a shard without asking anything.
+  void claim_for_parked();
 
   /// Sends `request` to the partition and calls `done` with the reply, in the context of `self` (a Pinned actor).
   /// Requests of one actor to one partition arrive in the order of these calls. The reply's error is
@@ -30,6 +35,7 @@ class PartitionClient {
   template <class Self, class Request, class Done>
   void request(Self* self, PartitionId partition, Request request, Done done) {
     Slot& slot = slots_[partition];
+    if (slot.actor && claim_ && !renew_claim(slot.shard)) drop_handle(slot);
     if (slot.actor) return send(self, partition, slot.actor, std::move(request), std::move(done));
     auto go_on = self->guard([this, self, partition, done = std::move(done)](Errc error, const PartitionActor& actor,
                                                                              Request& waited, bool& asked) mutable {
@@ -52,18 +58,22 @@ class PartitionClient {
   /// For messages without a reply; dropped when no actor is known, since there is nothing to tell one that rests.
   template <class Self, class Message>
   void tell(Self* self, PartitionId partition, Message message) {
-    if (auto at = slots_.find(partition); at != slots_.end() && at->second.actor)
-      self->send(at->second.actor, std::move(message));
+    const auto at = slots_.find(partition);
+    if (at == slots_.end() || !at->second.actor) return;
+    if constexpr (std::is_same_v<Message, Unpark>) note_parked(at->second, false);
+    self->send(at->second.actor, std::move(message));
   }
 
   /// The opener's answer.
-  void opened(PartitionId partition, Errc error, PartitionActor actor);
+  void opened(PartitionId partition, const PartitionOpened& answer);
   /// The actor is about to rest, or is gone: the next request opens the partition anew.
   void forget(PartitionId partition);
 
  private:
   template <class Self, class Request, class Done>
   void send(Self* self, PartitionId partition, const PartitionActor& actor, Request request, Done done) {
+    if constexpr (std::is_same_v<Request, ReadBatches>)
+      if (claim_ && request.park) note_parked(slots_[partition], true);
     self->request(actor, caf::infinite, std::move(request))
         .then([done](const PartitionReply<Request>& reply) mutable { done(reply); },
               [this, done, partition, actor](caf::error&) mutable {
@@ -78,9 +88,23 @@ class PartitionClient {
   struct Slot {
     PartitionActor actor;  ///< null while the partition is being opened
     std::vector<std::function<void(Errc, const PartitionActor&)>> waiting;
+    ShardId shard{0};
+    bool has_parked = false;
   };
+  struct Use {
+    std::int64_t claimed_until_ms = INT64_MIN;
+    std::uint32_t with_parked = 0;  ///< partitions
+  };
+  bool renew_claim(ShardId shard) { return loop_->now_ms() < uses_[shard.value].claimed_until_ms || claim_anew(shard); }
+  bool claim_anew(ShardId shard);
+  void note_parked(Slot& slot, bool has_parked);
+  void drop_handle(Slot& slot);
+
   std::unordered_map<PartitionId, Slot> slots_;
   Opener opener_;
+  Loop* loop_ = nullptr;
+  std::function<bool(ShardId)> claim_;
+  std::vector<Use> uses_;  ///< by shard
 };
 
 }  // namespace braid

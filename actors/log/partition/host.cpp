@@ -19,11 +19,8 @@ constexpr std::int64_t kExpireProducersEveryMs = 60000;
 /// Of live data that moves out of files that are mostly dead, in each sweep.
 constexpr std::uint64_t kMoveBytes = 64u << 20;
 constexpr std::int64_t kCountMemoryEveryMs = 1000;
-constexpr std::uint64_t kActorBytes = 4096;  ///< of an idle partition, with the handles of it
-constexpr std::size_t kLeastAwake = 64;
-/// Of partitions that one handler tells or asks something. CAF searches through all of an actor's open requests for
-/// each answer, so it must never have many.
-constexpr std::size_t kToldAtOnce = 250;
+/// Longer than it takes to find a borrower gone, and to lead in its place.
+constexpr std::int64_t kAwaitShardMs = 3000;
 constexpr std::int64_t kWakeReadersAfterMs = 30000, kWakeReadersEveryMs = 100;
 
 void drop_logs(ShardLog& shard, PartitionId partition) {
@@ -37,18 +34,13 @@ PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, Lo
 
 PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { ended(down); });
-  services_.partitions.set_opener([this](PartitionId partition) {
-    enter([this, partition] {
-      const auto owner = services_.loop_of(partition);
-      if (!owner) return services_.partitions.opened(partition, Errc::unknown_partition, {});
-      request(services_.hosts[*owner], caf::infinite, OpenPartition{partition})
-          .then(
-              [this, partition](const PartitionOpened& opened) {
-                services_.partitions.opened(partition, opened.error, opened.actor);
-              },
-              [this, partition](caf::error&) { services_.partitions.opened(partition, Errc::shutting_down, {}); });
-    });
-  });
+  services_.partitions.set_claimer(loop(),
+                                   [&lending = services_.lending](ShardId shard) { return lending.claim(shard); });
+  serve(services_.partitions, Reach::home);
+  serve(services_.led_partitions, Reach::led);
+  serve(services_.kept_partitions, Reach::kept);
+  services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
+                                 ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
   sync_regularly();
   count_memory_regularly();
@@ -57,57 +49,25 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
       guard([this](std::function<void()> drained) { drain(PartitionId{0}, std::move(drained)); });
   sweep_later();
   return {
-      [this](const OpenPartition& request) { return open(request.partition); },
+      [this](const OpenPartition& request) {
+        const auto opening = std::make_shared<Opening>(
+            Opening{request, Promise<PartitionOpened>(this), loop().now_ms() + kAwaitShardMs});
+        auto later = opening->promise.later();
+        open(opening);
+        return later;
+      },
       [this](const PartitionIdle& idle) { rest(idle.partition); },
       [this](const ForgetPartition& request) {
-        services_.partitions.forget(request.partition);
+        forget(request.partition);
         return PartitionForgotten{};
       },
       [this](const MeasureLogs& request) { return measure(request); },
   };
 }
 
-caf::result<PartitionOpened> PartitionHostActor::open(PartitionId partition) {
-  if (services_.cold && !services_.cold->is_loaded())
-    if (const auto place = services_.directory.find_partition(partition); place && !place->topic->internal)
-      return open_when_loaded(partition);
-  auto at = active_.find(partition);
-  if (at == active_.end()) return start(partition);
-  if (!at->second.resting) return PartitionOpened{Errc::none, at->second.actor};
-  Promise<PartitionOpened> promise(this);
-  auto later = promise.later();
-  at->second.waiting.push_back(std::move(promise));
-  return later;
-}
-
-/// A reader that is told of the local start for the log's would go on from there.
-caf::result<PartitionOpened> PartitionHostActor::open_when_loaded(PartitionId partition) {
-  const auto promise = std::make_shared<Promise<PartitionOpened>>(this);
-  auto later = promise->later();
-  services_.cold->when_loaded(guard([this, partition, promise] {
-    const auto at = active_.find(partition);
-    promise->deliver(at == active_.end() ? start(partition) : PartitionOpened{Errc::none, at->second.actor});
-  }));
-  return later;
-}
-
-PartitionOpened PartitionHostActor::start(PartitionId partition) {
-  const auto place = services_.directory.find_partition(partition);
-  if (!place) return {Errc::unknown_partition, {}};
-  const auto& placement = *place->topic->partition(place->index);
-  if (!services_.has_residents || !services_.has(placement.shard)) return {Errc::not_leader, {}};
-  services_.log_of(placement.shard).create(partition);
-  const bool guest = active_.size() - guests_ >=
-                     std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes);
-  // One that stays takes nobody over: a reader that has gone would keep it awake for good.
-  if (!guest) wake(resting_readers_->take(partition));
-  auto actor = spawn_on<Partition>(loop(), services_, PartitionHost(this), place->topic, place->index,
-                                   guest ? resting_readers_ : nullptr);
-  guests_ += guest ? 1 : 0;
-  monitor(actor);
-  by_actor_.emplace(actor.id(), partition);
-  active_.insert_or_assign(partition, Entry{actor, guest, false, {}});
-  return {Errc::none, actor};
+void PartitionHostActor::forget(PartitionId partition) {
+  for (auto* client : {&services_.partitions, &services_.led_partitions, &services_.kept_partitions})
+    client->forget(partition);
 }
 
 LogsMeasured PartitionHostActor::measure(const MeasureLogs& request) const {
@@ -156,7 +116,8 @@ void PartitionHostActor::wake(const std::vector<ParkedReader>& readers) {
 void PartitionHostActor::wake_old_readers() {
   if (resting_readers_->empty() || readers_timer_.running()) return;
   readers_timer_ = after(kWakeReadersEveryMs, [this] {
-    wake(resting_readers_->take_old(loop().now_ms() - kWakeReadersAfterMs, 4 * kToldAtOnce));
+    const std::int64_t before_ms = std::max(loop().now_ms() - kWakeReadersAfterMs, tenure_changed_at_ms_ + 1);
+    wake(resting_readers_->take_old(before_ms, 4 * kToldAtOnce));
     wake_old_readers();
   });
 }
@@ -180,15 +141,13 @@ void PartitionHostActor::ended(const caf::down_msg& down) {
   guests_ -= at->second.guest ? 1 : 0;
   active_.erase(at);
   wake_old_readers();
-  if (waiting.empty()) return;
-  const auto opened = start(partition);
-  for (auto& promise : waiting) promise.deliver(opened);
+  for (const OpeningRef& opening : waiting) open(opening);
 }
 
 void PartitionHostActor::topics_changed(const DirectoryChange& change) {
   for (const auto& topic : change.removed) {
     for (const auto& placement : topic->partitions) {
-      services_.partitions.forget(placement.id);
+      forget(placement.id);
       compactor_.forget(placement.id);
       if (!services_.has(placement.shard)) continue;
       wake(resting_readers_->take(placement.id));  // they ask again, and learn that the topic is gone
@@ -265,14 +224,17 @@ void PartitionHostActor::sweep() {
 
 void PartitionHostActor::sweep_some() {
   std::vector<PartitionId> slice;
+  Journal* swept = nullptr;
   while (sweeping_journal_ < services_.journals.size() && slice.empty()) {
-    if (services_.journals[sweeping_journal_]->next_partitions(sweeping_cursor_, kSweepSlice, slice)) break;
+    swept = services_.journals[sweeping_journal_];
+    if (swept->next_partitions(sweeping_cursor_, kSweepSlice, slice)) break;
     ++sweeping_journal_;
     sweeping_cursor_ = 0;
   }
   const auto now = services_.expiry_clock.now();
   std::map<ShardId, std::vector<LogStart>> starts;
-  for (const PartitionId partition : slice) retain(partition, now, starts);
+  for (const PartitionId partition : slice)
+    services_.find_shard(partition) ? retain(partition, now, starts) : drop_if_deleted(*swept, partition);
   for (const auto& [shard, of_shard] : starts) services_.log_of(shard).set_log_starts(of_shard, [](Errc) {});
   if (sweeping_journal_ < services_.journals.size()) {
     sweep_timer_ = after(1, [this] { sweep_some(); });
@@ -306,7 +268,8 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
     if (transactions->aborted_count() >= TransactionIndex::kManyAborted / (transactions_memory_.is_full() ? 100 : 1))
       compactor_.consider_aborted(*place->topic->partition(place->index), now);
   }
-  if (!services_.has_residents || is_tiers) return;  // the leader says where logs begin
+  if (!services_.has_partitions_of(shard) || is_tiers) return;  // the leader says where logs begin
+  if (services_.loans->of(shard).borrower && !needs_only_its_log(settings)) return;
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;
@@ -315,6 +278,15 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   Removed& removed = removed_[place->topic->name];
   ++removed.partitions;
   removed.records += static_cast<std::uint64_t>(start.value - before.value);
+}
+
+/// Its topic went while the shard moved. A tenure by a loan begins behind a read index, so no partition of the shard is
+/// too new to be known.
+void PartitionHostActor::drop_if_deleted(const Journal& journal, PartitionId partition) {
+  const ShardId shard = journal.state(partition).shard;
+  if (services_.loans->of(shard).epoch.value != 0 && services_.has(shard) && services_.serves(shard) &&
+      !active_.contains(partition))
+    services_.log_of(shard).drop(partition, nullptr);
 }
 
 void PartitionHostActor::report_removed() {

@@ -7,12 +7,17 @@
 // An actor takes some kilobytes, so those that stay while they are idle have a sixteenth of the memory budget. Who is
 // started beyond that is a guest, and rests at once when its work is done.
 //
+// Partitions end with their shard's tenure (cluster/shards/replica.hpp), and who comes for one that is on its way here
+// waits.
+//
 // Going to rest takes one round: every loop forgets the handle, then the actor is told to end. Messages sent before a
 // loop let go are in the actor's mailbox by then, so nothing is lost and nothing overtakes.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +37,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void on_exit() override {
     active_.clear();
     by_actor_.clear();
+    awaited_.clear();
     *resting_readers_ = {};
     Pinned::on_exit();
   }
@@ -40,11 +46,24 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   behavior_type make_behavior() override;
 
  private:
+  static constexpr std::uint64_t kActorBytes = 4096;  ///< of an idle partition, with the handles of it
+  /// Of partitions that one handler tells or asks something. CAF searches through all of an actor's open requests for
+  /// each answer, so it must never have many.
+  static constexpr std::size_t kToldAtOnce = 250;
+
+  struct Opening {
+    OpenPartition request;
+    Promise<PartitionOpened> promise;
+    std::int64_t until_ms = 0;  ///< it waits no longer for its shard
+  };
+  using OpeningRef = std::shared_ptr<Opening>;
   struct Entry {
     PartitionActor actor;
+    ShardId shard;
+    std::uint32_t tenure = 0;
     bool guest = false;
-    bool resting = false;                           ///< told to rest, or about to be
-    std::vector<Promise<PartitionOpened>> waiting;  ///< came while it rests: opened anew when it has ended
+    bool resting = false;               ///< told to rest, or about to be
+    std::vector<OpeningRef> waiting{};  ///< came while it rests: opened anew when it has ended
     /// Set when its topic was deleted: this shard forgets it when the actor has ended. Before, an append on its way
     /// would make the log anew, and nobody would ever look for it.
     ShardLog* drop_from = nullptr;
@@ -54,9 +73,21 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
     std::uint64_t partitions = 0, records = 0;
   };
 
-  caf::result<PartitionOpened> open(PartitionId partition);
-  caf::result<PartitionOpened> open_when_loaded(PartitionId partition);
-  PartitionOpened start(PartitionId partition);
+  // host_opening.cpp
+  void serve(PartitionClient& client, Reach reach);
+  void ask_owner(PartitionClient& client, OpenPartition wish);
+  void open(const OpeningRef& opening);
+  /// False while its shard is on the way.
+  bool try_to_open(const OpeningRef& opening);
+  PartitionOpened start(const PartitionPlace& place);
+  /// Calls `is_done` now, and again and again until it is.
+  void await(std::function<bool()> is_done);
+  void look_at_awaited();
+  void tenure_changed(ShardId shard);
+  /// Those from `first` on that are of another tenure; then it is told to the lending.
+  void end_old_partitions(PartitionId first, std::set<ShardId> shards);
+
+  void forget(PartitionId partition);
   void rest(PartitionId partition);
   void rest_together(const std::vector<PartitionId>& partitions);
   void wake(const std::vector<ParkedReader>& readers);
@@ -75,6 +106,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void sweep_some();
   /// Applies the topic's limits to one partition; where its log is to begin later, that is added to `starts`.
   void retain(PartitionId partition, Timestamp now, std::map<ShardId, std::vector<LogStart>>& starts);
+  void drop_if_deleted(const Journal& journal, PartitionId partition);
   void report_removed();
 
   LogServices& services_;
@@ -87,8 +119,11 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   std::map<caf::actor_id, PartitionId> by_actor_;
   std::size_t guests_ = 0;            ///< among them
   std::vector<PartitionId> to_rest_;  ///< have asked for it in this turn
+  std::deque<std::function<bool()>> awaited_;
+  std::set<ShardId> changed_shards_;
+  std::int64_t tenure_changed_at_ms_ = INT64_MIN;
   const std::shared_ptr<ReadersOfResting> resting_readers_ = std::make_shared<ReadersOfResting>();
-  Timer readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
+  Timer awaited_timer_, readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
   Compactor compactor_;
   std::size_t sweeping_journal_ = 0;        ///< where the current sweep is
   std::uint32_t sweeping_cursor_ = 0;       ///< in that journal

@@ -213,13 +213,22 @@ struct PartitionReplyOf<DescribeProducers> : std::type_identity<ProducersDescrib
 template <class Request>
 using PartitionReply = typename PartitionReplyOf<Request>::type;
 
+/// What somebody asks of a partition whose shard may be lent (actors/log/lending.hpp).
+enum class Reach : std::uint8_t {
+  home,  ///< a resident: the shard comes home to the data node, and stays while it is used
+  led,   ///< a Kafka client: not_leader, unless this node leads it or is about to
+  kept,  ///< who only looks, on the data node: if another node leads it, what is known here to be committed
+};
+
 /// Starts partition actors on the loop that owns them; one per loop.
 struct OpenPartition {
   PartitionId partition;
+  Reach reach = Reach::home;
 };
 struct PartitionOpened {
-  Errc error = Errc::none;  ///< unknown_partition, shutting_down
+  Errc error = Errc::none;  ///< unknown_partition, not_leader, shutting_down
   PartitionActor actor;
+  ShardId shard{0};
 };
 /// From a partition that has been idle: it would like to rest.
 struct PartitionIdle {

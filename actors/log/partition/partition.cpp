@@ -31,6 +31,7 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
       topic_(std::move(topic)),
       placement_(*topic_->partition(index)),
       epoch_(services.leader_epoch(placement_)),
+      tenure_(services.tenure_of(placement_.shard)),
       high_watermark_(log_.committed_end(placement_.id)) {
   if (guest_of_)
     for (const ParkedReader& reader : guest_of_->take(placement_.id)) parked_.emplace(reader.target.id(), reader);
@@ -43,13 +44,19 @@ Partition::behavior_type Partition::make_behavior() {
   return {
       [this](const AppendBatch& request) { return append(request); },
       [this](const ReadBatches& request) { return read(request); },
-      [this](const Unpark& request) { parked_.erase(request.reader); },
+      [this](const Unpark& request) {
+        if (request.reader != 0) return void(parked_.erase(request.reader));
+        for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
+      },
       [this](const FindOffset& request) { return find(request); },
       [this](const DeleteRecords& request) { return delete_records(request); },
       [this](const DescribeLog&) {
         ++uses_;
+        catch_up();
         const auto state = log_.state(placement_.id);
-        return LogDescription{Errc::none, log_start(), high_watermark_, state.end, state.bytes, epoch_};
+        return LogDescription{
+            Errc::none, log_start(), services_.is_led_elsewhere(placement_.shard) ? state.end : high_watermark_,
+            state.end,  state.bytes, epoch_};
       },
       [this](const FindEpochEnd& request) { return epoch_end(request); },
       [this](const DescribeProducers&) { return describe_producers(); },
@@ -112,7 +119,10 @@ void Partition::refuse(Promise<Appended>& promise, Errc error, std::string_view 
 /// Asked before any verdict: told of a gap behind a batch that was refused, librdkafka begins a new epoch in all
 /// partitions, and sends again what had an unknown outcome there.
 bool Partition::has_lost_lead() const {
-  return services_.is_replicated() && !services_.lane->serves();
+  const ShardId shard = placement_.shard;
+  if (!services_.is_replicated()) return false;
+  return tenure_ != services_.tenure_of(shard) || !services_.serves(shard) ||
+         (services_.loans->of(shard).borrower && !needs_only_its_log(topic_->settings));
 }
 
 bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise) {
@@ -397,7 +407,7 @@ void Partition::rest() {
   // Whoever had the handle has let go of it before Rest was sent, so nothing new comes. What came before it is finished
   // first; parked readers ask again, and the host starts the partition anew for them when this actor has ended. Those
   // of a guest would do so without end.
-  if (!guest_of_)
+  if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
   if (!pending_.empty() || !staged_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty()) {
     idle_timer_ = after(5, [this] { rest(); });

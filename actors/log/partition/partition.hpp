@@ -136,6 +136,7 @@ class Partition : public Pinned<PartitionActor::base> {
   void unstage_front();
   void refuse_staged(Errc error, std::string_view reason);
 
+  void catch_up();
   caf::result<BatchesRead> read(const ReadBatches& request);
   void read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
   caf::result<BatchesRead> read_in_range(const ReadBatches& request);
@@ -143,6 +144,8 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Reads where the reader's last record is of an earlier epoch, if the two logs agree so far.
   caf::result<BatchesRead> read_after_epoch(const ReadBatches& request);
   void park(const ReadBatches& request);
+  /// For readers that are parked at a replica: nothing tells it of commits.
+  void follow_leader();
   void wake_readers();
   caf::result<OffsetFound> find(const FindOffset& request);
   /// Reads the batch at `base` and answers with its first record at or behind `at`, or with the one that has the
@@ -171,6 +174,7 @@ class Partition : public Pinned<PartitionActor::base> {
   TopicRef topic_;
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
+  const std::uint32_t tenure_;
   Offset high_watermark_;
   Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it
@@ -183,7 +187,7 @@ class Partition : public Pinned<PartitionActor::base> {
   std::unordered_map<std::uint64_t, ParkedReader> parked_;  ///< by the target's actor id
   std::uint64_t uses_ = 0;  ///< messages handled; tells whether somebody came since the last look
   std::uint64_t uses_at_last_look_ = 0;
-  Timer idle_timer_;
+  Timer idle_timer_, following_timer_;
   std::uint32_t reading_ = 0;    ///< journal reads under way
   std::uint32_t at_keeper_ = 0;  ///< batches that the keeper of retained messages has not routed yet
   std::unordered_map<std::uint64_t, Storing> storing_;

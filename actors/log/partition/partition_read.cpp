@@ -23,11 +23,17 @@ BatchesRead Partition::watermarks(Errc error) const {
   return reply;
 }
 
+/// Without a word to this actor the end moves by what one before it had appended when it failed, by a restore, and by
+/// another node that leads.
+void Partition::catch_up() {
+  if (!pending_.empty()) return;
+  high_watermark_ = log_.committed_end(placement_.id);
+  if (first_unstable_) find_first_unstable();
+}
+
 caf::result<BatchesRead> Partition::read(const ReadBatches& request) {
   ++uses_;
-  // What an actor before this one had appended when it failed is committed without a word to anybody.
-  if (pending_.empty()) high_watermark_ = log_.committed_end(placement_.id);
-  if (pending_.empty() && first_unstable_) find_first_unstable();
+  catch_up();
   if (const Errc error = check_epoch(request.current_leader_epoch); error != Errc::none) return watermarks(error);
   if (request.last_read_epoch) return read_after_epoch(request);
   return read_in_range(request);
@@ -107,6 +113,17 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
 void Partition::park(const ReadBatches& request) {
   parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from,
                                                            request.committed_only, loop().now_ms()});
+  if (services_.is_led_elsewhere(placement_.shard)) follow_leader();
+}
+
+void Partition::follow_leader() {
+  constexpr std::int64_t kLookEveryMs = 100;
+  if (parked_.empty() || following_timer_.running()) return;
+  following_timer_ = after(kLookEveryMs, [this] {
+    catch_up();
+    wake_readers();
+    follow_leader();
+  });
 }
 
 void Partition::wake_readers() {
@@ -124,7 +141,7 @@ void Partition::wake_readers() {
 
 caf::result<OffsetFound> Partition::find(const FindOffset& request) {
   ++uses_;
-  if (pending_.empty() && services_.cold) high_watermark_ = log_.committed_end(placement_.id);  // a restore moves it
+  catch_up();
   OffsetFound found;
   found.error = check_epoch(request.current_leader_epoch);
   if (found.error != Errc::none) return found;

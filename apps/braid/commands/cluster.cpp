@@ -11,8 +11,8 @@
 namespace braid::cli {
 namespace {
 
-const Columns node_columns{"NODE=id", "address", "role",  "state",   "CATALOG=catalog_index",
-                           "shards",  "rack",    "roles", "version", "drain"};
+const Columns node_columns{"NODE=id", "address", "role",    "state", "CATALOG=catalog_index", "shards", "leads",
+                           "rack",    "roles",   "version", "drain"};
 
 std::string path_of_node(const Call& call) {
   if (call.operands.empty()) return "/api/v1/nodes/self";
@@ -159,7 +159,7 @@ void partition_move(Call& call) {
 void partition_transfer(Call& call) {
   const std::int64_t id = node_named(call.operands[0]);
   const std::string node = "node " + call.operands[0];
-  call.confirm("Have " + node + " lead all partitions and queues? All clients have to connect again.");
+  call.confirm("Make " + node + " the data node? Clients have to connect again.");
   const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
   if (call.has("no-wait")) return call.say(begun, node + " is appointed");
   const auto leads = [&](const Json& cluster) {
@@ -167,7 +167,7 @@ void partition_transfer(Call& call) {
            call.admin().exchange("GET", "/readyz").status == 200;
   };
   call.say(await_state(call, "/api/v1/cluster", leads, node + " does not lead yet; `braid cluster status` says why"),
-           node + " leads all partitions");
+           node + " is the data node");
 }
 
 }  // namespace braid::cli

@@ -23,6 +23,7 @@ using kafka::ErrorCode;
 
 constexpr std::size_t largest_kafka_answer_bytes = 1 << 30, usual_batch_bytes = 512 << 10;
 constexpr std::int8_t read_committed = 1;
+constexpr int most_moves = 100;  ///< of leaders, for one request
 
 template <class Response, class Request>
 Response ask_kafka(Socket& socket, const Request& request, std::int16_t version) {
@@ -142,20 +143,41 @@ std::int32_t KafkaClient::open_topic(const std::string& topic, bool may_create) 
   fail("topic '" + topic + "' has no leader", exit_code::unhealthy);
 }
 
-void KafkaClient::produce(const Records& records, Compression compression) {
-  std::map<std::int32_t, BatchBuilder> batches;
-  std::size_t bytes = 0;
-  const auto send = [&] {
+bool KafkaClient::is_led_there(ErrorCode error, const std::optional<kafka::Text>& message) {
+  if (error == ErrorCode::not_leader_or_follower && moves_in_a_row_ < most_moves) return false;
+  check_kafka(error, "topic '" + topic_ + "'", message);
+  return true;
+}
+
+void KafkaClient::find_leaders_anew() {
+  std::this_thread::sleep_for(std::chrono::milliseconds(moves_in_a_row_++ == 0 ? 0 : 100));
+  open_topic(topic_, false);
+}
+
+void KafkaClient::send(std::map<std::int32_t, Bytes> batches) {
+  for (moves_in_a_row_ = 0;; find_leaders_anew()) {
     std::map<std::int32_t, std::vector<kafka::ProduceRequest::Partition>> by_leader;
-    for (auto& [partition, batch] : batches)
-      by_leader[leaders_.at(partition)].push_back({partition, kafka::Records(batch.finish(compression))});
+    for (const auto& [partition, batch] : batches)
+      by_leader[leaders_.at(partition)].push_back({partition, kafka::Records(batch)});
     for (auto& [leader, partitions] : by_leader) {
       const kafka::ProduceRequest request{
           {}, -1, static_cast<std::int32_t>(endpoint_.patience_ms), {{topic_, {}, std::move(partitions)}}};
       for (const auto& topic : ask_kafka<kafka::ProduceResponse>(connection_to(leader), request, 9).responses)
         for (const auto& each : topic.partition_responses)
-          check_kafka(each.error_code, "topic '" + topic_ + "'", each.error_message);
+          if (is_led_there(each.error_code, each.error_message)) batches.erase(each.index);
     }
+    if (batches.empty()) return;
+    if (moves_in_a_row_ > most_moves) fail("topic '" + topic_ + "': the broker does not answer for each partition");
+  }
+}
+
+void KafkaClient::produce(const Records& records, Compression compression) {
+  std::map<std::int32_t, BatchBuilder> batches;
+  std::size_t bytes = 0;
+  const auto flush = [&] {
+    std::map<std::int32_t, Bytes> finished;
+    for (auto& [partition, batch] : batches) finished[partition] = batch.finish(compression);
+    send(std::move(finished));
     batches.clear();
     bytes = 0;
     ++turn_;
@@ -173,9 +195,9 @@ void KafkaClient::produce(const Records& records, Compression compression) {
     BatchBuilder& batch = batches[partition];
     const std::size_t before = batch.bytes();
     if (!batch.add(now, record.key, record.value, headers)) fail("a record is too large");
-    if ((bytes += batch.bytes() - before) >= usual_batch_bytes) send();
+    if ((bytes += batch.bytes() - before) >= usual_batch_bytes) flush();
   }
-  send();
+  flush();
 }
 
 KafkaClient::Offsets KafkaClient::offsets_at(std::int64_t timestamp_ms) {
@@ -186,7 +208,7 @@ KafkaClient::Offsets KafkaClient::offsets_at(std::int64_t timestamp_ms) {
       request.topics[0].partitions.push_back({partition, -1, timestamp_ms});
     for (const auto& topic : ask_kafka<kafka::ListOffsetsResponse>(connection_to(leader), request, 6).topics)
       for (const auto& each : topic.partitions) {
-        check_kafka(each.error_code, "topic '" + topic_ + "'");
+        if (!is_led_there(each.error_code)) return find_leaders_anew(), offsets_at(timestamp_ms);
         if (each.offset >= 0) offsets[each.partition_index] = each.offset;
       }
   }
@@ -209,10 +231,11 @@ void KafkaClient::fetch(Offsets& next, std::int64_t wait_ms, const TakeRecord& t
     check_kafka(answer.error_code, "topic '" + topic_ + "'");
     for (const auto& topic : answer.responses)
       for (const auto& each : topic.partitions) {
-        check_kafka(each.error_code, "topic '" + topic_ + "'");
+        if (!is_led_there(each.error_code)) return find_leaders_anew(), fetch(next, wait_ms, take);
         if (!walk_fetched(each, topic_, next[each.partition_index], take)) return;
       }
   }
+  moves_in_a_row_ = 0;
 }
 
 }  // namespace braid::cli

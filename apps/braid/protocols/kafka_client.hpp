@@ -5,6 +5,8 @@
 
 #include "apps/braid/protocols/endpoint.hpp"
 #include "apps/braid/protocols/record.hpp"
+#include "codecs/kafka/errors.hpp"
+#include "codecs/kafka/types.hpp"
 #include "model/types.hpp"
 
 namespace braid::cli {
@@ -41,6 +43,10 @@ class KafkaClient {
   std::unique_ptr<Socket> log_in(const Endpoint& endpoint);
   Socket& connection_to(std::int32_t node);
   std::map<std::int32_t, std::vector<std::int32_t>> partitions_by_leader() const;
+  /// Of an answer about a partition. False: another node leads it now, and the leaders are to be found anew.
+  bool is_led_there(kafka::ErrorCode error, const std::optional<kafka::Text>& message = {});
+  void find_leaders_anew();
+  void send(std::map<std::int32_t, Bytes> batches);
 
   Endpoint endpoint_;
   std::unique_ptr<Socket> first_;
@@ -48,7 +54,8 @@ class KafkaClient {
   std::map<std::int32_t, std::unique_ptr<Socket>> others_;
   std::string topic_;
   std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
-  std::size_t turn_ = 0;                          ///< of records without a key
+  int moves_in_a_row_ = 0;
+  std::size_t turn_ = 0;  ///< of records without a key
 };
 
 }  // namespace braid::cli

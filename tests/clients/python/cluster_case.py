@@ -73,8 +73,12 @@ class Node(launch.Broker):
         return int(re.search(f"^braid_{re.escape(name)} (.*)", self.metrics(), re.M)[1])
 
     def status(self):
-        """As `braid cluster status`, which takes a process each time. None while it starts anew."""
-        request = urllib.request.Request(f"http://{self.host}:{self.ports['http']}/api/v1/cluster")
+        """As `braid cluster status`, which takes a process each time."""
+        return self.get("/api/v1/cluster")
+
+    def get(self, path):
+        """None while it starts anew."""
+        request = urllib.request.Request(f"http://{self.host}:{self.ports['http']}{path}")
         if login := self.case.login:
             request.add_header("Authorization", "Basic " + base64.b64encode(f"{login['BRAID_USER']}:{login['BRAID_PASSWORD']}".encode()).decode())
         with contextlib.suppress(OSError, http.client.HTTPException):
@@ -151,6 +155,8 @@ class ClusterCase(unittest.TestCase):
         nodes = self.whole(*self.start(*self.seeds(*settings)))
         self.serving(*nodes)
         eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes), "the others have heard who serves")
+        if not any(setting.startswith(("extensions", "tier.stores")) for setting in settings):
+            eventually(lambda: all(node.figure_of_shards("led") >= 40 for node in nodes), "leaders are spread", pause_s=0.03)
         return nodes
 
     def whole(self, *nodes):

@@ -118,7 +118,7 @@ TEST_CASE("replicas move one at a time, each added before another goes, and the 
     REQUIRE(keepers.contains(noted.replica.node));
     REQUIRE((std::ranges::includes(keepers, noted.copies) ||
              (std::ranges::includes(noted.copies, keepers) && keepers.size() + 1 == noted.copies.size())));
-    now.lanes = cluster::LaneStatus{7, true, keepers, keepers, keepers};
+    now.lanes = cluster::LaneStatus{7, true, cluster::Followers{keepers, keepers, keepers}};
     noted = next_appointment(now);
   }
   CHECK(noted.copies == expected);

@@ -78,7 +78,8 @@ class ShardChaos {
   void make_way_for_repair() {
     if (!shards_.order.leader) return;
     const LaneStatus& led = shards_.appointed().status;
-    if (Keeper* other = led.damaged.empty() ? nullptr : &any_keeper(); other && led.in_sync.contains(other->id))
+    if (Keeper* other = led.damaged.empty() ? nullptr : &any_keeper();
+        other && led.own && led.own->in_sync.contains(other->id))
       shards_.appoint(*other);
   }
 

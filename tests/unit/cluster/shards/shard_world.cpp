@@ -172,8 +172,8 @@ void ShardWorld::run_for(std::int64_t ms) {
 
 bool ShardWorld::is_whole() {
   const LaneStatus& led = appointed().status;
-  return appointed().serves() && led.voters == order.keepers && led.in_sync == order.keepers &&
-         std::ranges::all_of(keepers, [&](const Keeper& it) {
+  return appointed().serves() && led.leads_all && led.own->voters == order.keepers &&
+         led.own->in_sync == order.keepers && std::ranges::all_of(keepers, [&](const Keeper& it) {
            return !order.keepers.contains(it.id) || (it.node.running() && it.status.generation != 0 &&
                                                      it.status.without_copy == 0 && it.status.damaged.empty());
          });
@@ -220,7 +220,8 @@ std::string ShardWorld::describe() {
                         !keeper.node.running() ? "down"
                         : it.leads_all         ? "leads"
                                                : "follows",
-                        it.voters.size(), it.in_sync.size(), it.without_copy, it.damaged.size(), it.ending);
+                        it.own ? it.own->voters.size() : 0, it.own ? it.own->in_sync.size() : 0, it.without_copy,
+                        it.damaged.size(), it.ending);
     for (std::uint32_t shard = 0; keeper.journal && shard < world_shards; ++shard) {
       const ShardPosition at = keeper.journal->shard_position(ShardId(shard));
       const ReplicaMark mark = decode_mark(at.mark).value_or(ReplicaMark{});

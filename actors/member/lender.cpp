@@ -1,0 +1,102 @@
+// Braid, Apache-2.0.
+#include "actors/member/lender.hpp"
+
+namespace braid::member {
+namespace {
+
+using cluster::Loan;
+using cluster::Loans;
+
+constexpr std::int64_t kBehindForMs = 1000, kSettledAfterMs = 3000;
+
+std::optional<NodeId> preferred_for(std::size_t shard, const Fitness& fitness) {
+  const auto wish = fitness.preferred.find(ShardId(static_cast<std::uint32_t>(shard)));
+  if (wish == fitness.preferred.end() || !fitness.may_get.contains(wish->second)) return std::nullopt;
+  return wish->second;
+}
+
+/// Neighbours have the partitions of one topic, and go to different nodes. They take turns on the loops too, so the
+/// order turns now and then: else a node could get the shards of one loop only.
+std::optional<NodeId> borrower_for(std::size_t shard, const Fitness& fitness) {
+  const std::set<NodeId>& nodes = fitness.may_get;
+  if (const auto preferred = preferred_for(shard, fitness); preferred || nodes.empty()) return preferred;
+  return *std::next(nodes.begin(), static_cast<std::ptrdiff_t>((shard + shard / 40) % nodes.size()));
+}
+
+bool is_lopsided(const Loans& loans, const std::set<NodeId>& nodes) {
+  std::size_t least = SIZE_MAX, most = 0;
+  for (const NodeId node : nodes) {
+    least = std::min(least, loans.count_of(node));
+    most = std::max(most, loans.count_of(node));
+  }
+  return 3 * least < 2 * most;
+}
+
+void move(Loans& loans, std::size_t shard, std::optional<NodeId> to, LeaderEpoch epoch) {
+  if (shard >= loans.shards.size()) loans.shards.resize(shard + 1);
+  if (loans.shards[shard].borrower != to) loans.shards[shard] = {to, epoch};
+}
+
+}  // namespace
+
+Loans with_recalls(Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch) {
+  for (const ShardId shard : recalled) move(loans, shard.value, std::nullopt, epoch);
+  loans.changes += !recalled.empty();
+  return loans;
+}
+
+Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
+                 LeaderEpoch epoch) {
+  Loans next = with_recalls(loans, asked.recalled, epoch);
+  const bool balances = fitness.is_settled && is_lopsided(next, fitness.may_get);
+  for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
+    const auto borrower = next.shards[shard].borrower;
+    if (!borrower) continue;
+    const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
+    if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
+      move(next, shard, borrower_for(shard, fitness), epoch);
+  }
+  for (const ShardId shard : asked.released) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
+  const bool vets = asked.vetted > next.vetted &&
+                    std::ranges::any_of(next.shards, [](const Loan& it) { return it.borrower.has_value(); });
+  if (vets) next.vetted = asked.vetted;
+  if (next != loans || asked.needs_change) next.changes = loans.changes + 1;
+  return next;
+}
+
+std::optional<cluster::Followers> followers_of_loans(const Loans& loans,
+                                                     const std::vector<cluster::Borrower>& borrowers) {
+  std::optional<cluster::Followers> all;
+  for (const cluster::Borrower& each : borrowers)
+    if (each.followers && loans.count_of(each.node) > 0) all ? all->add(*each.followers) : void(all = each.followers);
+  return all;
+}
+
+Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, bool has_ever_lent, std::int64_t now_ms) {
+  const cluster::DataNode& noted = now.noted;
+  const std::set<NodeId> keepers = choose_keepers(now);
+  Fitness fitness;
+  // Of two keepers only one votes. And who has wished for replicas has wished for their leader.
+  const bool lends = noted.copies.size() >= 3 && now.wishes.replicas.empty();
+  for (const NodeId node : noted.copies) {
+    // By the data node's own shards: a borrower that others cannot hear would else speak against all of them.
+    if (!now.lanes || !now.lanes->own || now.lanes->own->in_sync.contains(node))
+      behind_since_ms_.erase(node);
+    else
+      behind_since_ms_.try_emplace(node, now_ms);
+    const auto behind = behind_since_ms_.find(node);
+    if (!lends || !willing.contains(node) || !keepers.contains(node) || !is_in_reach(now, node) ||
+        !is_welcome_to_lead(now, node) || (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs))
+      continue;
+    fitness.may_keep.insert(node);
+    if (noted.in_sync.contains(node)) fitness.may_get.insert(node);
+  }
+  for (const auto& [shard, order] : now.wishes.orders) fitness.preferred[shard] = order.front();
+  if (std::exchange(fit_, fitness.may_get) != fitness.may_get) fit_since_ms_ = now_ms;
+  // A new cluster does not wait: its first clients find the leaders that stay.
+  const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (!has_ever_lent && fit_ == keepers);
+  fitness.is_settled = has_lasted && fit_.size() >= 2 && keepers == noted.copies && noted.moving.empty();
+  return fitness;
+}
+
+}  // namespace braid::member

@@ -1,0 +1,44 @@
+// Braid, Apache-2.0.
+//
+// To whom the data node lends shards (cluster/shards/loans.hpp). As with the appointment, no rule here is about keeping
+// what was acknowledged: that is each shard's Raft's affair, whoever borrows it.
+#pragma once
+
+#include <map>
+
+#include "actors/member/appointment.hpp"
+#include "cluster/shards/claims.hpp"
+
+namespace braid::member {
+
+/// Who is fit to borrow.
+struct Fitness {
+  std::set<NodeId> may_keep{};            ///< what they have
+  std::set<NodeId> may_get{};             ///< of these: they are in sync in all shards, so a move takes milliseconds
+  bool is_settled = false;                ///< shards may move for the sake of balance alone
+  std::map<ShardId, NodeId> preferred{};  ///< as operators have wished
+};
+
+/// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
+cluster::Loans next_loans(const cluster::Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
+                          LeaderEpoch epoch);
+/// The same for a node that does not lend: it only sends home what it has claimed.
+cluster::Loans with_recalls(cluster::Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch);
+
+/// Of all shards that are lent, as their borrowers have said; nothing if none has.
+std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans,
+                                                     const std::vector<cluster::Borrower>& borrowers);
+
+/// Remembers how long things have been as they are, so that a node that falters moves no shard back and forth.
+class Lender {
+ public:
+  /// `willing`: those that say so, and have the ports that Kafka's clients know of the data node.
+  Fitness judge(const Situation& now, const std::set<NodeId>& willing, bool has_ever_lent, std::int64_t now_ms);
+
+ private:
+  std::map<NodeId, std::int64_t> behind_since_ms_;
+  std::set<NodeId> fit_;
+  std::int64_t fit_since_ms_ = 0;
+};
+
+}  // namespace braid::member

@@ -1,0 +1,79 @@
+// Braid, Apache-2.0.
+#include "cluster/shards/claims.hpp"
+
+#include <utility>
+
+namespace braid::cluster {
+
+ShardClaims::Claim& ShardClaims::of(ShardId shard) {
+  if (shard.value >= claims_.size()) claims_.resize(shard.value + 1);
+  return claims_[shard.value];
+}
+
+ShardClaims::Answer ShardClaims::claim(ShardId shard, std::int64_t until_ms) {
+  const std::lock_guard lock(mutex_);
+  Claim& it = of(shard);
+  it.until_ms = std::max(it.until_ms, until_ms);
+  if (it.place == Place::spare) it.place = Place::home;
+  if (it.place == Place::home) return Answer::at_home;
+  return std::exchange(it.is_awaited, true) ? Answer::awaited : Answer::newly_awaited;
+}
+
+void ShardClaims::came_home(ShardId shard, LeaderEpoch epoch, std::int64_t stays_until_ms) {
+  const std::lock_guard lock(mutex_);
+  Claim& it = of(shard);
+  if (it.place != Place::away && it.epoch == epoch) return;
+  it = {.place = Place::home, .epoch = epoch, .until_ms = std::max(it.until_ms, stays_until_ms)};
+}
+
+void ShardClaims::left_home(ShardId shard) {
+  const std::lock_guard lock(mutex_);
+  of(shard).place = Place::away;
+}
+
+bool ShardClaims::is_idle(ShardId shard, std::int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  return shard.value < claims_.size() && claims_[shard.value].place == Place::home &&
+         claims_[shard.value].until_ms <= now_ms;
+}
+
+void ShardClaims::offer(ShardId shard, std::int64_t now_ms) {
+  const std::lock_guard lock(mutex_);
+  if (Claim& it = of(shard); it.place == Place::home && it.until_ms <= now_ms) it.place = Place::spare;
+}
+
+void ShardClaims::vet(PartitionId before) {
+  const std::lock_guard lock(mutex_);
+  vetted_ = std::max(vetted_, before);
+}
+
+ShardClaims::Asked ShardClaims::take(const Loans& loans, bool lends) {
+  const std::lock_guard lock(mutex_);
+  Asked asked{.vetted = vetted_};
+  for (ShardId shard{0}; shard.value < claims_.size(); ++shard.value) {
+    Claim& it = claims_[shard.value];
+    const Loan loan = loans.of(shard);
+    if (loan.borrower) {
+      if (it.is_awaited) asked.recalled.push_back(shard);
+      continue;
+    }
+    if (it.place == Place::away || it.epoch != loan.epoch) {  // on its way home; who still waits claims again
+      it.is_awaited = false;
+      continue;
+    }
+    if (it.place == Place::released && it.released_at_change != loans.changes)
+      it.place = std::exchange(it.is_awaited, false) ? Place::home : Place::spare;
+    if (it.place == Place::spare && lends) {
+      it.place = Place::released;
+      it.released_at_change = loans.changes;
+    }
+    if (it.place != Place::released) continue;
+    if (it.is_awaited)
+      asked.needs_change = true;
+    else if (lends)
+      asked.released.push_back(shard);
+  }
+  return asked;
+}
+
+}  // namespace braid::cluster

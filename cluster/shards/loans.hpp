@@ -1,0 +1,74 @@
+// Braid, Apache-2.0.
+//
+// Who leads which shard. The data node leads all that are *at home*. One whose partitions only Kafka's clients need,
+// who find their leaders themselves, it *lends* to a node that keeps the shards, itself among them: that node, the
+// *borrower*, leads it and has its partitions. Whoever needs one of them beside the data node's residents claims the
+// shard (claims.hpp), and it comes home.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "model/ids.hpp"
+
+namespace braid::cluster {
+
+struct Loan {
+  std::optional<NodeId> borrower{};  ///< none: it is at home
+  LeaderEpoch epoch{0};              ///< of its last move; 0: it has never been away
+  friend bool operator==(const Loan&, const Loan&) = default;
+};
+
+/// A fact of the catalog.
+struct Loans {
+  std::uint64_t generation = 0;  ///< of the shards; loans of another are void
+  std::uint64_t changes = 0;     ///< so far
+  /// A borrower serves only partitions with lower ids: of those the data node has seen that nobody there waits for
+  /// them.
+  PartitionId vetted{0};
+  std::vector<Loan> shards{};  ///< by shard; those behind its end are at home
+
+  Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : Loan{}; }
+  /// As Kafka's clients are told it. A data node that begins does not disturb what is lent.
+  LeaderEpoch epoch_of(ShardId shard, LeaderEpoch of_data_node) const {
+    const Loan loan = of(shard);
+    return loan.borrower ? loan.epoch : std::max(loan.epoch, of_data_node);
+  }
+  std::size_t count_of(NodeId node) const {
+    return static_cast<std::size_t>(std::ranges::count(shards, std::optional(node), &Loan::borrower));
+  }
+  std::set<NodeId> borrowers() const {
+    std::set<NodeId> all;
+    for (const Loan& loan : shards)
+      if (loan.borrower) all.insert(*loan.borrower);
+    return all;
+  }
+  friend bool operator==(const Loans&, const Loans&) = default;
+};
+
+/// The replicas of some shards, as their leader sees them.
+struct Followers {
+  std::set<NodeId> voters{};   ///< in every one of these shards
+  std::set<NodeId> in_sync{};  ///< who of those answers, and needs no copy
+  std::set<NodeId> members{};  ///< of any
+
+  /// Further shards.
+  void add(const Followers& other) {
+    std::erase_if(voters, [&](NodeId node) { return !other.voters.contains(node); });
+    std::erase_if(in_sync, [&](NodeId node) { return !other.in_sync.contains(node); });
+    members.insert(other.members.begin(), other.members.end());
+  }
+  friend bool operator==(const Followers&, const Followers&) = default;
+};
+
+/// What a node tells the data node through the catalog.
+struct Borrower {
+  NodeId node;
+  bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
+  std::optional<Followers> followers{};  ///< of the loans that it leads
+  friend bool operator==(const Borrower&, const Borrower&) = default;
+};
+
+}  // namespace braid::cluster

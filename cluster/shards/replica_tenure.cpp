@@ -1,0 +1,84 @@
+// Braid, Apache-2.0.
+//
+// When the shard's partitions are on this node (loans.hpp). What a node knows of the loans may be old, so a replica
+// begins a tenure only when the catalog has confirmed the loan *behind* the beginning of its term. Whoever is given the
+// shard later has to win a later term, which ends this one: two nodes never serve it at once, and its epochs never go
+// back. For the same reason it deposes no leader before the catalog has confirmed that.
+#include "cluster/shards/lane.hpp"
+#include "cluster/shards/replica.hpp"
+
+namespace braid::cluster {
+namespace {
+
+/// For a leader that is in reach to hand over, which costs its clients nothing.
+constexpr std::uint32_t patience_ticks = 3;
+
+}  // namespace
+
+bool ShardReplica::serves() const {
+  return has_tenure_ && (is_lent() || lane_.serves());
+}
+
+std::optional<NodeId> ShardReplica::wanted_leader() const {
+  return is_lent() ? loan_.borrower : lane_.order().leader;
+}
+
+bool ShardReplica::is_wanted() const {
+  return wanted_leader() == lane_.order().own.node && !lane_.has_ending();
+}
+
+bool ShardReplica::is_able() const {
+  return leads() && !raft_->leadership()->is_handing_over();
+}
+
+void ShardReplica::follow_loan(const Loan& loan) {
+  if (loan == loan_) return;
+  loan_ = loan;
+  ticks_of_loan_ = 0;
+  has_stood_for_loan_ = false;
+  end_tenure();
+  is_steering_due_ = true;
+  lane_.wake(*this);
+  lane_.loans_changed();
+  lane_.status_changed();
+}
+
+std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
+  if (loan_.epoch.value == 0 || has_tenure_ || !raft_ || !is_wanted()) return std::nullopt;
+  if (raft_->leadership())  // one that is at home before the residents are there begins with them
+    return is_able() && (is_lent() || lane_.serves()) ? std::optional(Pursuit{loan_, led_term_}) : std::nullopt;
+  const auto leader = raft_->leader();
+  const bool is_gone = leader && !lane_.options().is_in_reach(leader->node);
+  const bool has_waited = !has_stood_for_loan_ && (!leader || ticks_of_loan_ >= patience_ticks);
+  if (raft_->role() == raft::Role::candidate || !is_standing() || !(is_gone || has_waited)) return std::nullopt;
+  return Pursuit{loan_, std::nullopt};
+}
+
+void ShardReplica::pursue() {
+  if (raft_->leadership()) return begin_tenure();
+  has_stood_for_loan_ = true;
+  raft_->take_over();
+  lane_.wake(*this);
+}
+
+void ShardReplica::begin_tenure() {
+  if (std::exchange(has_tenure_, true)) return;
+  ++tenure_;
+  lane_.options().tenure_changed(shard());
+}
+
+void ShardReplica::end_tenure() {
+  if (!std::exchange(has_tenure_, false)) return;
+  ++tenure_;
+  lane_.options().tenure_changed(shard());
+}
+
+void ShardReplica::lose_term() {
+  while (!answers_.empty()) lane_.answer(answers_.pop_front().done, Errc::unknown_outcome);
+  if (has_tenure_ && !is_lent()) return;
+  end_tenure();
+  moving_starts_.clear();
+  dropping_.clear();
+}
+
+}  // namespace braid::cluster

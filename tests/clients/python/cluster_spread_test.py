@@ -1,0 +1,238 @@
+# Braid, Apache-2.0.
+#
+# Who leads a partition: any node while only Kafka's clients use it, and the data node while anybody else does.
+import collections
+import contextlib
+import itertools
+import socket
+import tempfile
+import threading
+
+import confluent_kafka
+
+import kafka_requests
+from broker import HOST, eventually
+from cluster_clients import ShardsCase, amqp_channel, kafka_settings
+from secured import Mqtt
+from tls_case import PATIENCE_S, run
+
+PARTITIONS = 6
+SOON = "cluster.spread_after=2s"
+INVALID_ASSIGNMENT, NOT_AVAILABLE, NOT_NEEDED = 39, 80, 84
+
+
+class SpreadCase(ShardsCase):
+    def ask(self, node, request, version, **values):
+        with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+            return kafka_requests.ask(connection, request, version, **values)
+
+    def places(self, node, topic):
+        """Leader and epoch, by partition."""
+        return [(each.leader_id, each.leader_epoch) for each in self.ask(node, "Metadata", 9, name=topic).topics[0].partitions]
+
+    def leaders(self, node, topic):
+        return [leader for leader, _ in self.places(node, topic)]
+
+    def is_spread(self, topic, *nodes):
+        eventually(lambda: set(self.leaders(nodes[0], topic)) == {node.id for node in nodes}, lambda: (topic, self.leaders(nodes[0], topic)))
+
+    def created(self, nodes, topic, *words):
+        nodes[0].braid("topic", "create", topic, "--partitions", PARTITIONS, *words)
+        return topic
+
+    @contextlib.contextmanager
+    def load(self, nodes, topic, **settings):
+        """Numbers, to one partition after the other; gives those that were sent so far."""
+        producer, sent, failures, over = confluent_kafka.Producer(kafka_settings(nodes, linger_ms=0, **settings)), [], [], threading.Event()
+
+        def send():
+            for number in itertools.takewhile(lambda _: not over.wait(0.002), itertools.count()):
+                sent.append(number)
+                producer.produce(topic, str(number), partition=number % PARTITIONS, on_delivery=lambda error, _: error and failures.append(error))
+                producer.poll(0)
+
+        thread = threading.Thread(target=send)
+        thread.start()
+        try:
+            eventually(lambda: len(sent) > 10 * PARTITIONS > 2 * len(producer))
+            yield sent
+        finally:
+            over.set()
+            thread.join()
+        self.assertEqual((producer.flush(PATIENCE_S), failures), (0, []))
+
+    def has_each_once(self, node, topic, sent):
+        self.assertEqual(sorted(map(int, self.records(node, topic))), sent)
+
+
+class Lending(SpreadCase):
+    def test_each_node_leads_its_share_and_looking_moves_nothing(self):
+        one, two, three = nodes = self.formed()
+        topic = self.created(nodes, "orders")
+        places = self.places(three, topic)
+        self.assertEqual(collections.Counter(leader for leader, _ in places), {node.id: 2 for node in nodes})
+        with self.load(nodes, topic, retries=0) as sent:
+            pass
+        self.has_each_once(two, topic, sent)
+        self.assertTrue(all(node.figure("records_appended_total") > 0 for node in nodes))
+        led = {each["id"]: each["leads"] for each in one.braid("node", "list")["nodes"]}
+        self.assertEqual((led, sum(led.values())), ({node.id: node.figure_of_shards("led") for node in nodes}, 256))
+
+        eventually(lambda: sum(each["end"] for each in one.braid("topic", "partitions", topic)) == len(sent))
+        eventually(lambda: len(two.get(f"/api/v1/topics/{topic}/messages?limit=20")["messages"]) == 20)
+        self.assertEqual(self.places(one, topic), places)
+
+        one.braid("settings", "set", "cluster.spread_leaders", "false")
+        self.is_spread(topic, one)
+        self.has_each_once(two, topic, sent)
+
+    def test_a_node_that_dies_disturbs_only_what_it_has_led_and_gets_it_back(self):
+        one, two, three = nodes = self.formed()
+        topic = self.created(nodes, "orders")
+        with self.load(nodes, topic, enable_idempotence=True) as sent:
+            for victim in (three, one):
+                before = self.places(two, topic)
+                victim.kill()
+                self.is_spread(topic, *(node for node in (two, one, three) if node is not victim))
+                for (leader, epoch), now in zip(before, self.places(two, topic)):
+                    self.assertGreater(now[1], epoch) if leader == victim.id else self.assertEqual(now, (leader, epoch))
+                self.start(victim)
+                self.is_spread(topic, two, one, three)
+        self.has_each_once(two, topic, sent)
+
+    def test_a_borrower_that_stops_leaves_no_outcome_unknown(self):
+        """So even a producer that is not idempotent doubles nothing."""
+        one, two, three = nodes = self.formed()
+        topic = self.created(nodes, "orders")
+        with self.load(nodes, topic, enable_idempotence=False) as sent:
+            self.assertEqual(two.stop(), 0)
+            self.assertNotIn(two.id, self.leaders(one, topic))
+            self.start(two)
+            self.is_spread(topic, *nodes)
+        self.has_each_once(one, topic, sent)
+
+    def test_a_borrower_applies_retention_and_drops_what_is_deleted(self):
+        one, *_ = nodes = self.formed("storage.retention_check_interval=200ms")
+        brief, doomed = self.created(nodes, "brief", "--config", "retention.ms=500"), self.created(nodes, "doomed")
+        for topic in (brief, doomed):
+            with self.load(nodes, topic):
+                pass
+        one.braid("topic", "delete", doomed, "-y")
+        eventually(lambda: not self.records(one, brief))
+        eventually(lambda: all(each["log_start"] == each["end"] > 0 for each in one.braid("topic", "partitions", brief)))
+
+    def test_kafkas_tools_choose_the_leader_of_a_shard(self):
+        one, two, three = nodes = self.formed()
+        one.braid("topic", "create", "wide", "--partitions", 130)  # 0 and 128 are in one shard
+        before = self.leaders(one, "wide")
+        wish = sorted((node.id for node in nodes), key=lambda number: number == before[0])
+        Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
+
+        def reassign(wishes):
+            Topic = Request.fields["topics"].data_class
+            places = [Topic.fields["partitions"].data_class(partition_index=at, replicas=each) for at, each in wishes.items()]
+            with socket.create_connection((HOST, three.ports["kafka"]), PATIENCE_S) as connection:
+                answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 0, Request(topics=[Topic(name="wide", partitions=places)]))
+            return [each.error_code for each in answer.responses[0].partitions]
+
+        self.assertEqual(reassign({0: wish, 128: wish[::-1]}), [INVALID_ASSIGNMENT] * 2)
+        self.assertEqual(reassign({0: wish, 1: wish[::-1]}), [0, 0])
+        elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="wide", partitions=[0]), "error_code")[-1]
+        self.assertIn(elect(), (0, NOT_NEEDED))
+        wanted = [{0: wish[0], 1: wish[-1]}.get(at % 128, leader) for at, leader in enumerate(before)]
+        self.assertEqual(self.leaders(two, "wide"), wanted)
+        self.assertEqual(self.ask(two, "Metadata", 9, name="wide").topics[0].partitions[128].replica_nodes, wish)
+
+        preferred = next(node for node in nodes if node.id == wish[0])
+        self.assertEqual(preferred.stop(), 0)
+        two, = itertools.islice((node for node in nodes if node is not preferred), 1)
+        eventually(lambda: elect() == NOT_AVAILABLE)
+        self.start(preferred)
+        eventually(lambda: self.leaders(two, "wide")[0] == preferred.id)
+
+
+class ComingHome(SpreadCase):
+    def test_a_subscriber_gets_all_that_is_sent_behind_its_suback(self):
+        one, two, three = nodes = self.formed(SOON)
+        topic = self.created(nodes, "feed")
+        with self.load(nodes, topic, enable_idempotence=True) as sent:
+            for names in ("feed/#", "#"):
+                self.is_spread(topic, *nodes)
+                device = Mqtt(three.ports["mqtt"])
+                device.subscribe(names)
+                owed = set(range(len(sent), len(sent) + 100))
+                self.assertEqual(set(self.leaders(one, topic)), {one.id})
+                while owed:
+                    owed.discard(int(device.next()[1]))
+                device.close()
+        self.has_each_once(two, topic, sent)
+
+    def test_a_topic_that_is_made_behind_a_subscription_passes_nobody_by(self):
+        one, two, three = self.formed("kafka.default_partitions=3")
+        device = Mqtt(one.ports["mqtt"])
+        for number in range(6):
+            device.subscribe(f"new{number}/#")
+            self.fill(two, f"new{number}", ["first"], "-p", number % 3)
+            self.assertEqual(device.next()[1], "first")
+
+    def test_what_residents_use_comes_home_and_is_lent_again(self):
+        one, two, three = nodes = self.formed(SOON, "kafka.group_share_heartbeat_interval=200ms")
+
+        def publish(topic):
+            device = Mqtt(two.ports["mqtt"])
+            for number in range(60):
+                device.publish(f"{topic}/{number}", "x")
+
+        def transact(topic):
+            producer = confluent_kafka.Producer(kafka_settings(nodes, transactional_id="bank"))
+            producer.init_transactions(PATIENCE_S)
+            producer.begin_transaction()
+            for partition in range(PARTITIONS):
+                producer.produce(topic, "x", partition=partition)
+            producer.commit_transaction(PATIENCE_S)
+
+        def stream(topic):
+            for partition in range(PARTITIONS):
+                self.fill(one, topic, ["x"], "-p", partition)
+            channel = amqp_channel(three)
+            channel.basic_qos(prefetch_count=10)
+            self.assertEqual(len(list(itertools.islice(channel.consume(topic, arguments={"x-stream-offset": "first"}), PARTITIONS))), PARTITIONS)
+            channel.connection.close()
+
+        def share(topic):
+            consumer, got = confluent_kafka.ShareConsumer(kafka_settings(nodes, group_id="g", fetch_wait_max_ms=50)), set()
+            consumer.subscribe([topic])
+            with self.load(nodes, topic):
+                eventually(lambda: got.update(each.partition() for each in consumer.poll(0.1) if not each.error()) or len(got) == PARTITIONS)
+            consumer.close()
+
+        topics = {use: self.created(nodes, use.__name__) for use in (publish, transact, stream, share)}
+        for use, topic in topics.items():
+            with self.subTest(topic):
+                before = self.places(one, topic)
+                use(topic)
+                self.assertTrue(all(now[1] > then[1] for then, now in zip(before, self.places(one, topic))))
+                self.assertTrue(self.records(three, topic))
+        for topic in topics.values():
+            self.is_spread(topic, *nodes)
+
+    def test_a_topic_that_needs_more_than_its_log_stays_at_home(self):
+        one, *_ = nodes = self.formed(SOON)
+        plain, brief = self.created(nodes, "plain"), self.created(nodes, "brief", "--config", "durability=memory")
+        self.fill(one, brief, ["kept"])
+        self.assertEqual((self.records(one, brief), set(self.leaders(one, brief))), (["kept"], {one.id}))
+        self.is_spread(plain, *nodes)
+        one.braid("settings", "set", "kafka.delayed_topics", plain)
+        self.is_spread(plain, one)
+
+    def test_a_backup_has_what_borrowers_have_acknowledged(self):
+        one, *_ = nodes = self.formed()
+        topic, folder = self.created(nodes, "orders"), self.enterContext(tempfile.TemporaryDirectory())
+        with self.load(nodes, topic, enable_idempotence=True) as sent:
+            pass
+        one.braid("backup", f"{folder}/copy")
+        self.assertEqual(set(self.leaders(one, topic)), {one.id})
+        alone = self.node(9)
+        done = run(alone.binary, "restore", f"{folder}/copy", "--set", f"storage.path={alone.data}")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.has_each_once(self.start(alone)[0], topic, sent)

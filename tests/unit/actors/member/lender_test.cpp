@@ -1,0 +1,115 @@
+// Braid, Apache-2.0.
+//
+// Who borrows which shard, and that none is lent while a resident counts on it.
+#include "actors/member/lender.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "runtime/random.hpp"
+
+namespace braid::member {
+namespace {
+
+using cluster::Loans;
+using cluster::ShardClaims;
+
+Fitness all_of(std::initializer_list<std::int32_t> ids, bool is_settled = true) {
+  Fitness fitness{.is_settled = is_settled};
+  for (const std::int32_t id : ids) fitness.may_keep.emplace(id);
+  fitness.may_get = fitness.may_keep;
+  return fitness;
+}
+
+/// The upper half of 256, to three nodes.
+Loans lent_to_three() {
+  ShardClaims::Asked asked;
+  for (std::uint32_t shard = 128; shard < 256; ++shard) asked.released.emplace_back(shard);
+  return next_loans({}, asked, all_of({1, 2, 3}), LeaderEpoch{5});
+}
+
+}  // namespace
+
+TEST_CASE("each node borrows a third of the shards, of all loops", "[member]") {
+  const Loans loans = lent_to_three();
+  for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {
+    CHECK(loans.count_of(node) / 2 == 21);
+    for (const std::uint32_t loops : {2, 3, 4, 6}) {
+      std::set<std::uint32_t> used;
+      for (ShardId shard{128}; shard.value < 256; ++shard.value)
+        if (loans.of(shard).borrower == node) used.insert(shard.value % loops);
+      CHECK(used.size() == loops);
+    }
+  }
+  CHECK(next_loans(loans, {}, all_of({1, 2, 3}), LeaderEpoch{6}) == loans);
+}
+
+TEST_CASE("only the shards of a node that is gone move, and they return when things have settled", "[member]") {
+  const Loans before = lent_to_three();
+  const Loans without = next_loans(before, {}, all_of({1, 3}, false), LeaderEpoch{6});
+  for (ShardId shard{128}; shard.value < 256; ++shard.value)
+    CHECK((without.of(shard) == before.of(shard)) == (before.of(shard).borrower != NodeId{2}));
+  CHECK(without.borrowers() == all_of({1, 3}).may_get);
+  CHECK(next_loans(without, {}, all_of({1, 3}), LeaderEpoch{7}) == without);
+  CHECK(next_loans(without, {}, all_of({1, 2, 3}, false), LeaderEpoch{7}) == without);
+  CHECK(next_loans(without, {}, all_of({1, 2, 3}), LeaderEpoch{7}).count_of(NodeId{2}) == before.count_of(NodeId{2}));
+  CHECK(next_loans(without, {}, {}, LeaderEpoch{7}).borrowers().empty());
+}
+
+TEST_CASE("a node that is behind keeps what it has, and gets nothing", "[member]") {
+  const Loans before = lent_to_three();
+  Fitness fitness = all_of({1, 3});
+  fitness.may_get.erase(NodeId{3});
+  const Loans after = next_loans(before, {}, fitness, LeaderEpoch{6});
+  CHECK(after.count_of(NodeId{3}) == before.count_of(NodeId{3}));
+  CHECK(after.count_of(NodeId{1}) == 128 - before.count_of(NodeId{3}));
+}
+
+TEST_CASE("a shard that a claim has found at home is not lent before the claim ends", "[member]") {
+  constexpr ShardId kShard{1};
+  constexpr std::int64_t kHoldsMs = 40;
+  const auto seed = GENERATE(range(1, 200));
+  Random chance(static_cast<std::uint64_t>(seed));
+  ShardClaims claims;
+  claims.came_home(kShard, LeaderEpoch{0}, INT64_MIN);
+  Loans in_catalog, at_member, at_loop;
+  std::vector<Loans> proposed;  // each may be committed at any time, if the catalog is as its proposer knew it
+  std::int64_t promised_until_ms = 0;
+  int promises = 0, loans = 0;
+  for (std::int32_t now_ms = 1; now_ms < 5000; ++now_ms) {
+    switch (chance.next() % 6) {
+      case 0:
+        if (now_ms / 200 % 2 == 0 || chance.next() % 20 == 0)
+          if (claims.claim(kShard, now_ms + kHoldsMs) == ShardClaims::Answer::at_home) {
+            promised_until_ms = now_ms + kHoldsMs;
+            ++promises;
+          }
+        break;
+      case 1:
+        claims.offer(kShard, now_ms);
+        break;
+      case 2:
+        if (const Loans next = next_loans(at_member, claims.take(at_member, true), all_of({2}), LeaderEpoch{now_ms});
+            next != at_member)
+          proposed.push_back(next);
+        break;
+      case 3:
+        if (proposed.empty()) break;
+        if (const Loans& it = proposed[chance.next() % proposed.size()]; it.changes == in_catalog.changes + 1) {
+          loans += it.of(kShard).borrower.has_value();
+          in_catalog = it;
+        }
+        std::erase_if(proposed, [&](const Loans& it) { return it.changes <= in_catalog.changes; });
+        break;
+      case 4:
+        at_member = in_catalog;
+        break;
+      default:
+        if (const cluster::Loan loan = at_member.of(kShard); std::exchange(at_loop, at_member).of(kShard) != loan)
+          loan.borrower ? claims.left_home(kShard) : claims.came_home(kShard, loan.epoch, INT64_MIN);
+    }
+    if (in_catalog.of(kShard).borrower && now_ms < promised_until_ms) FAIL("seed " << seed << ", at " << now_ms);
+  }
+  CHECK(std::min(promises, loans) > 5);
+}
+
+}  // namespace braid::member
