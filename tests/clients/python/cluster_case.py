@@ -60,7 +60,7 @@ class Node(launch.Broker):
             return None  # a node that loses the shards starts anew, and lets its clients go
 
     def metrics(self):
-        return urllib.request.urlopen(f"http://{self.host}:{self.ports['http']}/metrics", timeout=PATIENCE_S).read().decode()
+        return self.open("/metrics").read().decode()
 
     def listens(self, protocol):
         with socket.socket() as probe:
@@ -76,13 +76,16 @@ class Node(launch.Broker):
         """As `braid cluster status`, which takes a process each time."""
         return self.get("/api/v1/cluster")
 
-    def get(self, path):
-        """None while it starts anew."""
+    def open(self, path):
         request = urllib.request.Request(f"http://{self.host}:{self.ports['http']}{path}")
         if login := self.case.login:
             request.add_header("Authorization", "Basic " + base64.b64encode(f"{login['BRAID_USER']}:{login['BRAID_PASSWORD']}".encode()).decode())
+        return urllib.request.urlopen(request, timeout=PATIENCE_S)
+
+    def get(self, path):
+        """None while it starts anew."""
         with contextlib.suppress(OSError, http.client.HTTPException):
-            return json.load(urllib.request.urlopen(request, timeout=PATIENCE_S))
+            return json.load(self.open(path))
 
     def leads(self):
         """And has its residents."""
@@ -156,8 +159,11 @@ class ClusterCase(unittest.TestCase):
         self.serving(*nodes)
         eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes), "the others have heard who serves")
         if not any(setting.startswith(("extensions", "tier.stores")) for setting in settings):
-            eventually(lambda: all(node.figure_of_shards("led") >= 40 for node in nodes), "leaders are spread", pause_s=0.03)
+            self.spread(*nodes)
         return nodes
+
+    def spread(self, *nodes):
+        eventually(lambda: all(node.figure_of_shards("led") >= 42 for node in nodes), "leaders are spread", pause_s=0.03)
 
     def whole(self, *nodes):
         """Waits until each sees these and no others, and three of them vote."""

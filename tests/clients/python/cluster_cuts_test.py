@@ -74,6 +74,12 @@ class CutsCase(LoadCase):
     def deafen_leader(self, nodes):
         return self.cut_leader(nodes, lambda leader, other: [(other, leader)])
 
+    def isolate_another(self, nodes):
+        victim = self.another(nodes)
+        heal = self.cut([way for way in itertools.permutations(nodes, 2) if victim in way])
+        time.sleep(3)
+        return heal
+
     def part_two(self, nodes):
         """The third reaches both."""
         heal = self.cut(list(itertools.permutations(random.sample(nodes, 2))))
@@ -100,7 +106,7 @@ class CutsCase(LoadCase):
         return self.fill_disk(self.serving(*nodes))
 
     def fill_another_disk(self, nodes):
-        return self.fill_disk(random.choice([node for node in nodes if node is not self.serving(*nodes)]))
+        return self.fill_disk(self.another(nodes))
 
 
 class Cuts(CutsCase):
@@ -110,7 +116,7 @@ class Cuts(CutsCase):
         """Round after round of all harms, from when the first is asked for."""
         until = time.monotonic() + 300
         harms = [self.kill, self.stop, self.pause, self.isolate_leader, self.mute_leader, self.deafen_leader, self.part_two,
-                 self.fill_leaders_disk, self.fill_another_disk]
+                 self.kill_another, self.isolate_another, self.fill_leaders_disk, self.fill_another_disk]
         rounds = itertools.chain.from_iterable(random.sample(harms, len(harms)) for _ in itertools.count())
         yield from itertools.takewhile(lambda _: time.monotonic() < until, rounds)
 

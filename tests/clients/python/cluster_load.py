@@ -80,7 +80,16 @@ class LoadCase(ShardsCase):
         self.start(*nodes)
         return lambda: None
 
+    def another(self, nodes):
+        """Than the data node. It leads partitions too."""
+        return random.choice([node for node in nodes if node is not self.serving(*nodes)])
+
+    def kill_another(self, nodes):
+        victim = self.another(nodes)
+        victim.kill()
+        return lambda: self.start(victim)
+
     def empty_another(self, nodes):
-        victim = random.choice([node for node in nodes if node is not self.serving(*nodes)])
+        victim = self.another(nodes)
         victim.empty()
         return lambda: self.start(victim)

@@ -37,6 +37,7 @@ class Outliving(ShardsCase):
             node.settings[:2] = nodes[0].settings[:2]  # one certificate
         self.ca = nodes[0].authority.certificate
         self.serving(*self.whole(*self.start(*nodes)))
+        self.spread(*nodes)
         for node in nodes:
             eventually(lambda: ask(self.kafka(node), "Metadata", 9, topics=[]), "it has heard where the leader listens")
         stories = [story(nodes) for story in (self.metadata_waits_for_the_next_leader, self.each_listener_has_its_addresses,
@@ -78,31 +79,37 @@ class Outliving(ShardsCase):
         self.assertEqual(self.kcat(asked, *over_tls, "-C", "-e", "-q", "-t", "secret"), "before\n")
 
     def others_name_the_leader(self, nodes):
-        def check(leader, other):
-            connection, topic = self.kafka(other), dict(name="told", topic="told", topic_id=topic_id)
+        def leader_of(name):
+            leader, = found(ask(self.kafka(nodes[1]), "Metadata", 9, name=name), "leader_id")
+            return next(node for node in nodes if node.id == leader)
+
+        def check(leader, living):
+            connection, topic = self.kafka(next(node for node in living if node is not leader)), dict(name=name, topic=name, topic_id=topic_id)
             for request, version, more in [("Produce", 10, dict(acks=-1, records=batch())), ("Fetch", 16, dict(forgotten_topics_data=[]))]:
                 told = ask(connection, request, version, **topic, **more)
                 self.assertEqual((found(told, "error_code")[-1], found(told, "leader_id"), found(told, "port")),
                                  (NOT_LEADER, [leader.id], [leader.ports["kafka"]]))
             for request, version in [("ListOffsets", 7), ("OffsetForLeaderEpoch", 4), ("DeleteRecords", 2)]:
                 self.assertEqual(found(ask(connection, request, version, **topic), "error_code"), [NOT_LEADER])
+            connection = self.kafka(next(node for node in living if not node.leads()))
             for request, version in [("JoinGroup", 7), ("SyncGroup", 3), ("Heartbeat", 4), ("LeaveGroup", 2), ("OffsetCommit", 8)]:
                 self.assertIn(NOT_COORDINATOR, found(ask(connection, request, version, group_id="g", **topic), "error_code"), request)
             return found(told, "leader_epoch")
 
-        nodes[0].braid("topic", "create", "told")
-        topic_id = ask(self.kafka(nodes[0]), "Metadata", 12, name="told").topics[0].topic_id
-        first_epoch = check(*nodes[:2])
+        name = next(name for name in map("told{}".format, range(6)) if nodes[0].braid("topic", "create", name) and leader_of(name) is nodes[0])
+        topic_id = ask(self.kafka(nodes[0]), "Metadata", 12, name=name).topics[0].topic_id
+        first_epoch = check(nodes[0], nodes)
         connection = self.kafka(nodes[0])
-        produce = lambda sequence: found(ask(connection, "Produce", 9, name="told", acks=-1, records=numbered_batch(sequence)), "error_code")
+        produce = lambda sequence: found(ask(connection, "Produce", 9, name=name, acks=-1, records=numbered_batch(sequence)), "error_code")
         # A gap is told only when it lasts: librdkafka would begin a new epoch.
         self.assertEqual([produce(0), produce(2), produce(1)], [[0], [STORAGE_ERROR], [0]])
         yield
-        self.assertGreater(check(*sorted(nodes[1:], key=lambda node: not node.leads())), first_epoch)
-        connection = self.kafka(self.serving(*nodes))
+        eventually(lambda: leader_of(name) is not nodes[0])
+        self.assertGreater(check(leader_of(name), nodes[1:]), first_epoch)
+        connection = self.kafka(leader_of(name))
         self.assertEqual([produce(1), produce(3)], [[0], [STORAGE_ERROR]])
         eventually(lambda: produce(3) == [OUT_OF_ORDER], pause_s=0.1)
-        self.assertEqual(self.records(nodes[1], "told"), ["x", "x"])
+        self.assertEqual(self.records(nodes[1], name), ["x", "x"])
 
     def amqp(self, nodes):
         """Definitions, messages, and what was acknowledged."""

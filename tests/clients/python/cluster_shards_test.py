@@ -30,7 +30,7 @@ class Failover(ShardsCase):
         ids = sorted(node.id for node in nodes)
         told = admin.list_topics("orders", PATIENCE_S)
         place = told.topics["orders"].partitions[0]
-        self.assertEqual((sorted(told.brokers), sorted(place.replicas), sorted(place.isrs), place.leader), (ids, ids, ids, nodes[0].id))
+        self.assertEqual((sorted(told.brokers), sorted(place.replicas), sorted(place.isrs), place.leader), (ids, ids, ids, place.replicas[0]))
 
         producer = confluent_kafka.Producer(kafka_settings(nodes[:1], transactional_id="till"))
         producer.init_transactions(PATIENCE_S)
@@ -89,13 +89,14 @@ class Failover(ShardsCase):
         self.fill(one, "all", ["three"])
         figures = lambda node, *names: [node.figure_of_shards(name) for name in names]
         behind = lambda: figures(two, *(f'node_behind{{node="{node.id}"}}' for node in nodes))
-        eventually(lambda: figures(one, "led", "under_replicated", "leaderless") + figures(two, "followed", "leaderless") == [256, 0, 0, 256, 0])
+        sums = lambda nodes, *names: [sum(each) for each in zip(*(figures(node, *names) for node in nodes))]
+        eventually(lambda: sums(nodes, "led", "followed", "under_replicated", "leaderless") == [256, 512, 0, 0])
         self.assertEqual(behind(), [0, 0, 0])
         is_named = lambda: f"broker {three.id} at" in self.kcat(one, "-L")
         eventually(is_named)
         began = time.monotonic()
         three.kill()
-        eventually(lambda: figures(one, "under_replicated") == [256] and behind() == [0, 0, 1])
+        eventually(lambda: sums([one, two], "under_replicated") == [256] and behind() == [0, 0, 1])
         self.assertRegex(two.tries("health").stderr, f"under-replicated.*node {three.id} is behind")
         self.assertEqual({each["id"]: each["shards"] for each in two.braid("node", "list")["nodes"]},
                          {one.id: "leader", two.id: "in sync", three.id: "behind"})
