@@ -261,11 +261,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       const Fitness fitness = lender_.judge(situation(), willing(), !loans_->shards.empty(), loop().now_ms());
       auto asked = claims.take(*loans_, fitness.is_settled);
       // A shard that this node has to catch up with first would serve nobody meanwhile.
-      std::erase_if(asked.recalled, [&](ShardId shard) {
+      const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
         const auto word = std::ranges::find(borrowers_, *loans_->of(shard).borrower, &cluster::Borrower::node);
         return word != borrowers_.end() && fitness.may_keep.contains(word->node) && word->followers &&
                !word->followers->in_sync.contains(options_.place.node);
       });
+      if (held_back > 0) asked.vetted = loans_->vetted;  // one of them may have a new topic with subscribers
       next = next_loans(*loans_, asked, fitness, epoch);
     } else if (served_ && served_->node == data_node() && !is_noted_for_data()) {
       next = with_recalls(*loans_, claims.take(*loans_, false).recalled, epoch);

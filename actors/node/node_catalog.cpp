@@ -22,7 +22,8 @@ Outcome<std::string> Node::read_store() {
   if (const std::string& given = settings_.cluster_id; first_start_)
     commands.push_back(
         encode(InitializeCatalog{given.empty() ? format_topic_id(member::random_topic_id(loop)) : given, shards}));
-  commands.push_back(member::create_own_topics(settings_, member::state_shards_of(shards), loop));
+  commands.push_back(
+      member::create_own_topics(settings_, first_start_ ? member::state_shards_of(shards) : shards, loop));
   if (const auto applied = store_->apply(commands); !applied) return Unexpected{applied.error().what};
   auto whole = store_->load_whole();
   if (!whole) return Unexpected{whole.error().what};

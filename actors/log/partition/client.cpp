@@ -32,7 +32,7 @@ void PartitionClient::claim_for_parked() {
   if (std::ranges::none_of(uses_, &Use::with_parked)) return;
   std::size_t woken = 0;
   for (auto& [partition, slot] : slots_) {
-    if (!slot.has_parked) continue;
+    if (!slot.has_parked || !slot.actor) continue;
     if (uses_[slot.shard.value].claimed_until_ms <= loop_->now_ms()) claim_anew(slot.shard);
     // Nobody says when a reader has been woken and has not come back. Those that still wait read again.
     if (++woken > kWokenAtOnce) continue;
@@ -55,6 +55,7 @@ void PartitionClient::opened(PartitionId partition, const PartitionOpened& answe
   auto at = slots_.find(partition);
   if (at == slots_.end()) return;
   auto waiting = std::move(at->second.waiting);
+  drop_handle(at->second);
   // A waiter may send further requests at once: they must find the handle, and come behind those that waited.
   if (answer.error == Errc::none) {
     at->second = {answer.actor, {}, answer.shard};
