@@ -234,7 +234,9 @@ bool Session::points_to_data(ApiKey key) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
   }
-  if ((is_for_leader(key) || key == ApiKey::share_fetch) && borrows() && status->reaches_majority()) return true;
+  if ((is_for_leader(key) || key == ApiKey::share_fetch) && borrows() && status->reaches_majority() &&
+      !status->lacks_majority)
+    return true;
   const bool there = !endpoint().host.empty();
   if (there &&
       (needs_only_catalog(key) || is_for_coordinator(key) || (is_for_leader(key) && status->leads_in_reach(data.node))))

@@ -78,12 +78,19 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, boo
   Fitness fitness;
   // Of two keepers only one votes. And who has wished for replicas has wished for their leader.
   const bool lends = noted.copies.size() >= 3 && now.wishes.replicas.empty();
+  if (now_ms >= next_due_ms_) {
+    due_index_ = std::exchange(next_due_index_, now.catalog.catalog.applied_index);
+    next_due_ms_ = now_ms + kBehindForMs;
+  }
   for (const NodeId node : noted.copies) {
     // By the data node's own shards: a borrower that others cannot hear would else speak against all of them.
     if (!now.lanes || !now.lanes->own || now.lanes->own->in_sync.contains(node))
       behind_since_ms_.erase(node);
     else
       behind_since_ms_.try_emplace(node, now_ms);
+    // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
+    if (const auto peer = now.catalog.peers.find(node); peer != now.catalog.peers.end() && peer->second < due_index_)
+      continue;
     const auto behind = behind_since_ms_.find(node);
     if (!lends || !willing.contains(node) || !keepers.contains(node) || !is_in_reach(now, node) ||
         !is_welcome_to_lead(now, node) || (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs))

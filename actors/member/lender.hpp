@@ -37,6 +37,9 @@ class Lender {
 
  private:
   std::map<NodeId, std::int64_t> behind_since_ms_;
+  /// Of the catalog: what all should have by now, and what they should have from `next_due_ms_` on.
+  std::uint64_t due_index_ = 0, next_due_index_ = 0;
+  std::int64_t next_due_ms_ = 0;
   std::set<NodeId> fit_;
   std::int64_t fit_since_ms_ = 0;
 };

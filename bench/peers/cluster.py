@@ -3,6 +3,8 @@
 # `./dev bench cluster`: three nodes of each broker on one core together, and the load on the other. Braid and RabbitMQ
 # acknowledge when a majority has synced a message, Kafka when all three have written it, or with flush.messages=1 synced it.
 import argparse
+import collections
+import json
 import os
 import pathlib
 import signal
@@ -95,6 +97,27 @@ def beside_kafka(options):
     print(f"\nJava's compilers had {compiling:.0%} of Kafka's CPU time behind the warm-up.")
 
 
+def spread(options):
+    """The same three nodes with and without, in turns. On one core it can only cost; it is to take work off the busiest node."""
+    found = collections.defaultdict(list)
+    with three(BraidNode) as braid:
+        tell = lambda *words: subprocess.run([BraidNode.binary, *words, "--broker", f"127.0.0.1:{braid.ports[0]}"], check=True, capture_output=True).stdout
+        for is_spread in (True, False) * (options.runs + 1):
+            tell("settings", "set", "cluster.spread_leaders", str(is_spread).lower())
+            clusters.wait_until(lambda: all(node["leads"] for node in json.loads(tell("node", "list", "-o", "json"))["nodes"]) == is_spread, "leaders have moved")
+            for consumers in (0, 1):
+                with laps.load(braid, **{**PRODUCER_ALONE, "consumers": consumers}, payload=100, window=50000) as running:
+                    running.next(1)
+                    before = [measure.usage([pid])[0] for pid in braid.pids()]
+                    window = running.next(options.seconds)
+                    used = [measure.usage([pid])[0] - then for pid, then in zip(braid.pids(), before)]
+                found[consumers, is_spread].append((window.rate, window.cpu_us, window.cpu_us * max(used) / sum(used)))
+    table("100 B, acks=all", "leaders", "messages a second", "CPU for each, us", "of that at the busiest node")
+    for (consumers, is_spread), windows in sorted(found.items()):
+        rate, cpu_us, busiest_us = map(statistics.median, zip(*windows[1:]))  # the first has warmed it up
+        row("read too" if consumers else "written", "spread" if is_spread else "one", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
+
+
 def confirm(cluster, options, payload):
     port = cluster.ports_of("amqp")[0]
     events = measure.generate(brokers.BUILD / "bench/peers/bench_amqp_load",
@@ -184,7 +207,7 @@ def catch_up(options):
         *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
 
 
-PARTS = {"kafka": beside_kafka, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
+PARTS = {"kafka": beside_kafka, "spread": spread, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
 
 
 def main():

@@ -163,7 +163,11 @@ class ClusterCase(unittest.TestCase):
         return nodes
 
     def spread(self, *nodes):
-        eventually(lambda: all(node.figure_of_shards("led") >= 42 for node in nodes), "leaders are spread", pause_s=0.03)
+        def has_its_share(node):
+            with contextlib.suppress(OSError, http.client.HTTPException):  # it may be starting anew
+                return node.figure_of_shards("led") >= 42
+
+        eventually(lambda: all(map(has_its_share, nodes)), "leaders are spread", pause_s=0.03)
 
     def whole(self, *nodes):
         """Waits until each sees these and no others, and three of them vote."""

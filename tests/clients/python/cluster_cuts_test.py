@@ -148,6 +148,18 @@ class Healing(CutsCase):
         self.assertEqual(meanwhile.next(), ("orders", "once"))
         self.assertEqual([len(node.braid("client", "list", "--search", "only")) for node in nodes], [1, 1, 1])
 
+    def test_a_node_that_is_cut_off_from_the_catalogs_leader_alone_leads_no_partition(self):
+        nodes = self.formed()
+        leader, data, lonely = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
+        data.braid("partition", "transfer", data.id, "-y")
+        leader.says("starts again from its journals")
+        self.spread(*self.whole(*nodes))
+        self.addCleanup(self.cut(list(itertools.permutations([leader, lonely]))))
+        data.braid("topic", "create", "orders", "--partitions", 3)
+        for partition in range(3):
+            self.fill(data, "orders", [str(partition)], "-p", partition)
+        self.assertEqual(sorted(self.records(data, "orders")), ["0", "1", "2"])
+
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):
         self.waits_for_healing = ("kafkajs",)  # a time-out does not make it ask who leads
