@@ -65,8 +65,12 @@ void ShardReplica::steer_members() {
                               raft_->leadership()->followers().at(member).is_alive(answers_soon));
   };
   const std::size_t voters = voters_among_keepers(lane_.order().keepers.size());
-  for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive))
-    if (step.replica != id() && raft_->change_members(step.change, step.replica)) return;
+  // Who is wanted and has not said who it is yet is added first all the same: else two could be left that both count.
+  const bool awaits_keeper = wanted.rows.size() < lane_.order().keepers.size();
+  for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive)) {
+    const bool is_premature = awaits_keeper && members.is_voter(step.replica) && is_alive(step.replica);
+    if (step.replica != id() && !is_premature && raft_->change_members(step.change, step.replica)) return;
+  }
 }
 
 void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body& body) {
