@@ -151,8 +151,9 @@ class Healing(CutsCase):
     def test_a_node_that_is_cut_off_from_the_catalogs_leader_alone_leads_no_partition(self):
         nodes = self.formed()
         leader, data, lonely = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
-        data.braid("partition", "transfer", data.id, "-y")
-        leader.says("starts again from its journals")
+        if (before := self.serving(*nodes)) is not data:
+            data.braid("partition", "transfer", data.id, "-y")
+            before.says("starts again from its journals")
         self.spread(*self.whole(*nodes))
         self.addCleanup(self.cut(list(itertools.permutations([leader, lonely]))))
         data.braid("topic", "create", "orders", "--partitions", 3)

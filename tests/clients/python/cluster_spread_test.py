@@ -5,6 +5,7 @@ import collections
 import contextlib
 import itertools
 import socket
+import subprocess
 import tempfile
 import threading
 
@@ -166,6 +167,19 @@ class ComingHome(SpreadCase):
                     owed.discard(int(device.next()[1]))
                 device.close()
         self.has_each_once(two, topic, sent)
+
+    def test_the_command_that_consumes_follows_its_partitions(self):
+        one, *_ = nodes = self.formed()
+        topic = self.created(nodes, "feed")
+        command = [one.binary, "consume", topic, "--broker", f"{HOST}:{one.ports['http']}", "-n", str(1 + PARTITIONS), "-f", "%v\n"]
+        reader = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(reader.kill)
+        self.fill(one, topic, ["before"])
+        self.assertEqual(reader.stdout.readline(), "before\n")
+        Mqtt(one.ports["mqtt"]).subscribe("feed/#")
+        for partition in range(PARTITIONS):
+            self.fill(one, topic, ["after"], "-p", partition)
+        self.assertEqual((reader.wait(PATIENCE_S), reader.stdout.read().split()), (0, ["after"] * PARTITIONS))
 
     def test_a_topic_that_is_made_behind_a_subscription_passes_nobody_by(self):
         one, two, three = self.formed("kafka.default_partitions=3")
