@@ -27,7 +27,8 @@ struct MemberOptions {
 
   /// The node that runs is to end, and one to start from this.
   std::function<void(Handover)> hand_over;
-  /// The node at that link leads all shards, and is to be the data node. Its directories have `contents` already.
+  /// The node at that link leads the shards that are at home, and is to be the data node. Its directories have
+  /// `contents` already.
   std::function<void(Handover)> promote;
   std::function<void(const Administrator&)> made_administrator;
   /// It is no member and will be none: removed, refused, or broken.

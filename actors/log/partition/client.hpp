@@ -24,7 +24,8 @@ class PartitionClient {
   void set_opener(Opener opener);
   /// For Reach::home: `claim` is called for the shards that are in use, and is false when one is not at home.
   void set_claimer(Loop& loop, std::function<bool(ShardId)> claim);
-  /// Readers that are parked use a shard without asking anything.
+  /// Readers that are parked use a shard without asking anything. They are woken, so that those who have gone claim no
+  /// more.
   void claim_for_parked();
 
   /// Sends `request` to the partition and calls `done` with the reply, in the context of `self` (a Pinned actor).

@@ -107,7 +107,7 @@ struct PublishCommitted {
 
 /// Takes a parked read back: the reader ended or has what it needs.
 struct Unpark {
-  std::uint64_t reader = 0;  ///< actor id of the parked target
+  std::uint64_t reader = 0;  ///< actor id of the parked target; 0: all are woken instead
 };
 
 /// Kafka's special timestamps of ListOffsets.
