@@ -67,8 +67,16 @@ void ShardReplica::steer_members() {
   const std::size_t voters = voters_among_keepers(lane_.order().keepers.size());
   // Who is wanted and has not said who it is yet is added first all the same: else two could be left that both count.
   const bool awaits_keeper = wanted.rows.size() < lane_.order().keepers.size();
+  // A new leader takes all for alive. A fourth voter beside one that is in fact gone would leave none to spare.
+  const raft::Leadership& leadership = *raft_->leadership();
+  const bool doubts_voter = std::ranges::any_of(members.voters, [&](raft::ReplicaId voter) {
+    return voter != id() && !wanted.is_enrolled(voter) && is_alive(voter) &&
+           leadership.followers().at(voter).match() < leadership.first_index();
+  });
   for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive)) {
-    const bool is_premature = awaits_keeper && members.is_voter(step.replica) && is_alive(step.replica);
+    const bool is_premature = step.change == raft::MemberChange::promote
+                                  ? doubts_voter
+                                  : awaits_keeper && members.is_voter(step.replica) && is_alive(step.replica);
     if (step.replica != id() && !is_premature && raft_->change_members(step.change, step.replica)) return;
   }
 }

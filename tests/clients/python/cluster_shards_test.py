@@ -205,7 +205,7 @@ class Copies(ShardsCase):
         one.ends_with("was removed from the cluster")
 
     def test_damage_is_repaired_from_another_replica(self):
-        first, *others = nodes = self.formed()
+        first, *others = nodes = self.formed("cluster.spread_leaders=false")  # so that it can say who reads
         one = min(others, key=lambda node: node.id)
         self.fill(first, "kept", ["precious"])
         time.sleep(1)  # who knows that all is committed stops with a checkpoint, and does not read it at its start
