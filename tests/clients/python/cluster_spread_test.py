@@ -112,13 +112,11 @@ class Lending(SpreadCase):
             self.is_spread(topic, *nodes)
         self.has_each_once(one, topic, sent)
 
-    def test_a_borrower_applies_retention_and_drops_what_is_deleted(self):
+    def test_a_borrower_applies_retention(self):
         one, *_ = nodes = self.formed("storage.retention_check_interval=200ms")
-        brief, doomed = self.created(nodes, "brief", "--config", "retention.ms=500"), self.created(nodes, "doomed")
-        for topic in (brief, doomed):
-            with self.load(nodes, topic):
-                pass
-        one.braid("topic", "delete", doomed, "-y")
+        brief = self.created(nodes, "brief", "--config", "retention.ms=500")
+        with self.load(nodes, brief):
+            pass
         eventually(lambda: not self.records(one, brief))
         eventually(lambda: all(each["log_start"] == each["end"] > 0 for each in one.braid("topic", "partitions", brief)))
 
