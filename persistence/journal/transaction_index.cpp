@@ -38,12 +38,11 @@ void TransactionIndex::settle(Offset end) {
 }
 
 void TransactionIndex::truncate(Offset end) {
-  for (; !ending_.empty() && ending_.back().marker >= end; ending_.pop_back()) {
-    const Ending& last = ending_.back();
-    aborted_.erase({last.producer, last.marker});
-    abort_markers_.erase(last.marker);
-    note_batch(last.producer, last.first);
-  }
+  for (; !ending_.empty() && ending_.back().marker >= end; ending_.pop_back())
+    note_batch(ending_.back().producer, ending_.back().first);
+  // Settled ones too: a replica that is repaired gives up what was committed, and is told it again.
+  for (auto at = abort_markers_.lower_bound(end); at != abort_markers_.end(); at = abort_markers_.erase(at))
+    note_batch(at->second, aborted_.extract({at->second, at->first}).mapped());
   if (unstable_.empty() || *unstable_.rbegin() < end) return;
   std::erase_if(open_, [end](const auto& open) { return open.second >= end; });
   unstable_.erase(unstable_.lower_bound(end), unstable_.end());

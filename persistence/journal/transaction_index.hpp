@@ -31,7 +31,8 @@ class TransactionIndex {
   void note_marker(ProducerId producer, Offset offset, Marker marker);
   /// What lies before `end` is in the log for good.
   void settle(Offset end);
-  /// Batches and markers from `end` on have failed: their transactions have not begun, or are open again.
+  /// Batches and markers from `end` on are gone: their transactions have not begun, or are open again. One that was
+  /// committed and settled stays so.
   void truncate(Offset end);
   /// Before `offset` the log has no aborted batches any more.
   void forget_before(Offset offset);

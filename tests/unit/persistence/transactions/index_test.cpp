@@ -97,6 +97,35 @@ TEST_CASE("open and aborted transactions are those that the log has, whatever ha
   CHECK(aborted > 600);
 }
 
+TEST_CASE("a log that is cut anywhere and written again has the same aborted transactions, with a start at any point") {
+  std::mt19937_64 random(test_seed());
+  for (int round = 0; round < 2000; ++round) {
+    struct Written {
+      ProducerId producer;
+      std::uint64_t kind;
+    };
+    std::vector<Written> log(20);
+    for (Written& each : log) each = {ProducerId(static_cast<std::int64_t>(random() % 2)), random() % 6};
+    TransactionIndex index;
+    const auto write = [&](Offset from, Offset end) {
+      for (Offset at = from; at < end; ++at.value) {
+        const auto [producer, kind] = log[static_cast<std::size_t>(at.value)];
+        kind < 2 ? index.note_marker(producer, at, static_cast<Marker>(kind)) : index.note_batch(producer, at);
+        index.settle(Offset(at.value + 1));
+      }
+    };
+    const Offset end(20), cut(static_cast<std::int64_t>(random() % 10)),
+        start(cut.value + static_cast<std::int64_t>(random() % 10));
+    write(Offset(0), end);
+    const auto aborted = index.as_of(end).aborted;
+    index.truncate(cut);
+    write(cut, start);
+    index.restore(index.as_of(start));
+    write(start, end);
+    REQUIRE(index.as_of(end).aborted == aborted);
+  }
+}
+
 TEST_CASE("a transaction holds readers back until its marker is settled, and is forgotten behind its marker") {
   TransactionIndex index;
   const ProducerId a(1), b(2);
