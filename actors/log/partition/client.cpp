@@ -36,7 +36,7 @@ void PartitionClient::claim_for_parked() {
     if (uses_[slot.shard.value].claimed_until_ms <= loop_->now_ms()) claim_anew(slot.shard);
     // Nobody says when a reader has been woken and has not come back. Those that still wait read again.
     if (++woken > kWokenAtOnce) continue;
-    tell_from_outside(slot.actor, Unpark{});
+    tell_from_outside(slot.actor, WakeParked{});
     note_parked(slot, false);
   }
 }

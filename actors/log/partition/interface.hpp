@@ -107,8 +107,10 @@ struct PublishCommitted {
 
 /// Takes a parked read back: the reader ended or has what it needs.
 struct Unpark {
-  std::uint64_t reader = 0;  ///< actor id of the parked target; 0: all are woken instead
+  std::uint64_t reader = 0;  ///< actor id of the parked target
 };
+/// All parked readers are to read again.
+struct WakeParked {};
 
 /// Kafka's special timestamps of ListOffsets.
 inline constexpr std::int64_t kLatestTimestamp = -1;
@@ -185,7 +187,7 @@ struct PartitionsDrained {};
 
 using PartitionActor = caf::typed_actor<
     caf::replies_to<AppendBatch>::with<Appended>, caf::replies_to<ReadBatches>::with<BatchesRead>,
-    caf::reacts_to<Unpark>, caf::replies_to<FindOffset>::with<OffsetFound>,
+    caf::reacts_to<Unpark>, caf::reacts_to<WakeParked>, caf::replies_to<FindOffset>::with<OffsetFound>,
     caf::replies_to<DeleteRecords>::with<RecordsDeleted>, caf::replies_to<DescribeLog>::with<LogDescription>,
     caf::replies_to<FindEpochEnd>::with<EpochEndFound>, caf::replies_to<DescribeProducers>::with<ProducersDescribed>,
     caf::reacts_to<Rest>, caf::replies_to<DrainPartitions>::with<PartitionsDrained>, caf::reacts_to<TopicRemoved>,
@@ -264,6 +266,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::ReadBatches)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::BatchesRead)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::PublishCommitted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Unpark)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::WakeParked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindOffset)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::OffsetFound)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::DeleteRecords)

@@ -44,8 +44,8 @@ Partition::behavior_type Partition::make_behavior() {
   return {
       [this](const AppendBatch& request) { return append(request); },
       [this](const ReadBatches& request) { return read(request); },
-      [this](const Unpark& request) {
-        if (request.reader != 0) return void(parked_.erase(request.reader));
+      [this](const Unpark& request) { parked_.erase(request.reader); },
+      [this](const WakeParked&) {
         for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
       },
       [this](const FindOffset& request) { return find(request); },
