@@ -88,6 +88,8 @@ struct MemberStatus {
   std::map<NodeId, std::int64_t> reached_at_ms{};
   std::shared_ptr<const Loans> loans = std::make_shared<const Loans>();
   std::size_t shards = 0;
+  /// The node has to start anew, and its disk hangs. What it knows of the catalog grows old, so it keeps no client.
+  bool waits_for_disk = false;
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.

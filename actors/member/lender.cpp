@@ -64,6 +64,29 @@ Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, c
   return next;
 }
 
+void hold_back_recalls(cluster::ShardClaims::Asked& asked, const Loans& loans,
+                       const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node) {
+  const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
+    const auto word = std::ranges::find(borrowers, *loans.of(shard).borrower, &cluster::Borrower::node);
+    return word != borrowers.end() && fitness.may_keep.contains(word->node) && word->followers &&
+           !word->followers->in_sync.contains(data_node);
+  });
+  if (held_back > 0) asked.vetted = loans.vetted;  // one of them may have a new topic with subscribers
+}
+
+std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowers,
+                                   const std::vector<cluster::KafkaEndpoints>& brokers,
+                                   const cluster::KafkaEndpoints& of_data_node) {
+  std::set<NodeId> nodes;
+  for (const cluster::Borrower& each : borrowers) {
+    const auto ports = std::ranges::find(brokers, each.node, &cluster::KafkaEndpoints::node);
+    if (each.is_willing && ports != brokers.end() && ports->plain.empty() <= of_data_node.plain.empty() &&
+        ports->tls.empty() <= of_data_node.tls.empty())
+      nodes.insert(each.node);
+  }
+  return nodes;
+}
+
 std::optional<cluster::Followers> followers_of_loans(const Loans& loans,
                                                      const std::vector<cluster::Borrower>& borrowers) {
   std::optional<cluster::Followers> all;

@@ -25,6 +25,15 @@ cluster::Loans next_loans(const cluster::Loans& loans, const cluster::ShardClaim
 /// The same for a node that does not lend: it only sends home what it has claimed.
 cluster::Loans with_recalls(cluster::Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch);
 
+/// Takes out the recalls of shards that the data node has to catch up with first: they would serve nobody meanwhile.
+void hold_back_recalls(cluster::ShardClaims::Asked& asked, const cluster::Loans& loans,
+                       const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node);
+
+/// Those that say so, and have the ports that Kafka's clients know of the data node.
+std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowers,
+                                   const std::vector<cluster::KafkaEndpoints>& brokers,
+                                   const cluster::KafkaEndpoints& of_data_node);
+
 /// Of all shards that are lent, as their borrowers have said; nothing if none has.
 std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans,
                                                      const std::vector<cluster::Borrower>& borrowers);
@@ -32,7 +41,6 @@ std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans
 /// Remembers how long things have been as they are, so that a node that falters moves no shard back and forth.
 class Lender {
  public:
-  /// `willing`: those that say so, and have the ports that Kafka's clients know of the data node.
   Fitness judge(const Situation& now, const std::set<NodeId>& willing, bool has_ever_lent, std::int64_t now_ms);
 
  private:

@@ -28,7 +28,7 @@ constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs =
 constexpr std::int64_t kNoMajorityAfterMs = 5000;
 /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
-constexpr std::int64_t kStartAnewAfterMs = 1000;
+constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr std::int64_t kDistrustDiskMs = 30'000;
 constexpr int kRoundsToLeave = 100, kRoundsToMakeWay = 10;
 constexpr std::size_t kMostInvitations = 100;
@@ -136,11 +136,17 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             lacks_majority(),
             reached_at_ms_,
             loans_,
-            state_.shards};
+            state_.shards,
+            waits_for_disk()};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
+  bool waits_for_disk() const {
+    return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
+  }
+
   std::string awaited() const {
+    if (waits_for_disk()) return "this node has to start again from its journals, and its disk does not answer";
     if (options_.duty == Duty::catalog && is_noted_for_data() && is_only_voter_broken(*noted_, lanes()))
       return "this node alone votes in the shards, and its journals have lost entries: `braid node remove --force` "
              "this node, and another goes on with its copy; or remove the others, and this one goes on with what it "
@@ -258,33 +264,17 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const LeaderEpoch epoch = epoch_of_index(state_.applied_index + 1);
     cluster::Loans next;
     if (is_noted_for_data() && endpoints_ && endpoints_->epoch.value != 0) {
-      const Fitness fitness = lender_.judge(situation(), willing(), !loans_->shards.empty(), loop().now_ms());
+      std::set<NodeId> willing;
+      if (served_ && takes_part_in_loans(in_force_)) willing = willing_borrowers(borrowers_, brokers_, *served_);
+      if (is_stopping_) willing.erase(options_.place.node);
+      const Fitness fitness = lender_.judge(situation(), willing, !loans_->shards.empty(), loop().now_ms());
       auto asked = claims.take(*loans_, fitness.is_settled);
-      // A shard that this node has to catch up with first would serve nobody meanwhile.
-      const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
-        const auto word = std::ranges::find(borrowers_, *loans_->of(shard).borrower, &cluster::Borrower::node);
-        return word != borrowers_.end() && fitness.may_keep.contains(word->node) && word->followers &&
-               !word->followers->in_sync.contains(options_.place.node);
-      });
-      if (held_back > 0) asked.vetted = loans_->vetted;  // one of them may have a new topic with subscribers
+      hold_back_recalls(asked, *loans_, borrowers_, fitness, options_.place.node);
       next = next_loans(*loans_, asked, fitness, epoch);
     } else if (served_ && served_->node == data_node() && !is_noted_for_data()) {
       next = with_recalls(*loans_, claims.take(*loans_, false).recalled, epoch);
     }
     return next.changes > loans_->changes ? facts_.note(next) : Bytes();
-  }
-
-  std::set<NodeId> willing() const {
-    std::set<NodeId> nodes;
-    if (!served_ || !takes_part_in_loans(in_force_)) return nodes;
-    for (const cluster::Borrower& each : borrowers_) {
-      const auto ports = std::ranges::find(brokers_, each.node, &cluster::KafkaEndpoints::node);
-      if (each.is_willing && ports != brokers_.end() && ports->plain.empty() <= served_->plain.empty() &&
-          ports->tls.empty() <= served_->tls.empty())
-        nodes.insert(each.node);
-    }
-    if (is_stopping_) nodes.erase(options_.place.node);
-    return nodes;
   }
 
   Bytes owed_word_as_borrower() const {
@@ -400,6 +390,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!starting_.expired() || loop().now_ms() < started_node_at_ms_ + kStartAnewAfterMs) return;
     const Round starting = std::make_shared<char>();
     starting_ = starting;
+    starting_since_ms_ = loop().now_ms();
     replica_->load_published(guard([this, starting](CatalogContents contents) {
       if (!is_at_work() || ending().empty()) return;
       log::warning("cluster", "{}: clients are let go, and the node starts again from its journals", ending());
@@ -624,7 +615,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Lender lender_;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
-  std::int64_t led_at_ms_ = loop().now_ms();
+  std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
   std::map<NodeId, std::int64_t> reached_at_ms_;
   std::weak_ptr<void> round_, starting_;
   std::map<std::string, int> problems_;  ///< and how often in a row they were seen

@@ -64,6 +64,31 @@ TEST_CASE("a node that is behind keeps what it has, and gets nothing", "[member]
   CHECK(after.count_of(NodeId{1}) == 128 - before.count_of(NodeId{3}));
 }
 
+TEST_CASE("a shard comes home when the data node has caught up with it, or its borrower cannot keep it", "[member]") {
+  const Loans loans = lent_to_three();
+  constexpr NodeId kDataNode{1}, kBorrower{2};
+  ShardId shard{128};
+  while (loans.of(shard).borrower != kBorrower) ++shard.value;
+  const auto comes_home = [&](std::set<NodeId> in_sync, const Fitness& fitness) {
+    ShardClaims::Asked asked{.recalled = {shard}, .vetted = PartitionId{9}};
+    hold_back_recalls(asked, loans, {{kBorrower, true, cluster::Followers{.in_sync = in_sync}}}, fitness, kDataNode);
+    const Loans next = next_loans(loans, asked, fitness, LeaderEpoch{6});
+    CHECK((next.vetted == PartitionId{9}) == !next.of(shard).borrower);
+    return !next.of(shard).borrower;
+  };
+  CHECK(comes_home({kDataNode, kBorrower}, all_of({1, 2, 3})));
+  CHECK(!comes_home({kBorrower}, all_of({1, 2, 3})));
+  CHECK(comes_home({kBorrower}, all_of({1, 3})));
+}
+
+TEST_CASE("nobody borrows who lacks a port that the data node has", "[member]") {
+  const std::vector<cluster::KafkaEndpoints> brokers{
+      {NodeId{1}, {}, "a:1", "a:2"}, {NodeId{2}, {}, "b:1", ""}, {NodeId{3}, {}, "c:1", "c:2"}};
+  const std::vector<cluster::Borrower> words{{NodeId{1}, true}, {NodeId{2}, true}, {NodeId{3}}, {NodeId{4}, true}};
+  CHECK(willing_borrowers(words, brokers, brokers[0]) == all_of({1}).may_get);
+  CHECK(willing_borrowers(words, brokers, brokers[1]) == all_of({1, 2}).may_get);
+}
+
 TEST_CASE("a shard that a claim has found at home is not lent before the claim ends", "[member]") {
   constexpr ShardId kShard{1};
   constexpr std::int64_t kHoldsMs = 40;
