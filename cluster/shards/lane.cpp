@@ -8,7 +8,8 @@ namespace braid::cluster {
 namespace {
 
 constexpr std::int64_t lane_tick_ms = 250;
-constexpr std::uint32_t hung_journal_ticks = 40;
+/// Without a sync. Where all disks are as slow, or nobody waits for this one, nothing is won by giving up soon.
+constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 /// A parcel is sent before it grows past this.
 constexpr std::size_t parcel_bytes = 1 << 20;
 /// Each has a megabyte on its way at most.
@@ -288,6 +289,8 @@ void Lane::tick() {
   if (is_stopped_ || has_halted()) return;
   if (unsynced_writes_ > 0 && ++ticks_without_sync_ >= hung_journal_ticks)
     return fail_disk("the disk has not answered for ten seconds");
+  if (ticks_without_sync_ >= outrun_journal_ticks && std::ranges::any_of(replicas_, &ShardReplica::is_outrun))
+    make_way("the disk has not answered for a second, and those of other nodes have");
   loop_.after(lane_tick_ms, [this] { tick(); });
   for (const auto& replica : replicas_) replica->tick();
   repair();

@@ -157,6 +157,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
   if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
       raft_->role() != raft::Role::candidate)
     raft_->campaign();
+  is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
   if (raft_->leadership() && !raft_->log().members().learners.empty())
     is_steering_due_ |= voters_among_keepers(lane_.order().keepers.size()) > 1;
 }

@@ -74,6 +74,8 @@ class ShardReplica final : public Quorum {
   // replica_leading.cpp
   /// It leads, and has applied all that others committed.
   bool leads() const { return led_term_ && raft_ && raft_->leadership(); }
+  /// Its residents wait for nothing but this node's disk: a majority of others has what they have written.
+  bool is_outrun() const { return serves() && leads() && raft_->log().commit() > raft_->log().synced(); }
   bool lacks_copy() const;
   /// Nobody, unless it leads.
   std::set<NodeId> in_sync() const;

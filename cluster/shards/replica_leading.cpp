@@ -28,7 +28,8 @@ void ShardReplica::lead() {
   bool is_cut_off = false;
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
     if (follower.node != wanted_leader()) continue;
-    if (progress.is_alive(answers_soon) && !offers_.contains(follower))
+    // A new leader takes all for alive, and a transfer to one that is not would hold up the next for three seconds.
+    if (progress.is_alive(answers_soon) && progress.match() == raft_->log().last().index && !offers_.contains(follower))
       return void(raft_->transfer_leadership(follower));
     is_cut_off = !progress.is_alive(answers_at_all);
   }
