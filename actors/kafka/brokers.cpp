@@ -7,7 +7,6 @@
 #include <set>
 
 #include "actors/kafka/session.hpp"
-#include "config/address.hpp"
 
 namespace braid::kafka {
 
@@ -33,7 +32,7 @@ Brokers::Brokers(const Session& session)
   const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
   const auto is_named = [&](NodeId node) {
     const auto last = status->reached_at_ms.find(node);
-    return status->replica.peers.contains(node) ||
+    return node == status->replica.replica.node || status->replica.peers.contains(node) ||
            (last != status->reached_at_ms.end() && session.services().loop.now_ms() < last->second + kNamedAfterLossMs);
   };
   std::set<NodeId> others;
@@ -43,12 +42,8 @@ Brokers::Brokers(const Session& session)
     all.push_back(node.value);
     if (data.copies.contains(node)) replicas.push_back(node.value);
     if (data.in_sync.contains(node)) in_sync.push_back(node.value);
-    const auto known = std::ranges::find(status->brokers, node, &cluster::KafkaEndpoints::node);
-    if (node == status->replica.replica.node)
-      reached.push_back({node.value, session.own_endpoint().host, session.own_endpoint().port, rack_of(node)});
-    else if (known != status->brokers.end() && is_named(node))
-      if (const auto there = parse_host_port(session.is_encrypted() ? known->tls : known->plain))
-        reached.push_back({node.value, there->host, there->port, rack_of(node)});
+    if (const Endpoint at = session.endpoint_of(node.value); !at.host.empty() && is_named(node))
+      reached.push_back({node.value, at.host, at.port, rack_of(node)});
   }
   if (status->wishes.replicas.empty()) return;
   is_reassigning = status->is_reassigning();

@@ -229,6 +229,10 @@ bool Session::has_gap_lasted() {
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
+  if (status->waits_for_disk) {
+    disconnect("this node's disk does not answer");
+    return false;
+  }
   if ((key == ApiKey::metadata || key == ApiKey::find_coordinator) && !status->reaches_majority() &&
       !status->leads_in_reach(data.node)) {
     disconnect("this node reaches no majority, and does not know who leads");

@@ -82,9 +82,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool borrows() const {
     return services_.data_elsewhere && services_.loans->count_of(NodeId{services_.settings.node_id}) > 0;
   }
-  /// The address that the client dialled, unless the settings name another.
-  const Endpoint& own_endpoint() const { return endpoint_; }
-  bool is_encrypted() const { return is_encrypted_; }
   const std::string& peer_ip() const { return peer_ip_; }
   std::uint16_t peer_port() { return stream().peer().port; }
   /// What the client has said of its library, in ApiVersions.

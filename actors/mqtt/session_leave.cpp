@@ -113,7 +113,7 @@ void Session::taken_over(const TakenOver& by) {
 
 void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
-  if (phase_ == Phase::connected && !is_stranded_ && acknowledger_.waiting() != 0) {
+  if (phase_ == Phase::connected && !is_stranded_ && !services_.data_elsewhere && acknowledger_.waiting() != 0) {
     if (!paused_) stream().pause_reading();
     paused_ = true;
     timer_ = after(20, [this] { drain(); });

@@ -213,6 +213,9 @@ class Broker {
 
   void promote(member::Handover promotion) {
     if (promotion.link != link_ || next_) return;
+    for (std::size_t i = 0; i < running_->node->loops(); ++i)
+      wait_for(process_,
+               [&](auto gone) { run_on()(i, [&] { running_->node->relay_of(i).dismiss_understudies(gone); }); });
     const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
     log::info("broker", "this node leads the shards, and serves every protocol");

@@ -71,7 +71,7 @@ class Node {
   using RunAlone = std::function<void(const std::function<void()>&)>;
   /// Binds the listeners of all loops: those that its duty and its roles have.
   Result<NodeAddresses, std::string> listen(const RunOn& run_on);
-  /// For a node that has followed the shards, and leads them now: it gets their residents.
+  /// For a node that has followed the shards, and leads them now: it gets their residents. Its understudies are gone.
   /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
   bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
   /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, has a successor named,
@@ -91,6 +91,7 @@ class Node {
   std::string take_first_password() { return std::exchange(first_password_, {}); }
 
   Services& services(std::size_t loop) { return *services_.at(loop); }
+  relay::Relay& relay_of(std::size_t loop) { return relays_.at(loop); }
   std::size_t loops() const { return loops_.size(); }
 
  private:
@@ -161,8 +162,8 @@ class Node {
   std::unique_ptr<Understudy> cast_understudy(Services& services, std::string& listener,
                                               std::unique_ptr<Stream>& stream);
   /// On the loop of a lane whose term is over.
-  void look_for_majority(Services& services);
-  void strand(Services& services);
+  void await_new_start(Services& services);
+  void give_up_residents(Services& services);
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 

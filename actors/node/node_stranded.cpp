@@ -4,6 +4,8 @@
 // for that. The data node puts off the start that ends its term (actors/member/member.cpp), and is until then to all
 // who come an entrance without a data node. Its residents are not ended: their writes are refused, nobody new reaches
 // them, and those that work outside the cluster are stopped.
+//
+// A node whose disk hangs cannot start anew either. It does the same, but that it keeps nobody.
 #include "actors/core/idle_connection.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/mqtt/understudy.hpp"
@@ -48,28 +50,34 @@ std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::strin
   return mqtt::make_understudy(services, open_access, *mqtt_extensions_[services.loop.index().value], *terms);
 }
 
-/// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment.
-void Node::look_for_majority(Services& services) {
-  if (!services.has_residents || start_.link->status()->reaches_majority())
-    return void(services.loop.after(kLookForMajorityMs, [this, &services] { look_for_majority(services); }));
-  strand(services);
-  for (const auto& other : services_) other->loop.post([this, &its = *other] { strand(its); });
+/// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment. With a disk
+/// that hangs it cannot, and the clients are better off at another node.
+void Node::await_new_start(Services& services) {
+  const auto status = start_.link->status();
+  const bool keeps_clients = !status->waits_for_disk;
+  if (!keeps_clients || (services.has_residents && !status->reaches_majority())) {
+    log::warning("cluster", "{}",
+                 keeps_clients
+                     ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
+                     : "the disk does not answer: clients are let go");
+    give_up_residents(services);
+    for (const auto& each : services_)
+      each->loop.post([this, &its = *each, keeps_clients] {  // not within the lane's report
+        give_up_residents(its);
+        if (extensions_) extensions_->stop(its.loop.index().value);
+        if (!keeps_clients) return its.sessions.end_all();
+        if (const auto& all = its.sessions.all(); !all.empty()) strand_sessions(its, 0, all.rbegin()->first);
+      });
+  }
+  if (keeps_clients) services.loop.after(kLookForMajorityMs, [this, &services] { await_new_start(services); });
 }
 
-void Node::strand(Services& services) {
+void Node::give_up_residents(Services& services) {
   if (!std::exchange(services.has_residents, false)) return;
-  const std::size_t loop = services.loop.index().value;
-  if (loop == 0)
-    log::warning("cluster", "no majority is in reach: this node leads no more, and its clients are promised nothing");
   services.duty = cluster::Duty::catalog;
-  services.data_elsewhere = views_[loop].facts.kafka().value_or(cluster::KafkaEndpoints{});
+  services.data_elsewhere = views_[services.loop.index().value].facts.kafka().value_or(cluster::KafkaEndpoints{});
   services.clients_may_come.clear();
   if (services.archive) services.archive->stopping = true;
-  // Not within the lane's report.
-  services.loop.post([this, &services, loop] {
-    if (extensions_) extensions_->stop(loop);
-    if (const auto& all = services.sessions.all(); !all.empty()) strand_sessions(services, 0, all.rbegin()->first);
-  });
 }
 
 }  // namespace braid

@@ -14,14 +14,6 @@ constexpr std::int64_t relay_tick_ms = 200, last_words_ms = 1000;
 constexpr std::string_view briefed_prefix = "briefed:";
 constexpr std::size_t let_go_at_once = 100;
 
-void let_go(LoopServices& services, const std::shared_ptr<std::vector<std::uint64_t>>& ids) {
-  const auto& sessions = services.sessions.all();
-  for (std::size_t i = 0; i < let_go_at_once && !ids->empty(); ++i, ids->pop_back())
-    if (const auto found = sessions.find(ids->back()); found != sessions.end())
-      tell_from_outside(found->second.session, DrainSession{});
-  if (!ids->empty()) services.loop.post([&services, ids] { let_go(services, ids); });
-}
-
 }  // namespace
 
 void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
@@ -35,6 +27,7 @@ void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Ad
 std::string Relay::refusal() const {
   const auto status = link_.status();
   if (last_words_until_ms_) return "this node stops";
+  if (status->waits_for_disk) return "this node's disk does not answer";
   if (status->wishes.drained.contains(status->replica.replica.node)) return "this node is drained";
   if (const auto version = status->replica.roster.version(); version != 0 && version < cluster::version_of_relays)
     return "until all nodes are upgraded, only the one that leads the shards takes this protocol";
@@ -61,21 +54,32 @@ Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin,
 }
 
 bool Relay::lets_clients_go() const {
-  return services_.has_residents || !refusal().empty() || find_target();
+  return services_.has_residents || are_understudies_dismissed_ || !refusal().empty() || find_target();
 }
 
 void Relay::note_stranded(std::uint64_t session) {
   stranded_.push_back(session);
   if (stranded_.size() > 1) return;
   BRAID_LOG_LIMITED(warning, "relay", {}, "no majority is in reach: clients stay, and are promised nothing");
-  watch_stranded();
+  services_.loop.after(relay_tick_ms, [this] { watch_stranded(); });
+}
+
+void Relay::dismiss_understudies(std::function<void()> gone) {
+  are_understudies_dismissed_ = true;
+  stranded_.empty() ? gone() : void(stranded_gone_ = std::move(gone));
 }
 
 void Relay::watch_stranded() {
-  services_.loop.after(relay_tick_ms, [this] {
-    if (!lets_clients_go() && !reaches_majority()) return watch_stranded();
-    let_go(services_, std::make_shared<std::vector<std::uint64_t>>(std::exchange(stranded_, {})));
-  });
+  const bool stay = !lets_clients_go() && !reaches_majority();
+  const auto& sessions = services_.sessions.all();
+  while (!stranded_.empty() && !sessions.contains(stranded_.back())) stranded_.pop_back();
+  for (const std::uint64_t id : std::span(stranded_).last(stay ? 0 : std::min(stranded_.size(), let_go_at_once)))
+    if (const auto found = sessions.find(id); found != sessions.end())
+      tell_from_outside(found->second.session, DrainSession{});
+  if (!stranded_.empty())
+    services_.loop.after(stay ? relay_tick_ms : 1, [this] { watch_stranded(); });
+  else if (stranded_gone_)
+    std::exchange(stranded_gone_, nullptr)();
 }
 
 Trunk& Relay::add_trunk(NodeId to, cluster::Bundle blank) {

@@ -35,6 +35,9 @@ class Relay {
   void hear(NodeId from, const cluster::Bundle& bundle);
   /// Who serves now, is in reach, and may be sent this node's clients.
   std::optional<NodeId> find_target() const;
+  /// Before the node gets residents: an understudy's subscriptions would take messages, and exclusive filters, from the
+  /// session that it stands for. None steps in any more, and `gone` is called when those that have are ended.
+  void dismiss_understudies(std::function<void()> gone);
   /// Takes no more, and gives those that it has a moment for their last words.
   void stop();
 
@@ -65,9 +68,10 @@ class Relay {
   const Cast cast_;
   std::map<Route, std::shared_ptr<Trunk>> trunks_;
   Route outgoing_{};
-  std::vector<std::uint64_t> stranded_;
+  std::vector<std::uint64_t> stranded_;  ///< watched for as long as there are any
+  std::function<void()> stranded_gone_;
   std::optional<std::int64_t> last_words_until_ms_;  ///< once it stops
-  bool is_ticking_ = false;
+  bool is_ticking_ = false, are_understudies_dismissed_ = false;
 };
 
 }  // namespace braid::relay

@@ -43,7 +43,8 @@ struct ClientPlan {
   std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
   /// Of an MQTT subscriber, without `$share/GROUP/`.
   std::string_view filter() const {
-    return std::string_view(address).substr(address.starts_with("$share/") ? address.find('/', 7) + 1 : 0);
+    const std::size_t group_end = address.starts_with("$share/") ? address.find('/', 7) + 1 : 0;
+    return std::string_view(address).substr(address.starts_with("$exclusive/") ? 11 : group_end);
   }
 };
 

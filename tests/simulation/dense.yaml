@@ -32,6 +32,7 @@ clients:
   - - {name: bell, protocol: mqtt, publish: house/bell, qos: 2, every: 35ms}
     - {name: radio, protocol: mqtt, publish: house/radio, qos: 0, every: 50ms}
     - {name: phone, protocol: mqtt, subscribe: 'house/+', qos: 2, away: 4s}
+    - {name: matron, protocol: mqtt, subscribe: $exclusive/house/bell, qos: 1}
     - {name: nurse1, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2}
     - {name: nurse2, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2, away: 3s}
   - - {name: door, protocol: mqtt, publish: gate/door, qos: 1, retain: true, every: 30ms}

@@ -120,6 +120,26 @@ class Lending(SpreadCase):
         eventually(lambda: not self.records(one, brief))
         eventually(lambda: all(each["log_start"] == each["end"] > 0 for each in one.braid("topic", "partitions", brief)))
 
+    def test_a_deleted_topic_leaves_the_disks_of_all_nodes(self):
+        one, *_ = nodes = self.formed("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s", "storage.file_bytes=2MiB")
+        topic = self.created(nodes, "bulky")
+        for partition in range(PARTITIONS):
+            self.fill(one, topic, ["x" * 100_000] * 80, "-p", partition)
+        on_disk = lambda: [node.figure("journal_bytes") >> 20 for node in nodes]
+        eventually(lambda: min(on_disk()) >= 45, on_disk)
+        one.braid("topic", "delete", topic, "-y")
+        eventually(lambda: max(on_disk()) < 12, on_disk)  # two partitions, as each node leads, have 15
+
+    def test_a_borrower_heeds_min_insync_replicas(self):
+        one, two, three = nodes = self.formed()
+        topic = self.created(nodes, "all", "--config", "min.insync.replicas=3")
+        three.kill()
+        self.is_spread(topic, one, two)
+        eventually(lambda: two.figure_of_shards(f'node_behind{{node="{three.id}"}}'))
+        for partition in range(PARTITIONS):
+            refused = run("kcat", "-b", f"{HOST}:{two.ports['kafka']}", "-P", "-t", topic, "-p", str(partition), "-X", "retries=0", input="x")
+            self.assertIn("Not enough in-sync replicas", refused.stderr)
+
     def test_kafkas_tools_choose_the_leader_of_a_shard(self):
         one, two, three = nodes = self.formed()
         one.braid("topic", "create", "wide", "--partitions", 130)  # 0 and 128 are in one shard

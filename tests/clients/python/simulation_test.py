@@ -3,6 +3,7 @@
 # `braid simulate`: whole nodes of a cluster in virtual time. The seeds are fixed, so a run is the same on every machine
 # and on every try, until the broker changes.
 import collections
+import itertools
 import json
 import os
 import pathlib
@@ -30,6 +31,23 @@ clients:
   - {name: pump, protocol: mqtt, publish: plant/pump, count: 10}
   - {name: panel, protocol: mqtt, subscribe: 'plant/#'}
 """
+BUSY = """
+shards: 8
+duration: 22s
+topics: {orders: 3}
+clients:
+  - {name: shop, protocol: kafka, publish: orders, every: 200ms}
+  - {name: billing, protocol: kafka, subscribe: orders}
+  - {name: pump, protocol: mqtt, publish: plant/pump, every: 200ms}
+  - {name: panel, protocol: mqtt, subscribe: 'plant/#'}
+  - {name: boss, protocol: amqp, publish: jobs, every: 200ms}
+  - {name: worker, protocol: amqp, subscribe: jobs}
+"""
+
+
+def first_served(events, since_ms, *clients):
+    return min(event["ms"] for event in events
+               if event["event"] in ("acknowledged", "received") and event["client"] in clients and event["ms"] > since_ms)
 
 
 class Simulation(unittest.TestCase):
@@ -64,7 +82,7 @@ class Simulation(unittest.TestCase):
     def test_faults_that_were_found_stay_mended(self):
         for scenario in set(CHAOS.parent.glob("*.yaml")) - set(MIXTURES):
             with self.subTest(scenario.name):
-                self.simulate(scenario, "--seeds=1..3")
+                self.simulate(scenario, f"--seeds=1..{min(SEEDS // 3 + 1, 12)}")
 
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
@@ -103,6 +121,28 @@ class Simulation(unittest.TestCase):
         connected = [event["ms"] for event in events if (event.get("client"), event["event"]) == ("phone", "connected")]
         self.assertEqual([ms for ms in connected if 3100 < ms < 7000], [])
         self.assertTrue(min(connected) < 3000 and max(connected) > 7000)
+
+    def test_all_clients_go_on_while_the_fault_of_one_node_lasts(self):
+        """The verdict asks for that only behind the healing. A node that is cut off keeps its clients on purpose."""
+        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain")
+        for kind, node, seed in itertools.product(kinds, (1, 2), (1, 2)):
+            with self.subTest(kind, node=node, seed=seed):
+                events = self.events(BUSY + f"faults: [{{at: 3s, do: {kind}, node: {node}, for: 19s}}]", f"--seed={seed}")
+                for client in re.findall(r"name: (\w+)", BUSY):
+                    self.assertLess(first_served(events, 18000, client), 22000, client)
+
+    def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
+        for seed in range(1, 6):
+            events = self.events(BUSY + "faults: [{at: 5s, do: hang_disk, node: 1, for: 10s}]", f"--seed={seed}")
+            self.assertLessEqual([event["ms"] for event in events if event["event"] == "leads"][1], 7000)
+
+    def test_no_shard_waits_to_be_handed_to_a_dead_node(self):
+        """Those that are left elect leaders by themselves, before the catalog has named a successor."""
+        faults = "faults: [{at: 3s, do: kill, node: 1, for: 12s}, {at: 3s, do: isolate, node: 2, for: 3s}]"
+        for seed in range(1, 13):
+            events = self.events(BUSY + faults, f"--seed={seed}")
+            appointed_ms = [event["ms"] for event in events if event["event"] == "leads"][1]
+            self.assertLess(first_served(events, appointed_ms, "pump", "boss") - appointed_ms, 2000, seed)
 
     def test_a_cluster_that_does_lose_is_found_out(self):
         wiped = "faults: [{at: 6s, do: wipe, node: 1, for: 0}]"
