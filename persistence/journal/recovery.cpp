@@ -301,7 +301,8 @@ class Recovery {
       if (position >= *synced && !scan.has_unreadable(position, behind)) return cut(file, source, position);
       damaged_.insert(source.id);
       replay.pass_damage();
-      report_.is_whole &= entry && entry->header.kind == EntryKind::record_batch;
+      report_.is_whole &=
+          entry && entry->header.kind == EntryKind::record_batch && !replay.may_be_marker(entry->header);
       std::string text = range_text(source.id, position, behind) + " are damaged";
       if (entry) {
         replay.entry(file, position, *entry);

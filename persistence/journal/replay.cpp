@@ -146,6 +146,13 @@ void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan
   add(file, entry.header, {entry.header.partition, entry.header.base_offset, true}, position);
 }
 
+bool Replay::may_be_marker(const EntryHeader& header) const {
+  const std::uint32_t number = store_.partitions.find(header.partition);
+  if (number == PartitionTable::kNone || !store_.partitions[number].producers) return false;
+  return store_.partitions[number].producers->transactions().first_unstable() &&
+         header.body_length == encode_marker({}, Marker::abort, 0, Timestamp(0)).size();
+}
+
 bool Replay::has_batch(const Row& row, Offset offset) const {
   const std::size_t at = row.segment_at(offset);
   return at < row.segments.size() && row.segments[at].first_offset <= offset && !row.segments[at].is_memory() &&

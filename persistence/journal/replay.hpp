@@ -25,6 +25,9 @@ class Replay {
   bool footer(FileInfo&, const FooterTrailer&, const Bytes& directory);
   /// Entries are missing here; what follows tells whose they were.
   void pass_damage() { behind_damage_ = true; }
+  /// Whether a damaged batch may have ended a transaction. If that was aborted, the next commit of its producer is
+  /// taken for its end, and no repair from this offset on would undo that.
+  bool may_be_marker(const EntryHeader&) const;
   /// When everything is applied.
   void finish();
 

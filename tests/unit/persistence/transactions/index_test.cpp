@@ -97,6 +97,25 @@ TEST_CASE("open and aborted transactions are those that the log has, whatever ha
   CHECK(aborted > 600);
 }
 
+TEST_CASE("a journal is not whole without a marker, since what it ended would pass for committed") {
+  const std::size_t damaged = GENERATE(1, 2);
+  JournalFixture fixture;
+  fixture.open();
+  fixture.journal->create(kFirst, ShardId(1));
+  for (const auto marker : std::vector<std::optional<Marker>>{{}, {}, Marker::abort, {}, Marker::commit}) {
+    submit_transactional(fixture, ProducerId(1), marker);
+    fixture.loop.run();
+  }
+  const std::string batch = fixture.read_all(kFirst).at(damaged);
+  fixture.kill();
+  for (const std::string& path : fixture.disk.paths())
+    if (const std::size_t at = fixture.disk.content(path).find(batch); at != std::string::npos)
+      fixture.disk.flip_bit(path, at + batch.size() - 1, 0);
+  const RecoveryReport report = fixture.open();
+  CHECK(report.damages.size() == 1);
+  CHECK(report.is_whole == (damaged == 1));
+}
+
 TEST_CASE("a log that is cut anywhere and written again has the same aborted transactions, with a start at any point") {
   std::mt19937_64 random(test_seed());
   for (int round = 0; round < 2000; ++round) {
