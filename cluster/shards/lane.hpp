@@ -57,6 +57,8 @@ class Lane {
   bool is_replicated() const { return order_.has_value() || !serves_; }
   std::size_t memory_bytes() const { return tail_bytes + history_bytes_; }
   LaneFigures figures() const;
+  /// Grows when committed records are written once more, as another node has them.
+  std::uint64_t copied_bytes() const { return copied_bytes_; }
   /// Whether fewer replicas are in sync than this, and than there are.
   bool lacks_in_sync(std::size_t least) const {
     if (!reported_) return false;

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "actors/core/inflation.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/log.hpp"
 
@@ -28,6 +29,10 @@ constexpr std::int64_t kRetryAfterMs = 60'000;
 Compactor::Log Compactor::known(PartitionId partition) const {
   const auto at = logs_.find(partition);
   return at == logs_.end() ? Log{} : at->second;
+}
+
+bool Compactor::has_copied() const {
+  return services_.lane && services_.lane->copied_bytes() != copied_bytes_;
 }
 
 void Compactor::consider(const Topic& topic, const PartitionPlacement& partition, Timestamp now) {
@@ -79,13 +84,17 @@ bool Compactor::is_overdue(const TopicSettings& settings, const PartitionPlaceme
 
 void Compactor::begin() {
   ++sweeps_;
-  if (work_ || candidates_.empty()) return;
+  if (work_) return;
   std::sort(candidates_.begin(), candidates_.end(),
             [](const Candidate& a, const Candidate& b) { return a.urgency < b.urgency; });
   next_log();
 }
 
 void Compactor::next_log() {
+  if (has_copied()) {
+    copied_bytes_ = services_.lane->copied_bytes();
+    logs_.clear();
+  }
   while (!candidates_.empty()) {
     const Candidate candidate = candidates_.back();
     candidates_.pop_back();
@@ -131,10 +140,11 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
   const auto wanted = [this, id = partition.id, by_key] {
     const auto place = services_.directory.find_partition(id);
-    return place && (!by_key || place->topic->settings.compacts());
+    return place && (!by_key || place->topic->settings.compacts()) && !has_copied();
   };
   const auto done = [this, &journal, id = partition.id, by_key](const LogCompaction::Result& result) {
-    if (TransactionIndex* index = journal.transactions(id); index && result.complete) index->forget_before(result.end);
+    if (TransactionIndex* index = journal.transactions(id); index && result.complete && !has_copied())
+      index->forget_before(result.end);
     finished(id, result, by_key);
   };
   work_ = std::make_unique<LogCompaction>(host_, services_, journal, partition.id, options, wanted, done);

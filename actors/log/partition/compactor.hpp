@@ -7,6 +7,7 @@
 // early.
 //
 // How far a log is compacted is known to the process only: after a restart the first run goes over all of it again.
+// So it does behind a copy from another node, which may have brought back what was compacted away here.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +54,8 @@ class Compactor {
   };
 
   Log known(PartitionId partition) const;
+  /// Since `logs_` began: then it may be wrong, and so may the keys that a run has gathered.
+  bool has_copied() const;
   bool is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from, Timestamp now);
   void next_log();
   /// False when there is nothing to do.
@@ -67,6 +70,7 @@ class Compactor {
   std::unique_ptr<LogCompaction> work_;
   std::map<std::string, Taken> taken_;
   std::uint32_t sweeps_ = 0;
+  std::uint64_t copied_bytes_ = 0;
 };
 
 }  // namespace braid
