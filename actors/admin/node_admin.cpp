@@ -90,7 +90,8 @@ void NodeAdmin::begin(AdminTask task, const AdminRequest& request, AdminAnswer r
     return reply(error_at(request.route->path, 503, "not_leader", data_is_elsewhere().text));
   const auto handle =
       spawn_on<AdminCall>(services_.loop, all_, services_, *this, request, std::move(*arguments), std::move(reply));
-  static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))->begin(task);
+  static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))
+      ->begin(task, task.needs_data && request.route->method != "GET");
 }
 
 void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) {

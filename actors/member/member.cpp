@@ -401,6 +401,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void hand_over(CatalogContents contents) {
     options_.duty = Duty::catalog;
     is_confirmed_ = has_new_epoch_ = false;
+    starting_.reset();
     order_lanes();  // so that residents do not wait for answers
     suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
     options_.link->release();

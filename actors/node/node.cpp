@@ -382,7 +382,7 @@ void Node::open_admin_ports() {
     port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
     const relay::Relay& relay = relays_[services->loop.index().value];
     port.reaches_data_node = [&relay] { return relay.find_target().has_value(); };
-    port.expects_data_node = [&relay] { return !relay.lets_clients_go() && relay.reaches_majority(); };
+    port.expects_data_node = [&relay] { return relay.expects_data_node(); };
     port.pass_on = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "relayed http");
     relayed_admin_ports_.push_back({.api = port.api, .is_behind_entrance = true});
     admin_ports_.push_back(std::move(port));

@@ -35,6 +35,8 @@ class Relay {
   void hear(NodeId from, const cluster::Bundle& bundle);
   /// Who serves now, is in reach, and may be sent this node's clients.
   std::optional<NodeId> find_target() const;
+  /// One is about to be chosen, if there is none.
+  bool expects_data_node() const { return refusal().empty() && reaches_majority(); }
   /// Before the node gets residents: an understudy's subscriptions would take messages, and exclusive filters, from the
   /// session that it stands for. None steps in any more, and `gone` is called when those that have are ended.
   void dismiss_understudies(std::function<void()> gone);

@@ -31,10 +31,11 @@ AdminCall::AdminCall(caf::actor_config& config, Loop& loop, const std::vector<Se
   memory_.set(asked.body_bytes);  // it may outlive its connection
 }
 
-void AdminCall::begin(AdminTask task) {
+void AdminCall::begin(AdminTask task, bool changes_data) {
   enter([&] {
     timer_ = after(kLongestCallMs, [this] { fail(504, "timed_out", "the broker did not answer in time"); });
-    task.begin(*this);
+    if (!changes_data || services.clients_may_come.is_open()) return task.begin(*this);
+    services.clients_may_come.when_open(guard([this, task] { task.begin(*this); }));
   });
 }
 

@@ -23,7 +23,8 @@ class AdminCall final : public AdminAgent {
   AdminCall(caf::actor_config& config, Loop& loop, const std::vector<Services*>& all, Services& own, NodeAdmin& admin,
             const AdminRequest& asked, CallArguments arguments, AdminAnswer reply);
   const char* name() const override { return "admin-call"; }
-  void begin(AdminTask task);
+  /// One that `changes_data` waits as clients do, until what it publishes finds all who are to have it.
+  void begin(AdminTask task, bool changes_data);
   void on_exit() override;
 
   NodeAdmin& node;

@@ -144,6 +144,16 @@ class Simulation(unittest.TestCase):
             appointed_ms = [event["ms"] for event in events if event["event"] == "leads"][1]
             self.assertLess(first_served(events, appointed_ms, "pump", "boss") - appointed_ms, 2000, seed)
 
+    def test_what_the_admin_port_publishes_while_a_successor_begins_reaches_stored_sessions(self):
+        requests = [f"""{{at: {4400 + 7 * n}ms, do: request, node: {2 + n % 2}, line: POST /api/v1/mqtt/messages,
+                          body: '{{"name": "plant/valve", "value": "turn {n}", "qos": 1}}'}}""" for n in range(20)]
+        scenario = CLIENTS + f"""ignore: [invented]\ndisk_delay: 30ms\nsettings: {{storage.tail_cache_bytes: 0}}
+faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
+        events = self.events(scenario)
+        answers = [event["status"] for event in events if event.get("to") == "POST /api/v1/mqtt/messages"]
+        turns = {event["value"] for event in events if event["event"] == "received" and event["to"] == "plant/valve"}
+        self.assertEqual((answers, len(turns)), ([201] * 20, 20))
+
     def test_a_cluster_that_does_lose_is_found_out(self):
         wiped = "faults: [{at: 6s, do: wipe, node: 1, for: 0}]"
         self.assertLessEqual({"lost", "forgotten"}, self.broken_rules("nodes: 1" + CLIENTS + wiped + "\n"))
