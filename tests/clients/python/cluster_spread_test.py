@@ -121,7 +121,8 @@ class Lending(SpreadCase):
         eventually(lambda: all(each["log_start"] == each["end"] > 0 for each in one.braid("topic", "partitions", brief)))
 
     def test_a_deleted_topic_leaves_the_disks_of_all_nodes(self):
-        one, *_ = nodes = self.formed("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s", "storage.file_bytes=2MiB")
+        one, *_ = nodes = self.formed("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s",
+                                      "storage.file_bytes=2MiB", "topic_defaults.max_message_bytes=1MiB")
         topic = self.created(nodes, "bulky")
         for partition in range(PARTITIONS):
             self.fill(one, topic, ["x" * 100_000] * 80, "-p", partition)
