@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "model/empty_batch.hpp"
 #include "persistence/compaction/batch_rewrite.hpp"
 
 namespace braid::compaction {
@@ -69,8 +70,17 @@ FilteredBatch Run::filter(const Bytes& batch, const BatchHeader& header) {
     return is_needed || !decode_marker(batch) ? FilteredBatch{} : gone;
   }
   if (header.is_transactional()) with_batches_.insert(header.producer_id);
-  if (is_aborted(options_.aborted, header)) return gone;
-  return options_.by_key ? filter_batch(batch, header, {keys_, end_}, rules_) : FilteredBatch{};
+  FilteredBatch filtered = is_aborted(options_.aborted, header) ? gone
+                           : options_.by_key                    ? filter_batch(batch, header, {keys_, end_}, rules_)
+                                                                : FilteredBatch{};
+  if (filtered.fate != Fate::gone || !std::ranges::binary_search(options_.newest_of_producers, header.base_offset))
+    return filtered;
+  BatchHeader left = header;
+  left.attributes = 0;  // no marker has to stay for it
+  left.record_count = 0;
+  filtered.fate = header.record_count == 0 ? Fate::unchanged : Fate::changed;
+  filtered.batch = batch_without_records(left);
+  return filtered;
 }
 
 std::vector<LogPiece> Run::clean(std::span<const Bytes> slices) {

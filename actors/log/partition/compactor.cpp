@@ -24,6 +24,11 @@ constexpr std::size_t kMostCandidates = 1000;
 /// A run that could not do its work is tried again after so long.
 constexpr std::int64_t kRetryAfterMs = 60'000;
 
+/// A follower that has fetched a transaction's batch has to find its marker, too.
+bool is_being_copied(const LogServices& services, ShardId shard) {
+  return services.lane && services.lane->replica_of(shard).open_offers() > 0;
+}
+
 }  // namespace
 
 Compactor::Log Compactor::known(PartitionId partition) const {
@@ -119,13 +124,18 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   const TransactionIndex* transactions = journal.transactions(partition.id);
   const Offset stable = transactions ? transactions->first_unstable().value_or(state.end) : state.end;
   options.limit = std::min(options.limit, stable);
-  if (transactions) options.aborted = transactions->as_of(state.end).aborted;
+  if (transactions) {
+    options.aborted = transactions->as_of(state.end).aborted;
+    for (const auto& [_, producer] : journal.producers(partition.id).all())
+      if (producer.count > 0) options.newest_of_producers.push_back(producer.batches[producer.count - 1u].base_offset);
+    std::ranges::sort(options.newest_of_producers);
+  }
   if (!by_key) {
     options.dirty_from = options.limit;
     for (const AbortedTransaction& aborted : options.aborted)
       options.dirty_from = std::min(options.dirty_from, std::max(aborted.first, state.log_start));
   }
-  if (options.limit <= options.dirty_from) return false;
+  if (options.limit <= options.dirty_from || is_being_copied(services_, partition.shard)) return false;
   options.last = Offset(stable.value - 1);
   options.map_bytes = !by_key ? 0
                               : static_cast<std::size_t>(std::min<std::uint64_t>(
@@ -138,9 +148,10 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   if (settings.min_compaction_lag_ms > 0)
     options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
-  const auto wanted = [this, id = partition.id, by_key] {
+  const auto wanted = [this, id = partition.id, shard = partition.shard, by_key] {
     const auto place = services_.directory.find_partition(id);
-    return place && (!by_key || place->topic->settings.compacts()) && !has_copied();
+    return place && (!by_key || place->topic->settings.compacts()) && !has_copied() &&
+           !is_being_copied(services_, shard);
   };
   const auto done = [this, &journal, id = partition.id, by_key](const LogCompaction::Result& result) {
     if (TransactionIndex* index = journal.transactions(id); index && result.complete && !has_copied())

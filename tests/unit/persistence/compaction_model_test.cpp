@@ -4,6 +4,7 @@
 // between; beside them a std::map of what each key is. Consumers on their way through the log have to end with the same
 // map.
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "compaction_log.hpp"
 #include "support/seed.hpp"
@@ -61,6 +62,14 @@ class World {
       REQUIRE(left.emplace(message.key->str(), message.value->str()).second);
     }
     REQUIRE(left == values_);
+    // Each producer can be told by its newest batch, and no other is there without records.
+    std::map<ProducerId, Offset> found;
+    for (const Bytes& batch : log_.batches(Offset(0))) {
+      const BatchHeader header = *read_batch_header(batch);
+      if (header.has_producer()) found[header.producer_id] = header.base_offset;
+      REQUIRE((header.record_count > 0 || newest_of_producers_.at(header.producer_id) == header.base_offset));
+    }
+    REQUIRE(found == newest_of_producers_);
   }
 
  private:
@@ -77,11 +86,16 @@ class World {
       sent_.emplace(Offset(log_.end().value + builder.count() - 1), message);
     }
     BatchProducer producer;
-    if (random_() % 3 == 0) producer = {ProducerId(5), ProducerEpoch(0), 17, false};
+    if (random_() % 3 == 0) {
+      producer = {ProducerId(static_cast<std::int64_t>(random_() % 40)), ProducerEpoch(0), 17, false};
+      newest_of_producers_[producer.id] = log_.end();
+    }
     log_.append(builder.finish(codecs[random_() % 4], producer), LeaderEpoch(1 + now_ / 3000));
   }
 
   RunOptions options(std::size_t map_bytes) {
+    std::set<Offset> newest;
+    for (const auto& [_, offset] : newest_of_producers_) newest.insert(offset);
     return {.seed = {random_(), random_()},
             .dirty_from = dirty_from_,
             .tried_to = tried_to_,
@@ -89,7 +103,8 @@ class World {
             .map_bytes = map_bytes,
             .now = Timestamp(now_),
             .tombstones_stay_ms = kTombstonesStayMs,
-            .merge = {.batch_bytes = 50 + random_() % 2000}};
+            .merge = {.batch_bytes = 50 + random_() % 2000},
+            .newest_of_producers = {newest.begin(), newest.end()}};
   }
   Offset complete_run() {
     Run run(options(64 << 10));
@@ -143,6 +158,7 @@ class World {
   MemoryLog log_;
   Offset dirty_from_{0}, tried_to_{0};
   Values values_;
+  std::map<ProducerId, Offset> newest_of_producers_;
   std::map<Offset, Message> sent_;
   std::vector<Consumer> consumers_;
 };
