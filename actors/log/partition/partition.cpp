@@ -184,7 +184,12 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
   if (!entry) stamp_batch(batch, pending.base_offset, epoch_);
 
   // Offsets that a store has heard of must not be given out again after a loss of power.
-  const Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
+  Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
+  // A transaction that began before its topic went to memory would be open again without its marker, for ever.
+  if (durability == Durability::memory && pending.is_marker)
+    if (const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
+        first && *first < log_.state(placement_.id).disk_end)
+      durability = Durability::sync;
   if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
       !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)

@@ -291,21 +291,24 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
   ++uses_;
   const Offset before = request.before.value == -1 ? high_watermark_ : request.before;
   if (before > high_watermark_ || before.value < 0) return RecordsDeleted{Errc::offset_out_of_range, Offset{-1}};
-  if (before <= log_start()) return RecordsDeleted{Errc::none, log_start()};
+  const bool is_cold = services_.cold && services_.cold->has(placement_.id);
+  if (before.value == 0 || (is_cold && before <= log_start())) return RecordsDeleted{Errc::none, log_start()};
   auto promise = std::make_shared<Promise<RecordsDeleted>>(this);
   ++reading_;
   auto later = promise->later();
-  if (services_.cold && services_.cold->has(placement_.id)) {
+  if (is_cold) {
     services_.cold->delete_before(placement_.id, before, guard([this, promise] {
                                     --reading_;
                                     promise->deliver(RecordsDeleted{Errc::none, log_start()});
                                   }));
     return later;
   }
-  const Errc taken = log_.set_log_start(placement_.id, before, guard([this, promise](Errc result) {
-                                          --reading_;
-                                          promise->deliver(RecordsDeleted{result, log_start()});
-                                        }));
+  // Also where the start is there already: the request that has moved it may not be durable yet.
+  const Errc taken =
+      log_.set_log_start(placement_.id, std::max(before, log_start()), guard([this, promise](Errc result) {
+                           --reading_;
+                           promise->deliver(RecordsDeleted{result, log_start()});
+                         }));
   if (taken != Errc::none) {
     --reading_;
     promise->deliver(RecordsDeleted{taken, Offset{-1}});
