@@ -27,7 +27,9 @@ constexpr std::size_t kMaxInFlightBytes = 64u << 20;
 
 /// Trying again may succeed.
 bool passing(Errc error) {
-  return error == Errc::storage_failed || error == Errc::unknown_outcome || error == Errc::overloaded;
+  using enum Errc;
+  return error == storage_failed || error == unknown_outcome || error == overloaded || error == not_leader ||
+         error == shutting_down || error == timed_out;
 }
 
 class Bridge : public Pinned<TopicBridge::base> {
