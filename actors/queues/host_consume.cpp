@@ -148,6 +148,11 @@ void QueueHostActor::get(const GetMessage& request, Promise<MessageGot> promise)
     refused.error = QueueErrc::unknown_queue;
     return promise.deliver(std::move(refused));
   }
+  // Who empties the queue of a session that is over must not take it for empty.
+  if (is_session_queue(request.queue) && arrived_end(request.queue, Offset{-1}).value >= 0) {
+    refused.error = QueueErrc::overloaded;
+    return promise.deliver(std::move(refused));
+  }
   Active& active = activate(*row);
   const std::uint64_t token = next_get_++;
   refused.error = to_queue_error(active.queue.get({request.session.id(), request.consumer}, request.no_ack, token));

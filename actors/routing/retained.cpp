@@ -156,7 +156,8 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   ++last_sequence_;
   if (!record.value || record.value->empty()) {
     // A zero-byte payload clears [MQTT-3.3.1-6] and is not stored itself [MQTT-3.3.1-7].
-    if (!before) return;
+    // Nothing may be there because the disk has yet to take an earlier one, or because another node leads by now.
+    if (!before && ((flags & PublishFlags::qos_mask) == 0 || mqtt::is_broker_topic(topic.view()))) return;
     erase(topic.view());
     unstored.shown.push_back(unsettled_.begin(topic.view(), before, nullptr));
     unstored.changes.push_back({topic, std::nullopt});

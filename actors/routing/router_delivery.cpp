@@ -332,7 +332,8 @@ SubscribersListed Router::list_subscribers(const ListSubscribers& request) {
 
 void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise) {
   const auto group = groups_.find(request.share);
-  if (!group) return promise.deliver({false});
+  // What a session that is over has had ends with the subscription.
+  if (!group) return promise.deliver({!request.to_connected});
   const std::uint32_t besides = slot_of(request.session);
   if (request.to_connected) {
     const bool somebody = groups_.any(*group, [&](const routing::Posting& member) {

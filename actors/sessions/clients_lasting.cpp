@@ -24,6 +24,7 @@ namespace braid::mqtt {
 
 namespace {
 constexpr std::size_t kDrainedAtOnce = 100;
+constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000;
 /// Subscriptions of a session that is over; it may have a hundred thousand.
 constexpr std::size_t kForgottenAtOnce = 1000;
 }  // namespace
@@ -415,10 +416,14 @@ void Registry::drain(const std::shared_ptr<Draining>& draining) {
   ask(
       this, services_.queues[loop().index().value], std::move(request),
       [this, draining](const MessageGot& got) {
-        draining->asking = false;
+        const auto go_on = [this, draining] {
+          draining->asking = false;
+          drain(draining);
+        };
+        if (got.error == QueueErrc::overloaded) return void(loop().after(kDrainAgainMs, guard(go_on)));
         draining->empty = got.runs.empty();
         if (!draining->empty) give_on(draining, got.runs.front());
-        drain(draining);
+        go_on();
       },
       [](caf::error) {});
 }
@@ -431,15 +436,18 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
   // Of QoS 2 nobody can say whether the client has it [MQTT-4.8.2-5].
   if (!delivery || delivery->share == 0 || delivery->qos != 1) return;
   ++draining->under_way;
-  const auto one_done = [this, draining] {
+  const auto answered = [this, draining, run](const Redispatched& reply) {
+    if (!reply.taken)
+      return void(loop().after(kGiveOnAgainMs, guard([=, this] {
+                                 give_on(draining, run);
+                                 --draining->under_way;
+                               })));
     --draining->under_way;
     drain(draining);
   };
   const std::uint64_t share = delivery->share;
-  ask(
-      this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
-      Redispatch{share, draining->session->number, false, {std::move(*delivery)}},
-      [one_done](const Redispatched&) { one_done(); }, [one_done](caf::error) { one_done(); });
+  ask(this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
+      Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered, [](caf::error) {});
 }
 
 void Registry::drop_record(const Lasting& session) {
