@@ -50,6 +50,25 @@ namespace braid {
 
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
+/// Queues that cannot be read must not keep the clients of other protocols out.
+constexpr std::int64_t kAwaitBindingsMs = 5000;
+
+/// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
+void await_bindings(Services& services, bool has_any) {
+  const auto tell = [&services, is_told = std::make_shared<bool>(false)] {
+    if (std::exchange(*is_told, true)) return;
+    for (const auto& registry : services.clients) tell_from_outside(registry, mqtt::SessionsRestored{});
+  };
+  if (!has_any) return tell();
+  services.loop.after(kAwaitBindingsMs, tell);
+  const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
+  auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
+  self->enter([&] {
+    ask(
+        self, services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
+        [tell](const amqp::Defined&) { tell(); }, [tell](const caf::error&) { tell(); });
+  });
+}
 }  // namespace
 
 std::uint64_t memory_budget_bytes(const Settings& settings) {
@@ -344,6 +363,8 @@ void Node::spawn_residents() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
   if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
+  const bool has_bindings =
+      std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
                                                    std::move(start_.contents.amqp));
   guard_against_failure("the keeper of AMQP's definitions", definitions);
@@ -357,6 +378,7 @@ void Node::spawn_residents() {
     services->clients = clients;
     services->queues = queues;
   }
+  all.front()->loop.post([&first = *all.front(), has_bindings] { await_bindings(first, has_bindings); });
   tier::Archive::open({all.begin(), all.end()}, coordinators,
                       [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
   spawn_bridges();

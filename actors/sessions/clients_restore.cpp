@@ -339,7 +339,7 @@ void Registry::subscribed_one() {
 
 void Registry::restored(const SessionsRestored& told) {
   services_.publish_names.know(told.names, services_.expiry_clock.now());
-  if (++registries_restored_ < services_.clients.size()) return;
+  if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   services_.health->has_read("MQTT sessions");
   services_.clients_may_come.open(loop());
   for (const auto& session : std::exchange(replaced_, {})) {

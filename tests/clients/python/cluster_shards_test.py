@@ -16,6 +16,7 @@ import pika
 from broker import HOST, eventually
 from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from kafka_requests import ask
+from secured import Mqtt
 from tls_case import PATIENCE_S, run
 
 
@@ -128,6 +129,54 @@ class Failover(ShardsCase):
         self.assertIsInstance(answer.exception(PATIENCE_S), AMQP_ENDS)
         self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
 
+    def test_a_transaction_ends_for_good_though_its_topic_has_gone_to_memory(self):
+        one, *_ = nodes = self.formed()
+        one.braid("topic", "create", "ledger")
+        producer = confluent_kafka.Producer(kafka_settings(nodes, transactional_id="bank"))
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("ledger", "paid")
+        producer.flush(PATIENCE_S)
+        one.braid("topic", "alter", "ledger", "--config", "durability=memory")
+        producer.commit_transaction(PATIENCE_S)
+        producer.begin_transaction()  # which waits until the first is complete
+        producer.produce("other", "x")
+        producer.commit_transaction(PATIENCE_S)
+        _, successor = self.killed(nodes)
+        self.assertEqual(self.kcat(successor, "-C", "-e", "-q", "-t", "ledger", "-X", "isolation.level=read_committed"), "paid\n")
+
+    def test_what_is_due_at_a_start_reaches_queues_that_are_bound_to_amq_topic(self):
+        one, = self.start(self.node(1))
+        channel = amqp_channel(one)
+        for name in ["jobs", *range(3000)]:  # which take their time to be read
+            channel.queue_declare(str(name), durable=True)
+        channel.queue_bind("jobs", "amq.topic", "plant.#")
+        Mqtt(one.ports["mqtt"]).publish("$delayed/1/plant/pump", "overdue")
+        one.kill()
+        time.sleep(1.2)
+        self.start(one)
+        channel = amqp_channel(one)
+        eventually(lambda: channel.queue_declare("jobs", passive=True).method.message_count == 1, timeout_s=10)
+
+    def test_a_member_of_a_shared_subscription_that_begins_anew_takes_no_message_with_it(self):
+        one, *_ = self.formed()
+        member = lambda name, lasting=True: Mqtt(one.ports["mqtt"], client_id=name, lasting=lasting, version=4)
+        heir, publisher, got, sent = member("heir"), Mqtt(one.ports["mqtt"]), set(), 0
+        heir.subscribe("$share/g/jobs")
+        heir.close()
+        for _ in range(30):
+            goes = member("goes")
+            goes.subscribe("$share/g/jobs")
+            goes.close()
+            for sent in range(sent + 1, sent + 51):
+                publisher.client.publish("jobs", sent, 1)
+            member("goes", lasting=False).close()
+            for _ in range(50):
+                publisher.answers.get(timeout=PATIENCE_S)
+        heir = member("heir")
+        while len(got) < sent:
+            got.add(heir.next()[1])
+
 
 class Copies(ShardsCase):
     SMALL = ("storage.file_bytes=8MiB", "storage.retention_check_interval=200ms", "limits.memory_budget_bytes=128MiB")
@@ -153,6 +202,26 @@ class Copies(ShardsCase):
         self.assertEqual(self.records(three, "long"), values)
         self.assertEqual(self.records(three, "again"), ["new"])
         self.assertEqual([each for each in self.kcat(three, "-C", "-e", "-q", "-t", "keys", "-K:").split() if "more" not in each], ["stays:2"])
+
+    def test_a_copy_of_a_compacted_log_knows_each_producers_next_sequence(self):
+        one, two, three = nodes = self.formed(*self.SMALL, "cluster.spread_leaders=false")
+        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "min.cleanable.dirty.ratio=0.01")
+        producer, answers = confluent_kafka.Producer(kafka_settings(nodes, enable_idempotence=True)), []
+
+        def send(key):
+            producer.produce("keys", "old", key, on_delivery=lambda error, _: answers.append(error))
+            producer.flush(PATIENCE_S)
+
+        send("stays")
+        send("goes")
+        eventually(lambda: self.fill(one, "keys", ["goes:" + "x" * 1000] * 1500, "-K:") or self.records(one, "keys").count("old") == 1)
+        three.empty()
+        self.start(three)
+        self.whole(*nodes)
+        one.braid("partition", "transfer", three.id, "-y")
+        one.says("starts again from its journals")
+        send("next")
+        self.assertEqual(answers, [None] * 3)
 
     def test_a_node_that_has_lost_its_journals_is_a_new_replica(self):
         one, two, three = nodes = self.formed()
