@@ -78,6 +78,7 @@ FilteredBatch Run::filter(const Bytes& batch, const BatchHeader& header) {
   BatchHeader left = header;
   left.attributes = 0;  // no marker has to stay for it
   left.record_count = 0;
+  left.max_timestamp = Timestamp(-1);  // or a search for the latest record would end here
   filtered.fate = header.record_count == 0 ? Fate::unchanged : Fate::changed;
   filtered.batch = batch_without_records(left);
   return filtered;

@@ -41,7 +41,7 @@ bool Compactor::has_copied() const {
 }
 
 void Compactor::consider(const Topic& topic, const PartitionPlacement& partition, Timestamp now) {
-  if (work_ || candidates_.size() == kMostCandidates) return;
+  if (work_ || candidates_.size() == kMostCandidates || is_being_copied(services_, partition.shard)) return;
   Journal& journal = services_.journal_of(partition.shard);
   const LogState state = journal.state(partition.id);
   const Log log = known(partition.id);
@@ -66,6 +66,7 @@ void Compactor::consider(const Topic& topic, const PartitionPlacement& partition
 
 void Compactor::consider_aborted(const PartitionPlacement& partition, Timestamp now) {
   if (work_ || candidates_.size() == kMostCandidates || now < known(partition.id).not_before) return;
+  if (is_being_copied(services_, partition.shard)) return;
   services_.journal_of(partition.shard).rewritable_end(partition.id, true);
   candidates_.push_back({partition.id, kOverdue, false});
 }
@@ -135,7 +136,7 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
     for (const AbortedTransaction& aborted : options.aborted)
       options.dirty_from = std::min(options.dirty_from, std::max(aborted.first, state.log_start));
   }
-  if (options.limit <= options.dirty_from || is_being_copied(services_, partition.shard)) return false;
+  if (options.limit <= options.dirty_from) return false;
   options.last = Offset(stable.value - 1);
   options.map_bytes = !by_key ? 0
                               : static_cast<std::size_t>(std::min<std::uint64_t>(

@@ -66,6 +66,7 @@ class World {
     std::map<ProducerId, Offset> found;
     for (const Bytes& batch : log_.batches(Offset(0))) {
       const BatchHeader header = *read_batch_header(batch);
+      REQUIRE((header.record_count > 0) == (header.max_timestamp.value != -1));
       if (header.has_producer()) found[header.producer_id] = header.base_offset;
       REQUIRE((header.record_count > 0 || newest_of_producers_.at(header.producer_id) == header.base_offset));
     }
