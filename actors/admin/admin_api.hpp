@@ -120,6 +120,7 @@ struct AdminResponse;
 struct AdminTask {
   void (*begin)(AdminCall&);
   bool needs_data = true;  ///< only the node that leads the shards can answer it
+  bool is_upkeep = false;  ///< it is wanted most when the node cannot let clients in
 };
 
 class AdminApi {

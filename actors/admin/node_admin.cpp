@@ -91,7 +91,7 @@ void NodeAdmin::begin(AdminTask task, const AdminRequest& request, AdminAnswer r
   const auto handle =
       spawn_on<AdminCall>(services_.loop, all_, services_, *this, request, std::move(*arguments), std::move(reply));
   static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))
-      ->begin(task, task.needs_data && request.route->method != "GET");
+      ->begin(task, task.needs_data && !task.is_upkeep && request.route->method != "GET");
 }
 
 void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) {

@@ -112,6 +112,10 @@ void task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.begin({begin}, request, std::move(reply));
 }
 template <void (*begin)(AdminCall&)>
+void upkeep_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.begin({.begin = begin, .is_upkeep = true}, request, std::move(reply));
+}
+template <void (*begin)(AdminCall&)>
 void task_of_any_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.begin({begin, false}, request, std::move(reply));
 }

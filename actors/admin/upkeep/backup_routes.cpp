@@ -91,9 +91,9 @@ void finish_backup(AdminCall& call) {
 }
 
 constexpr AdminRoute kBackupRoutes[] = {
-    {"POST", "/api/v1/backups", kAdminister, task<begin_backup>, AdminRoute::Body::optional},
+    {"POST", "/api/v1/backups", kAdminister, upkeep_task<begin_backup>, AdminRoute::Body::optional},
     {"GET", "/api/v1/backups/*/*/*", kAdminister, task<show_block>},
-    {"DELETE", "/api/v1/backups/*", kAdminister, task<finish_backup>},
+    {"DELETE", "/api/v1/backups/*", kAdminister, upkeep_task<finish_backup>},
 };
 
 }  // namespace

@@ -66,7 +66,7 @@ void restore_from_storage(AdminCall& call) {
 
 constexpr AdminRoute kStorageRoutes[] = {
     {"GET", "/api/v1/storage", kLookAtCluster, task<show_storage>},
-    {"POST", "/api/v1/storage/check", kAdminister, task<check_storage>, AdminRoute::Body::optional},
+    {"POST", "/api/v1/storage/check", kAdminister, upkeep_task<check_storage>, AdminRoute::Body::optional},
     {"POST", "/api/v1/storage/restore", kAdminister, task<restore_from_storage>, AdminRoute::Body::needed},
 };
 
