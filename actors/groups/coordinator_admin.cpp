@@ -139,10 +139,8 @@ caf::result<GroupError> GroupCoordinatorActor::remove(const DeleteGroup& request
 void GroupCoordinatorActor::delete_group(Shard& shard, const std::string& group, Promise<GroupError> promise) {
   end_shares(group);
   auto tombstones = take_offsets(shard, group, [](const std::string&, std::int32_t) { return true; });
-  if (const OffsetTable::Group* kept = shard.table.find(group); kept && !kept->record.empty())
-    tombstones.push_back(group_tombstone(group));
+  tombstones.push_back(group_tombstone(group));  // in any case, so that the answer comes behind what is under way
   shard.table.forget_group(group);
-  if (tombstones.empty()) return promise.deliver(GroupError{});
   auto shared = std::make_shared<Promise<GroupError>>(std::move(promise));
   shard.log->put(this, std::move(tombstones), loop().wall_clock(), [shared](Errc result) {
     shared->deliver(GroupError{result == Errc::none ? ErrorCode::none : ErrorCode::coordinator_not_available});
@@ -171,6 +169,9 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   auto tombstones = take_offsets(*shard, request.group, [&](const std::string& topic, std::int32_t partition) {
     return wanted.count(OffsetKey{topic, partition}) > 0;
   });
+  // One that is not there may have been taken by a request whose write is under way, or has failed.
+  if (tombstones.size() < wanted.size())
+    for (const OffsetKey& key : wanted) tombstones.push_back(offset_tombstone(request.group, key.topic, key.partition));
   return write_removals(*shard, std::move(tombstones), std::move(answer));
 }
 

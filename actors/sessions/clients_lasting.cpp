@@ -196,9 +196,9 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     line.existed = session.filters.contains(filter.view());
     const Bytes key = encode_session_key({'F', session.number, filter});
     if (request.removes) {
+      changes.push_back({key, std::nullopt});  // also for the second time: the first may not be stored
       if (!line.existed) continue;
       session.filters.erase(filter.view());
-      changes.push_back({key, std::nullopt});
       removed.add(i, router_of(filter)).filters.push_back(filter);
       continue;
     }
