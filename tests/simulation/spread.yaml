@@ -31,7 +31,9 @@ clients:
     - {name: archive, protocol: kafka, subscribe: plant}
   - - {name: press, protocol: kafka, publish: feed, every: 15ms}
     - {name: late, protocol: mqtt, subscribe: 'feed/#', qos: 1, from: [4s, 6s, 9s]}
+    - {name: clippings, protocol: kafka, subscribe: feed}
   - - {name: radio, protocol: kafka, publish: feed, every: 15ms}
     - {name: anybody, protocol: mqtt, subscribe: '+/radio', qos: 1, from: [6s, 9s]}
+    - {name: tape, protocol: kafka, subscribe: feed}
 faults:
   - {at: [2s, 3s, 5s], every: [1s, 2s, 4s], do: any, for: [2s, 6s]}
