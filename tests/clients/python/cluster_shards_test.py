@@ -2,10 +2,12 @@
 #
 # Messages, queues, sessions and offsets outlive the node that had them (docs/cluster.md). Real processes and clients.
 import concurrent.futures
+import contextlib
 import datetime
 import re
 import resource
 import shutil
+import signal
 import socket
 import time
 
@@ -157,6 +159,29 @@ class Failover(ShardsCase):
         self.start(one)
         channel = amqp_channel(one)
         eventually(lambda: channel.queue_declare("jobs", passive=True).method.message_count == 1, timeout_s=10)
+
+    def test_a_deletion_that_is_repeated_is_not_answered_before_the_first_is_committed(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+        self.fill(one, "orders", ["old", "new"])
+        self.fill(one, "other", ["x"])
+        self.kcat(one, "-G", "billing", "-e", "-q", "-X", "auto.offset.reset=earliest", "orders", "other")
+        device, *clearers = [Mqtt(one.ports["mqtt"], client_id=name, lasting=name == "device", version=4) for name in ("device", "a", "b")]
+        device.publish("state", "on", retain=True)
+        device.subscribe("commands")
+
+        def answer_to(request, **values):
+            with socket.create_connection((HOST, one.ports["kafka"]), 0.1) as connection, contextlib.suppress(TimeoutError):
+                return ask(connection, request, 0, name="orders", partition_index=0, **values) and request
+
+        for node in others:
+            node.freeze()
+            self.addCleanup(node.process.send_signal, signal.SIGCONT)
+        answers = []
+        for clearer in clearers:
+            clearer.client.publish("state", "", 1, retain=True)
+            device.client.unsubscribe("commands")
+            answers += [answer_to("DeleteRecords", offset=1, timeout_ms=9000), answer_to("OffsetDelete", group_id="billing")]
+        self.assertEqual((answers, [each.answers.qsize() for each in (device, *clearers)]), ([None] * 4, [0] * 3))
 
     def test_a_member_of_a_shared_subscription_that_begins_anew_takes_no_message_with_it(self):
         one, *_ = self.formed()
