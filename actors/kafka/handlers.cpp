@@ -69,16 +69,26 @@ void await_leader(Session& session, std::int64_t until_ms, std::function<void()>
                        session.guard([&session, until_ms, then] { await_leader(session, until_ms, then); }));
 }
 
+/// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
+/// then with others, and it would go on naming itself to Java's clients, which go on asking it.
+bool may_be_out_of_date(const Session& session) {
+  if (!session.services().data_elsewhere) return false;
+  const auto status = session.access().member_status();
+  return !status->replica.leader && status->reaches_majority();
+}
+
 /// For a request whose answer names the leader. Told one that is gone, librdkafka asks again only after a second, and
 /// kafkajs spends one of its five tries.
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void when_led(Session& session, const Call& call, Request request) {
-  if (!is_leader_changing(session)) return Work(session, call, std::move(request));
+  const auto answer = [&session, call](Request asked) {
+    if (may_be_out_of_date(session)) return session.disconnect("this node hears no leader of the catalog");
+    Work(session, call, std::move(asked));
+  };
+  if (!is_leader_changing(session)) return answer(std::move(request));
   session.hold_requests();
   await_leader(session, session.loop().now_ms() + kChangeOfLeaderMs,
-               [&session, call, held = std::make_shared<Request>(std::move(request))] {
-                 Work(session, call, std::move(*held));
-               });
+               [answer, held = std::make_shared<Request>(std::move(request))] { answer(std::move(*held)); });
 }
 
 /// For a request that must find what was created through another node.

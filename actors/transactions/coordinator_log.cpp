@@ -114,7 +114,7 @@ void TransactionCoordinatorActor::write(Shard& shard) {
 
 void TransactionCoordinatorActor::written(Entry& entry, std::uint64_t version, Errc error) {
   if (error != Errc::none) {
-    if (entry.durable_version >= version) return;
+    if (entry.durable_version >= version && entry.held.empty()) return;
     add_unwritten(entry);
     for (const Held& held : std::exchange(entry.held, {})) held.then(ErrorCode::coordinator_not_available, {}, &entry);
     return refuse_waiting(entry, ErrorCode::coordinator_not_available);

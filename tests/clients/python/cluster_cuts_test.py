@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import re
+import socket
 import subprocess
 import time
 import unittest
@@ -15,6 +16,7 @@ import unittest
 from broker import eventually
 from cluster_load import LoadCase
 from cluster_witnesses import LONG
+from kafka_requests import ask
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
@@ -160,6 +162,9 @@ class Healing(CutsCase):
         for partition in range(3):
             self.fill(data, "orders", [str(partition)], "-p", partition)
         self.assertEqual(sorted(self.records(data, "orders")), ["0", "1", "2"])
+        eventually(lambda: lonely.status()["leader"] is None)
+        with socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S) as connection:
+            self.assertIsNone(ask(connection, "Metadata", 9, name="orders"), "it would name itself for ever")
 
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):

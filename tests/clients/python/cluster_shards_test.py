@@ -183,6 +183,22 @@ class Failover(ShardsCase):
             answers += [answer_to("DeleteRecords", offset=1, timeout_ms=9000), answer_to("OffsetDelete", group_id="billing")]
         self.assertEqual((answers, [each.answers.qsize() for each in (device, *clearers)]), ([None] * 4, [0] * 3))
 
+    def test_a_coordinator_that_may_be_deposed_refuses_no_transaction(self):
+        """Its producer may have written to the successor, and commits where it still has a connection."""
+        one, *others = self.formed()
+        with socket.create_connection((HOST, one.ports["kafka"]), PATIENCE_S) as connection:
+            ask(connection, "FindCoordinator", 1, key="bank", key_type=1)
+            init = lambda: ask(connection, "InitProducerId", 1, transactional_id="bank", transaction_timeout_ms=60_000)
+            eventually(lambda: init().error_code == 0)
+            producer = init()
+            commit = lambda: ask(connection, "EndTxn", 5, transactional_id="bank", producer_id=producer.producer_id,
+                                 producer_epoch=producer.producer_epoch, committed=True)
+            self.assertEqual(commit().error_code, 48)  # INVALID_TXN_STATE
+            for node in others:
+                node.freeze()
+                self.addCleanup(node.process.send_signal, signal.SIGCONT)
+            self.assertIn(getattr(commit(), "error_code", None), (None, 15))  # COORDINATOR_NOT_AVAILABLE
+
     def test_a_member_of_a_shared_subscription_that_begins_anew_takes_no_message_with_it(self):
         one, *_ = self.formed()
         member = lambda name, lasting=True: Mqtt(one.ports["mqtt"], client_id=name, lasting=lasting, version=4)
