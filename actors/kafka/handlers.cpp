@@ -74,7 +74,13 @@ void await_leader(Session& session, std::int64_t until_ms, std::function<void()>
 bool may_be_out_of_date(const Session& session) {
   if (!session.services().data_elsewhere) return false;
   const auto status = session.access().member_status();
-  return !status->replica.leader && status->reaches_majority();
+  if (status->replica.leader || !status->reaches_majority()) return false;
+  // Not in an ordinary election: a connection that ends just then costs a consumer of kafkajs half a minute.
+  return status->lacks_majority || std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
+           const auto& [node, at_ms] = reached;
+           return node != status->replica.replica.node && status->replica.roster.card_of(node) &&
+                  session.services().loop.now_ms() >= at_ms + kChangeOfLeaderMs;
+         });
 }
 
 /// For a request whose answer names the leader. Told one that is gone, librdkafka asks again only after a second, and

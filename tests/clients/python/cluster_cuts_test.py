@@ -3,6 +3,7 @@
 # Each node in a network namespace and on a small volume of its own, with this process as the router between them and as
 # their clients: the network is really cut, one way too, and disks are really full.
 import ctypes
+import functools
 import itertools
 import os
 import pathlib
@@ -58,7 +59,9 @@ class CutsCase(LoadCase):
         """Packets vanish. The clients go on reaching all."""
         rules = lambda verb: shell("\n".join(f"ip rule {verb} from {a.host} to {b.host} blackhole" for a, b in ways))
         rules("add")
-        return lambda: rules("delete")
+        heal = functools.cache(lambda: rules("delete"))
+        self.addCleanup(heal)  # or a run that fails would take the next ones with it
+        return heal
 
     def cut_leader(self, nodes, ways_of):
         leader = self.serving(*nodes)
@@ -157,14 +160,13 @@ class Healing(CutsCase):
             data.braid("partition", "transfer", data.id, "-y")
             before.says("starts again from its journals")
         self.spread(*self.whole(*nodes))
-        self.addCleanup(self.cut(list(itertools.permutations([leader, lonely]))))
+        self.cut(list(itertools.permutations([leader, lonely])))
         data.braid("topic", "create", "orders", "--partitions", 3)
         for partition in range(3):
             self.fill(data, "orders", [str(partition)], "-p", partition)
         self.assertEqual(sorted(self.records(data, "orders")), ["0", "1", "2"])
-        eventually(lambda: lonely.status()["leader"] is None)
         with socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S) as connection:
-            self.assertIsNone(ask(connection, "Metadata", 9, name="orders"), "it would name itself for ever")
+            eventually(lambda: ask(connection, "Metadata", 9, name="orders") is None, "it stops naming itself")
 
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):
