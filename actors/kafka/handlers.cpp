@@ -78,8 +78,10 @@ bool may_be_out_of_date(const Session& session) {
   // Not in an ordinary election: a connection that ends just then costs a consumer of kafkajs half a minute.
   return status->lacks_majority || std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
            const auto& [node, at_ms] = reached;
+           const std::int64_t missed_ms = session.services().loop.now_ms() - at_ms;
+           // One that has long been gone was not the last leader.
            return node != status->replica.replica.node && status->replica.roster.card_of(node) &&
-                  session.services().loop.now_ms() >= at_ms + kChangeOfLeaderMs;
+                  missed_ms >= kChangeOfLeaderMs && missed_ms < 4 * kChangeOfLeaderMs;
          });
 }
 

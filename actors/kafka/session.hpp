@@ -24,6 +24,7 @@
 #include "actors/kafka/parked_reads.hpp"
 #include "actors/kafka/produce_batch.hpp"
 #include "actors/kafka/response_queue.hpp"
+#include "actors/log/partition/put_off_batches.hpp"
 #include "codecs/kafka/header.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/produce.hpp"
@@ -97,6 +98,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool draining() const { return draining_; }
   /// Whether a gap in a producer's sequence that has just been found may be told (handlers/produce.cpp).
   bool has_gap_lasted();
+  PutOffBatches& put_off_batches() { return put_off_batches_; }
 
   template <class Response>
   void respond(const Call& call, const Response& response) {
@@ -300,6 +302,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   ParkedReads parked_;
   FirstBatches first_batches_;
   std::optional<std::int64_t> gap_found_ms_;
+  PutOffBatches put_off_batches_;
   bool registered_ = false;
   bool first_frame_ = true;
   bool reading_frames_ = false;  ///< inside `received`: answers are written when it is through

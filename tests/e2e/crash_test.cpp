@@ -70,7 +70,8 @@ void publish(const Broker& broker, int device, const std::atomic<bool>& stop, Pr
           }
         }
       };
-      for (int i = 0; !stop && client.connected(); ++i) {
+      // No packet identifier twice: the client would take the second for acknowledged.
+      for (int i = 0; !stop && client.connected() && i < UINT16_MAX - 1; ++i) {
         const std::string value = "m-" + std::to_string(device) + "-" + std::to_string(life) + "-" + std::to_string(i);
         sent[client.publish(topic, value, 1 + i % 2)] = value;
         if (i % 50 != 49) continue;
@@ -86,8 +87,10 @@ void publish(const Broker& broker, int device, const std::atomic<bool>& stop, Pr
 }
 
 /// One producer for all of the deaths, so that it sends again what it has no answer for. What went wrong, or nothing.
-std::string produce(const Broker& broker, const std::atomic<bool>& stop, Promises& promises) {
+/// Only behind a batch of fewer than five messages does librdkafka send the next without waiting for the answer.
+std::string produce(const Broker& broker, int batch_messages, const std::atomic<bool>& stop, Promises& promises) try {
   KafkaProducer producer(broker.bootstrap(), {{"enable.idempotence", "true"},
+                                              {"batch.num.messages", std::to_string(batch_messages)},
                                               {"message.timeout.ms", "120000"},
                                               {"reconnect.backoff.max.ms", "100"},
                                               {"retry.backoff.ms", "20"}});
@@ -105,6 +108,8 @@ std::string produce(const Broker& broker, const std::atomic<bool>& stop, Promise
   }
   if (!producer.flush(60000)) return "some messages never got an answer; " + producer.last_error();
   return producer.failed() == 0 ? "" : std::to_string(producer.failed()) + " failed: " + producer.last_error();
+} catch (const std::exception& error) {
+  return error.what();
 }
 
 int start_ms(Broker& broker) {
@@ -150,7 +155,7 @@ TEST_CASE(
     for (int device = 0; device < 3; ++device)
       load.emplace_back([&, device] { publish(broker, device, stop, promises); });
     std::string trouble;
-    load.emplace_back([&] { trouble = produce(broker, stop, promises); });
+    load.emplace_back([&] { trouble = produce(broker, life % 2 == 0 ? 1 : 10000, stop, promises); });
     int slowest_ms = 0;
     for (int round = 0; round < kRounds; ++round) {
       INFO("life " << life << ", round " << round);

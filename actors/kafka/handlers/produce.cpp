@@ -22,6 +22,25 @@ namespace {
 constexpr std::int16_t kNoAcks = 0, kLeaderAck = 1, kAllAcks = -1;
 constexpr std::int16_t kFirstProduceWithIds = 13, kFirstProduceWithLeaderHints = 10, kFirstProduceThatEnrols = 12;
 
+/// Of one connection, which keeps some fifteen kilobytes for them at most.
+constexpr std::size_t kMostPutOff = 256;
+
+/// Refusals behind which a producer sends the same batch again.
+bool is_for_now(ErrorCode error) {
+  using enum ErrorCode;
+  constexpr ErrorCode all[] = {kafka_storage_error,
+                               not_enough_replicas,
+                               not_leader_or_follower,
+                               request_timed_out,
+                               unknown_topic_or_partition,
+                               unknown_topic_id,
+                               coordinator_load_in_progress,
+                               coordinator_not_available,
+                               not_coordinator,
+                               concurrent_transactions};
+  return std::ranges::find(all, error) != std::end(all);
+}
+
 struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Session& session;
   Call call;
@@ -29,12 +48,26 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   ProduceResponse response;
   std::size_t left = 1;  ///< appends under way, and the handler itself
   bool failed = false;
-  bool may_not_be_late = false;  ///< see `have_sent_again`
+  bool may_not_be_late = false;                                                       ///< see `have_sent_again`
+  std::vector<std::pair<const ProduceResponse::Partition*, NumberedBatch>> numbered;  ///< of idempotent producers
 
   ProduceWork(Session& its_session, const Call& its_call, std::int16_t its_acks)
       : session(its_session), call(its_call), acks(its_acks) {}
 
   void fail(ProduceResponse::Partition& place, ErrorCode error, std::string_view reason) {
+    if (const NumberedBatch* batch = is_for_now(error) ? numbered_at(place) : nullptr)
+      session.put_off_batches().note(*batch, session.loop().now_ms(), kMostPutOff);
+    answer_with(place, error, reason);
+  }
+  const NumberedBatch* numbered_at(const ProduceResponse::Partition& place) const {
+    const auto at =
+        std::find_if(numbered.rbegin(), numbered.rend(), [&](const auto& it) { return it.first == &place; });
+    return at == numbered.rend() ? nullptr : &at->second;
+  }
+  bool would_overtake(const NumberedBatch* batch) {
+    return batch && session.put_off_batches().would_overtake(*batch, session.loop().now_ms());
+  }
+  void answer_with(ProduceResponse::Partition& place, ErrorCode error, std::string_view reason) {
     failed = true;
     place.error_code = error;
     place.base_offset = -1;
@@ -53,8 +86,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     one_done();
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
-    if (appended.error == Errc::out_of_order_sequence && may_gap_close())
-      fail(place, ErrorCode::kafka_storage_error, "the batch before it has not come yet");
+    if (appended.error == Errc::out_of_order_sequence && (would_overtake(numbered_at(place)) || may_gap_close()))
+      answer_with(place, ErrorCode::kafka_storage_error, "the batch before it has not come yet");
     else
       fail(place, to_error_code(appended.error), appended.reason);
     place.log_append_time_ms = -1;
@@ -217,8 +250,22 @@ class Appender {
     return {};
   }
 
+  /// By what the request calls the topic, since this node may not know it yet.
+  const NumberedBatch* note_numbers(const Bytes& batch) {
+    const auto header = peek_batch_header(batch.span());
+    if (!header || !header->has_producer()) return nullptr;
+    const ProduceRequest::Topic& topic = request_.topic_data[t_];
+    const auto& id = topic.topic_id.bytes;
+    const std::string_view name =
+        by_id() ? std::string_view(reinterpret_cast<const char*>(id.data()), id.size()) : topic.name.view();
+    const std::uint64_t where = std::hash<std::string_view>{}(name) + (static_cast<std::uint64_t>(place().index) << 40);
+    return &work_->numbered.emplace_back(&place(), NumberedBatch(*header, where)).second;
+  }
+
   Next append(ProduceRequest::Partition& data) {
     place().index = data.index;
+    Bytes batch = data.records ? data.records->joined() : Bytes{};
+    follows_put_off_ = work_->would_overtake(note_numbers(batch));
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
@@ -231,7 +278,6 @@ class Appender {
     if (known_->settings.min_in_sync_replicas > 1 && known_->settings.durability != Durability::memory &&
         request_.acks == kAllAcks && work_->session.access().has_fewer_in_sync(*known_))
       return fail(ErrorCode::not_enough_replicas, "fewer replicas are in sync than min.insync.replicas");
-    Bytes batch = data.records ? data.records->joined() : Bytes{};
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);
     if (refusal.error != ErrorCode::none) return fail(refusal);
@@ -296,6 +342,7 @@ class Appender {
       spans->note_batches(SpanRecorder::Step::receive, work_->session.id(), known_->name, place().index, batch);
     append.batch = std::move(batch);
     append.source = &work_->session;
+    append.begins_at_zero = follows_put_off_;  // a partition that knows the producer finds the gap by itself
     auto have = [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
       if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
       work->have(work->response.responses[t].partition_responses[p], partition, appended);
@@ -348,7 +395,7 @@ class Appender {
     const BatchHeader header = *peek_batch_header(append.batch.span());
     const TransactionalProducer producer{
         {}, {header.producer_id, header.producer_epoch}, work_->call.version >= kFirstProduceThatEnrols};
-    append.begins_at_zero = producer.ends_epochs;
+    append.begins_at_zero |= producer.ends_epochs;
     work_->session.ask_coordinator<AppendedInTransaction>(
         *transaction_, AppendInTransaction{producer, known_.ref(), place().index, std::move(append)},
         [work = work_, t = t_, p = p_, have](const AppendedInTransaction& answer) {
@@ -366,6 +413,7 @@ class Appender {
   ProduceRequest request_;
   std::size_t t_ = 0, p_ = 0;  ///< topic and partition that are next
   OpenTopic known_;
+  bool follows_put_off_ = false;  ///< the batch at hand
   std::shared_ptr<Preparation> prepared_;
   std::shared_ptr<HookedProduce> hooked_, judged_;      ///< the batch while hooks look at it, and behind that
   std::shared_ptr<const OpenTransaction> transaction_;  ///< null without a transactional id

@@ -125,16 +125,23 @@ bool Partition::has_lost_lead() const {
          (services_.loans->of(shard).borrower && !needs_only_its_log(topic_->settings));
 }
 
+void Partition::put_off(const BatchHeader& header) {
+  if (!header.has_producer()) return;
+  put_off_.note(NumberedBatch(header), loop().now_ms(), services_.settings.kafka_protocol.max_producers_per_partition);
+}
+
 bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise) {
   if (header.has_producer()) {
     const auto verdict = judge(header, request);
-    if (!put_off_.empty() && !verdict.duplicate && would_overtake(header))
-      return refuse(promise, Errc::unknown_outcome, "the object store has not taken the batch before it"), true;
+    if (put_off_.would_overtake(NumberedBatch(header), loop().now_ms()) && !verdict.duplicate)
+      return refuse(promise, Errc::unknown_outcome, "the batch before it could not be stored"), true;
     if (verdict.error != Errc::none) return refuse(promise, verdict.error, to_string(verdict.error)), true;
     if (verdict.duplicate) return answer_duplicate(request, header, verdict.original, promise), true;
     Errc error = Errc::none;
-    if (const char* why = header.is_transactional() || first_unstable_ ? transaction_refuses(header, error) : nullptr)
+    if (const char* why = header.is_transactional() || first_unstable_ ? transaction_refuses(header, error) : nullptr) {
+      if (error == Errc::overloaded) put_off(header);
       return refuse(promise, error, why), true;
+    }
   }
   if (!request.once.again || !is_stored(request)) return false;
   route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
@@ -193,7 +200,7 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
   if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
       !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
-      return refuse(promise, refused, to_string(refused));
+      return put_off(header), refuse(promise, refused, to_string(refused));
   note_names(request.once, pending.base_offset);
   const Errc taken = log_.append({.partition = placement_.id,
                                   .batch = entry ? *entry : batch,
@@ -205,6 +212,7 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
                                  guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
   if (taken != Errc::none) {
     note_names(request.once, std::nullopt);
+    if (taken != Errc::batch_too_large) put_off(header);
     return refuse(promise, taken, to_string(taken));
   }
   pending.number = ++appends_;
@@ -263,7 +271,10 @@ void Partition::finish_front(Errc result) {
   }
   if (result == Errc::none) return answer_retry(pending.published, pending.transactional, pending.promise, answer);
   if (pending.transactional) find_first_unstable();
-  if (!pending.duplicate_of_pending) note_names(pending.published.once, std::nullopt);
+  if (!pending.duplicate_of_pending) {
+    note_names(pending.published.once, std::nullopt);
+    if (const auto header = peek_batch_header(pending.published.batch.span())) put_off(*header);
+  }
   answer.base_offset = Offset{-1};
   answer.reason = to_string(result);
   pending.promise.deliver(answer);

@@ -18,6 +18,7 @@
 #include "actors/log/partition/batch_check.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
+#include "actors/log/partition/put_off_batches.hpp"
 #include "actors/log/services.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
@@ -70,6 +71,8 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<Appended> append(const AppendBatch& request);
   void refuse(Promise<Appended>& promise, Errc error, std::string_view reason);
   bool has_lost_lead() const;
+  /// The disk or a store has not taken this batch, and its producer will send it again.
+  void put_off(const BatchHeader& header);
   /// True when it is refused, or is in the log already.
   bool answer_unless_new(const AppendBatch& request, const BatchHeader& header, Promise<Appended>& promise);
   void answer_duplicate(const AppendBatch& request, const BatchHeader& header, const ProducerBatch& original,
@@ -132,7 +135,6 @@ class Partition : public Pinned<PartitionActor::base> {
   void take_staged(std::size_t room, std::vector<Bytes>& to);
   bool looks_new(const Staged& staged, const BatchHeader* before);
   void end_round(std::span<const Bytes> entries);
-  bool would_overtake(const BatchHeader& header);
   void unstage_front();
   void refuse_staged(Errc error, std::string_view reason);
 
@@ -180,7 +182,7 @@ class Partition : public Pinned<PartitionActor::base> {
   std::optional<Offset> first_unstable_;  ///< as the log has it
   std::deque<Pending> pending_;
   std::list<Staged> staged_;
-  std::unordered_map<ProducerId, BatchHeader> put_off_;     ///< each one's next batch, which a store has not taken
+  PutOffBatches put_off_;
   std::size_t staged_room_ = 0, in_round_ = 0;              ///< AheadWriter::room; how many of them, from the front
   std::uint64_t appends_ = 0;                               ///< given to the journal so far
   std::vector<Promise<PartitionsDrained>> drained_;         ///< want to know when nothing is pending

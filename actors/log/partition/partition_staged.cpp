@@ -86,30 +86,17 @@ void Partition::end_round(std::span<const Bytes> entries) {
   ask_for_round();
 }
 
-/// What was on its way behind a batch that a store has not taken fails as that one did. It must not be told of a gap
-/// (see has_lost_lead), nor get in first because its producer is not known yet.
-bool Partition::would_overtake(const BatchHeader& header) {
-  const auto next = put_off_.find(header.producer_id);
-  if (next == put_off_.end() || header.producer_epoch < next->second.producer_epoch) return false;
-  if (!header.is_control() && header.producer_epoch == next->second.producer_epoch &&
-      header.base_sequence != next->second.base_sequence)
-    return true;
-  put_off_.erase(next);
-  return false;
-}
-
 void Partition::unstage_front() {
   staged_room_ -= AheadWriter::room_for(staged_.front().request.batch);
   staged_.pop_front();
 }
 
 void Partition::refuse_staged(Errc error, std::string_view reason) {
-  if (put_off_.size() > services_.settings.kafka_protocol.max_producers_per_partition) put_off_.clear();
   for (; !staged_.empty(); unstage_front()) {
     Staged& it = staged_.front();
     if (error != Errc::unknown_partition && it.header.has_producer() && !it.header.is_control() &&
         looks_new(it, nullptr))
-      put_off_.try_emplace(it.header.producer_id, it.header);
+      put_off(it.header);
     refuse(it.promise, error, reason);
   }
   tell_if_drained();

@@ -21,6 +21,7 @@ rd_kafka_conf_t* configuration(const std::string& bootstrap, const KafkaConfig& 
   };
   set("bootstrap.servers", bootstrap);
   set("broker.address.family", "v4");
+  set("log_level", "2");  // its lines about each broker that a test has killed would bury what has failed
   for (const auto& [key, value] : config) set(key, value);
   return conf;
 }

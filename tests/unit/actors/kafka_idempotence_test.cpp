@@ -3,6 +3,7 @@
 // Idempotent producers over the wire: the window of five, gaps, wrap, epochs, identities, and what of it survives.
 #include <limits>
 
+#include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {
@@ -86,6 +87,47 @@ TEST_CASE("a new epoch begins at sequence 0, an old one is refused; unknown prod
   CHECK(send(client, 7, 1, 0, 99).base_offset == 4);
   world.create_topic("u");
   CHECK(send(client, 500, 1, 0, kProducer, "u").base_offset == 0);
+}
+
+TEST_CASE("what was sent behind a batch that is refused for now is neither stored before it nor told of a gap") {
+  constexpr std::uint64_t reserve_bytes = 1 << 20;
+  KafkaWorld world([](Settings& settings) { settings.limits.disk_free_bytes = reserve_bytes; });
+  world.create_topic("t");
+  auto& client = world.client();
+  SimDisk& disk = world.machine().disk();
+  const bool is_known = GENERATE(false, true), is_disk_low = GENERATE(false, true);
+  const std::int16_t epoch = GENERATE(0, 1);
+  CAPTURE(is_known, is_disk_low, epoch);
+  if (is_known) REQUIRE(send(client, 0).base_offset == 0);
+  const std::int32_t first = is_known && epoch == 0 ? 1 : 0;
+  if (is_disk_low) {
+    disk.limit_bytes(disk.used_bytes() + reserve_bytes / 2);
+    world.world().run_for(2000);
+  } else {
+    disk.fail(SimDisk::Operation::write, 1, 1000000);
+  }
+  REQUIRE(send(client, first, 1, epoch).error_code != ErrorCode::none);
+  disk.heal();
+  disk.limit_bytes(UINT64_MAX);
+  world.world().run_for(10'000);
+  const ErrorCode next = send(client, first + 1, 1, epoch).error_code;
+  CHECK((next == ErrorCode::kafka_storage_error || next == ErrorCode::request_timed_out));
+  CHECK(send(client, first, 1, epoch).base_offset == is_known);
+  CHECK(send(client, first + 1, 1, epoch).base_offset == is_known + 1);
+  CHECK(send(client, first + 3, 1, epoch).error_code == ErrorCode::out_of_order_sequence_number);
+}
+
+TEST_CASE("a batch that has come before its topic is awaited for a minute, and holds up nothing else") {
+  KafkaWorld world;
+  auto& client = world.client();
+  REQUIRE(send(client, 0).error_code == ErrorCode::unknown_topic_or_partition);
+  world.create_topic("t");
+  world.create_topic("u");
+  CHECK(send(client, 1).error_code == ErrorCode::kafka_storage_error);
+  CHECK(send(client, 1, 1, 0, kProducer, "u").base_offset == 0);
+  CHECK(send(client, 1, 1, 0, kProducer + 1).base_offset == 0);
+  world.world().run_for(61'000);
+  CHECK(send(client, 1).base_offset == 1);
 }
 
 TEST_CASE("a retry of a batch that has log append time is answered with the time of the first try") {

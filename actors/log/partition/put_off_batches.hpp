@@ -1,0 +1,66 @@
+// Braid, Apache-2.0.
+//
+// Batches of idempotent producers that were refused for now, and will come again. What a producer had sent behind one
+// must not be stored first, as it could be where nothing is known of the producer: librdkafka takes its answer for that
+// of all before it. Nor may it be told of a gap: librdkafka then begins a new epoch in all partitions, and doubles what
+// had an unknown outcome there. A partition has those that it has refused, a session those that did not get so far.
+#pragma once
+
+#include <cstdint>
+#include <unordered_map>
+
+#include "model/record_batch.hpp"
+
+namespace braid {
+
+struct NumberedBatch {
+  std::uint64_t series;  ///< one producer's batches for one partition
+  ProducerEpoch epoch;
+  std::int32_t sequence;  ///< -1: a marker
+
+  /// Of a header that has a producer. `place` tells partitions apart, for who has several.
+  explicit NumberedBatch(const BatchHeader& header, std::uint64_t place = 0)
+      : series(place ^ static_cast<std::uint64_t>(header.producer_id.value)),
+        epoch(header.producer_epoch),
+        sequence(header.is_control() ? -1 : header.base_sequence) {}
+
+  /// Sequences wrap from 2^31-1 to 0.
+  bool is_behind(const NumberedBatch& other) const {
+    constexpr std::uint32_t sequences = 1u << 31;
+    const auto ahead = (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other.sequence)) % sequences;
+    return epoch == other.epoch && sequence >= 0 && ahead != 0 && ahead < sequences / 2;
+  }
+};
+
+class PutOffBatches {
+ public:
+  /// One that has not come again by then has gone to another node, or was given up.
+  static constexpr std::int64_t kept_ms = 60'000;
+
+  /// Keeps the first of each series, and of no more than `most` series.
+  void note(const NumberedBatch& batch, std::int64_t now_ms, std::size_t most) {
+    if (now_ms - noted_ms_ > kept_ms) firsts_.clear();
+    if (batch.sequence < 0 || would_overtake(batch, now_ms) || firsts_.size() >= most) return;
+    firsts_.try_emplace(batch.series, First{batch, noted_ms_ = now_ms});
+  }
+
+  /// If not, and it is of no older epoch, nothing of its series is awaited any more.
+  bool would_overtake(const NumberedBatch& batch, std::int64_t now_ms) {
+    if (firsts_.empty()) return false;
+    const auto first = firsts_.find(batch.series);
+    if (first == firsts_.end() || batch.epoch < first->second.batch.epoch) return false;
+    if (batch.is_behind(first->second.batch) && now_ms - first->second.noted_ms <= kept_ms) return true;
+    firsts_.erase(first);
+    return false;
+  }
+
+ private:
+  struct First {
+    NumberedBatch batch;
+    std::int64_t noted_ms;
+  };
+  std::unordered_map<std::uint64_t, First> firsts_;
+  std::int64_t noted_ms_ = 0;
+};
+
+}  // namespace braid
