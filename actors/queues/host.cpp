@@ -225,7 +225,11 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
 
 void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> promise) {
   Row* row = find(request.queue);
-  if (!row) return promise.deliver({QueueErrc::unknown_queue});
+  if (!row && unstored_tombstones_ == 0) return promise.deliver({QueueErrc::unknown_queue});
+  if (!row)  // one of them may be its own
+    return when_synced([held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](Errc error) {
+      held->deliver({error == Errc::none ? QueueErrc::unknown_queue : QueueErrc::unknown_outcome});
+    });
   const QueueDescription description = describe(*row);
   if (request.if_unused && description.consumers > 0) return promise.deliver({QueueErrc::in_use});
   if (request.if_empty && description.ready > 0) return promise.deliver({QueueErrc::not_empty});
@@ -350,6 +354,7 @@ void QueueHostActor::tick(QueueId from) {
     }
   }
   loaded_memory_.set(loaded_bytes_);  // what is in memory only is counted with its journal
+  retry_tombstones();
   for (auto& [id, shard] : shards_) snapshot_if_due(shard);
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
 }
@@ -423,13 +428,25 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
     drop_logs(shard, id, max_priority);
     return erased(Errc::none);
   }
-  // With its definition all that the state says of the queue is void. The logs go when that has gone: should the power
-  // fail between, they are dropped at the next start.
-  put(shard, {{encode_key({'D', id}), std::nullopt}},
-      [this, &shard, id, max_priority, erased = std::move(erased)](Errc error) {
-        if (error == Errc::none) drop_logs(shard, id, max_priority);
-        erased(error);
+  ++unstored_tombstones_;
+  put_tombstone({id, max_priority}, std::move(erased));
+}
+
+/// With its definition all that the state says of the queue is void. The logs go when that has gone: should the power
+/// fail between, they are dropped at the next start.
+void QueueHostActor::put_tombstone(Tombstone tombstone, std::function<void(Errc)> finished) {
+  Shard& shard = shards_.at(shard_of(tombstone.queue));
+  put(shard, {{encode_key({'D', tombstone.queue}), std::nullopt}},
+      [this, &shard, tombstone, finished = std::move(finished)](Errc error) {
+        if (error != Errc::none) return failed_tombstones_.push_back(tombstone), finished(error);
+        --unstored_tombstones_;
+        drop_logs(shard, tombstone.queue, tombstone.max_priority);
+        finished(error);
       });
+}
+
+void QueueHostActor::retry_tombstones() {
+  for (const Tombstone tombstone : std::exchange(failed_tombstones_, {})) put_tombstone(tombstone, [](Errc) {});
 }
 
 void QueueHostActor::drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority) {

@@ -130,6 +130,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::vector<QueueId> queues;  ///< ascending
     std::vector<Offset> offsets;  ///< of the first message, by queue
   };
+  /// What says in the state that a queue is deleted.
+  struct Tombstone {
+    QueueId queue;
+    std::uint8_t max_priority = 0;
+  };
   struct PublishJob;
   struct SessionBatch;
   struct StoreJob;
@@ -156,6 +161,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void rest(Row& row);
   /// The queue is gone at once; `done` when its definition is, too.
   void erase(Row& row, std::function<void(Errc)> done);
+  void put_tombstone(Tombstone tombstone, std::function<void(Errc)> done);
+  /// Each tick, and before anybody is told that a queue is gone or its name is another's.
+  void retry_tombstones();
   void drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority);
   void used(Row& row);
   void watch_expiry(Row& row);
@@ -290,6 +298,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     Errc error = Errc::none;  ///< of one of them
   };
   std::deque<Sync> syncs_;
+  std::vector<Tombstone> failed_tombstones_;
+  std::size_t unstored_tombstones_ = 0;  ///< those, and the ones under way
   BudgetShare loaded_memory_;
   /// Of all queues, in each way: read ahead for their consumers, and in memory and nowhere else.
   const std::uint64_t most_cached_bytes_;

@@ -313,6 +313,7 @@ void QueueHostActor::put(Shard& shard, std::vector<StateChange> changes, std::fu
 }
 
 void QueueHostActor::put_definition(const Row& row, std::function<void(Errc)> finished) {
+  retry_tombstones();
   const StateChange definition{encode_key({'D', row.id}), encode_definition(row.queue)};
   put(*row.shard, {definition}, [](Errc) {});
   put(*row.shard, {definition}, std::move(finished));
@@ -326,6 +327,7 @@ void QueueHostActor::sync(const SyncSettlements&, Promise<SettlementsSynced> pro
 
 void QueueHostActor::when_synced(std::function<void(Errc)> synced) {
   when_flushed_.push_back([this, synced = std::move(synced)] {
+    retry_tombstones();
     if (open_puts_.empty()) return synced(Errc::none);
     syncs_.push_back({puts_started_, synced, Errc::none});
   });

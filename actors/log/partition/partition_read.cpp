@@ -292,10 +292,11 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
   const Offset before = request.before.value == -1 ? high_watermark_ : request.before;
   if (before > high_watermark_ || before.value < 0) return RecordsDeleted{Errc::offset_out_of_range, Offset{-1}};
   const bool is_cold = services_.cold && services_.cold->has(placement_.id);
-  if (before.value == 0 || (is_cold && before <= log_start())) return RecordsDeleted{Errc::none, log_start()};
+  if (before.value == 0) return RecordsDeleted{Errc::none, log_start()};
   auto promise = std::make_shared<Promise<RecordsDeleted>>(this);
   ++reading_;
   auto later = promise->later();
+  // Also where the start is there already: the request that has moved it may not be durable yet.
   if (is_cold) {
     services_.cold->delete_before(placement_.id, before, guard([this, promise] {
                                     --reading_;
@@ -303,7 +304,6 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
                                   }));
     return later;
   }
-  // Also where the start is there already: the request that has moved it may not be durable yet.
   const Errc taken =
       log_.set_log_start(placement_.id, std::max(before, log_start()), guard([this, promise](Errc result) {
                            --reading_;

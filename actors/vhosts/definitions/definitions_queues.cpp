@@ -238,8 +238,12 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
   const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), 0}); };
   const auto view = services_.amqp.find(request.vhost);
   if (!view) return refuse(no_vhost(request.vhost));
+  // Of a name that nothing has the host is asked all the same: it answers when earlier deletions are durable.
+  const QueuePlace nowhere{
+      .queue = QueueId(0),
+      .loop = static_cast<std::uint32_t>(queue_loop(services_, host_name(request.vhost, request.name)))};
   const QueuePlace* place = view->find_queue(request.name);
-  if (!place) return answer_later(std::move(promise), QueueDropped{});
+  if (!place) place = &nowhere;
   if (auto refused = view->check_access(request.name, *place, request.who)) return refuse(std::move(*refused));
   if (place->type != QueueType::classic && (request.if_unused || request.if_empty))
     return refuse({ReplyCode::not_implemented,

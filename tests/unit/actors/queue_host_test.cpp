@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Queues in a node: declared, published to, consumed and deleted by sessions, over power failures and ordered ends.
+#include "persistence/testing/sim_disk.hpp"
 #include "queue_world.hpp"
 
 using namespace braid;
@@ -127,6 +128,30 @@ TEST_CASE("deleting tells the consumers, honours its conditions, and leaves noth
   const auto anew = world.declare(name);
   CHECK(anew.created);
   CHECK(anew.ready == 0);
+}
+
+TEST_CASE("a deletion that the disk has refused is made up for before anything rests on it") {
+  QueueWorld world;
+  const auto name = world.neighbours(1)[0];
+  const auto queue = world.declare(name).queue;
+  const auto remove = [&] { return world.call<QueueEmptied>(world.own(), 0, DeleteQueue{queue}).error; };
+  world.publish(0, {queue}, {"old"});
+  world.machine.disk().fail(SimDisk::Operation::write, 1, 1000000);
+  CHECK(remove() == QueueErrc::unknown_outcome);
+  CHECK(remove() == QueueErrc::unknown_outcome);
+  world.machine.disk().heal();
+  SECTION("that it is gone") {
+    REQUIRE(world.wait([&] { return remove() == QueueErrc::unknown_queue; }));
+    world.restart();
+    CHECK(world.find(name).error == QueueErrc::unknown_queue);
+  }
+  SECTION("that its name is free") {
+    REQUIRE(world.wait([&] { return world.declare(name).error == QueueErrc::none; }));
+    const auto anew = world.find(name).queue;
+    world.restart();
+    CHECK(world.find(name).queue == anew);
+    CHECK_FALSE(world.journal_of(name).knows(queue_partition(queue, 0)));
+  }
 }
 
 TEST_CASE("a queue goes with its last consumer, or when it was not used for its time") {
