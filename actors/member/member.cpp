@@ -505,18 +505,24 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       if (read.error != Errc::none) return reply({read.error, read.reason});
       const auto command = command_for(direction, own_status(), facts_);
       if (!command) return reply({Errc::invalid_setting, command.error()});
-      change_fact(
-          *command, [=, this] { direct(direction, reply); }, reply);
+      const auto answer = unless_overtaken([=, this] { direct(direction, reply); }, reply);
+      // A data node that passes the lead on starts anew at once: it would be gone before all have that in force.
+      if (options_.duty == Duty::data && direction.kind == cluster::Direction::Kind::lead)
+        return replica_->propose(*command, answer);
+      change_fact(*command, answer);
     }));
   }
 
-  /// `again` if another node has changed it first.
-  void change_fact(Bytes command, std::function<void()> again, Done reply) {
-    replica_->apply(
-        {std::move(command)}, guard([=, this, before = state_.digest](const std::vector<ApplyResult>& results) {
-          const ApplyResult& result = results.front();
-          result.error == Errc::overloaded&& state_.digest != before ? again() : reply({result.error, result.reason});
-        }));
+  using FactChanged = std::function<void(const ApplyResult&)>;
+  /// `again` if another node has changed the fact first.
+  FactChanged unless_overtaken(std::function<void()> again, Done reply) {
+    return guard([=, this, before = state_.digest](const ApplyResult& result) {
+      (result.error == Errc::overloaded) && state_.digest != before ? again() : reply({result.error, result.reason});
+    });
+  }
+
+  void change_fact(Bytes command, FactChanged answer) {
+    replica_->apply({std::move(command)}, [=](const std::vector<ApplyResult>& results) { answer(results.front()); });
   }
 
   void make_join_token(std::int64_t lifetime_ms, Done reply) override {
@@ -534,11 +540,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
         if (each.node != options_.place.node && token.nodes.size() < cluster::max_seeds)
           token.nodes.push_back(status_.roster.find(each)->card.address);
       all.push_back({token.id, token.secret, now_ms + lifetime_ms});
-      change_fact(
-          facts_.note(all), [=, this] { make_join_token(lifetime_ms, reply); },
-          [=](const cluster::MemberAnswer& answer) {
-            reply(answer.error == Errc::none ? cluster::MemberAnswer{.text = token.text()} : answer);
-          });
+      const auto tell = [=](const cluster::MemberAnswer& answer) {
+        reply(answer.error == Errc::none ? cluster::MemberAnswer{.text = token.text()} : answer);
+      };
+      change_fact(facts_.note(all), unless_overtaken([=, this] { make_join_token(lifetime_ms, reply); }, tell));
     }));
   }
 
