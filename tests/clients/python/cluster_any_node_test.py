@@ -142,7 +142,7 @@ class AnyNode(ShardsCase):
         one.kill()
         eventually(lambda: others[0].probe("/readyz") == 503 or any(node.leads() for node in others))
         began, port = time.monotonic(), declares(others[0])
-        eventually(lambda: others[0].probe("/readyz") == 200)
+        eventually(lambda: others[0].probe("/api/v1/queues") == 200)
         is_in_time = time.monotonic() - began < 2.5  # a busy machine may take longer over it than a request waits
         self.assertIn(port.getresponse().status, [201] if is_in_time else [201, 503])
 

@@ -98,6 +98,14 @@ class Node(launch.Broker):
         """Since its last start."""
         eventually(lambda: words in self.text()[self.logged:], lambda: f"node {self.id} says '{words}':\n{self.text()[-3000:]}")
 
+    def has_written(self, value):
+        """A majority need not include it, even while it is in sync."""
+        def finds():
+            with contextlib.suppress(FileNotFoundError):
+                return any(value.encode() in path.read_bytes() for path in self.data.glob("journal/*/*.journal"))
+
+        eventually(finds, f"node {self.id} has '{value}'", pause_s=0.1)
+
     def ends_with(self, words):
         self.says(words)
         self.case.assertEqual(self.process.wait(PATIENCE_S), 1)
@@ -160,6 +168,7 @@ class ClusterCase(unittest.TestCase):
         eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes), "the others have heard who serves")
         if not any(setting.startswith(("extensions", "tier.stores", "cluster.spread_leaders")) for setting in settings):
             self.spread(*nodes)
+            self.whole(*nodes)
         return nodes
 
     def spread(self, *nodes):

@@ -105,7 +105,12 @@ class CutsCase(LoadCase):
         eventually(lambda: re.search("publishers wait|the disk refused", victim.text()[said:]), "the node finds its disk full")
         time.sleep(2 if LONG else 0.5)
         (victim.data / "filler").unlink()
-        return lambda: victim.runs() or self.start(victim)
+
+        def heal():
+            eventually(lambda: not victim.runs() or victim.probe("/readyz") == 200, "it goes on, or ends")
+            victim.runs() or self.start(victim)
+
+        return heal
 
     def fill_leaders_disk(self, nodes):
         return self.fill_disk(self.serving(*nodes))
@@ -147,8 +152,8 @@ class Healing(CutsCase):
         heal = self.isolate_leader(nodes)
         meanwhile = connect(self.serving(two, three))
         heal()
-        self.whole(*nodes)
         before.ends.get(timeout=PATIENCE_S)
+        self.whole(*nodes)
         Mqtt(one.ports["mqtt"], host=one.host).publish("orders", "once")
         self.assertEqual(meanwhile.next(), ("orders", "once"))
         self.assertEqual([len(node.braid("client", "list", "--search", "only")) for node in nodes], [1, 1, 1])

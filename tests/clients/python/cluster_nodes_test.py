@@ -53,6 +53,7 @@ class Forming(ClusterCase):
     def test_two_emptied_nodes_found_nothing_and_the_third_can_go_on_alone(self):
         one, *others = self.formed()
         self.kcat(one, "-P", "-t", "kept", input="before")
+        one.has_written("before")
         for node in others:
             node.empty()
         for node in others:
@@ -115,7 +116,7 @@ class Forming(ClusterCase):
         advice = re.findall(r"^    (.*)", output.read_text(), re.M)
         answers = [run("sh", "-c", line) for line in advice]
         self.assertEqual([each.returncode for each in answers], [0] * len(advice), answers)
-        self.assertIn("unreachable", answers[-1].stdout)
+        eventually(lambda: "unreachable" in run("sh", "-c", advice[-1]).stdout, output.read_text)
         print(file=script.stdin, flush=True)
         eventually(lambda: "healthy" in run("sh", "-c", advice[-1]).stdout, output.read_text)
         script.terminate()
@@ -126,7 +127,7 @@ class Forming(ClusterCase):
 class GoingOn(ClusterCase):
     def test_who_was_told_created_finds_the_topic_on_every_node(self):
         one, two, three = nodes = self.formed()
-        for number, (maker, late) in enumerate([(two, one), (one, three), (three, two)]):
+        for number, (maker, late) in enumerate([(three, two), (one, three), (two, one)]):
             late.freeze()
             maker.braid("topic", "create", f"t{number}")
             late.process.send_signal(signal.SIGCONT)
@@ -176,7 +177,7 @@ class GoingOn(ClusterCase):
         self.assertEqual(self.records(four, "kept"), ["before"])
         self.assertEqual(four.tries("node", "remove", 9).returncode, 4)
         self.whole(one, *self.start(two), four)
-        four.braid("node", "remove", four.id)
+        self.assertRegex(four.tries("node", "remove", four.id).stderr, "^$|was interrupted")  # it may end before it knows
         four.ends_with("was removed from the cluster")
 
     def test_the_leaders_id_alone_takes_nothing_over(self):

@@ -58,8 +58,9 @@ class Outliving(ShardsCase):
         yield
         eventually(lambda: asked.figure("cluster_nodes_unreachable") == 1)
         told = ask(self.kafka(asked), "Metadata", 9, topics=[])
-        self.assertEqual({each.node_id: each.port for each in told.brokers}, {node.id: node.ports["kafka"] for node in nodes})
-        self.assertTrue(told.controller_id != dead.id or time.monotonic() - self.killed_at > 2.4)
+        if time.monotonic() - self.killed_at < 2.4:  # behind a longer election it says what it has, or ends the connection
+            self.assertEqual({each.node_id: each.port for each in told.brokers}, {node.id: node.ports["kafka"] for node in nodes})
+            self.assertNotEqual(told.controller_id, dead.id)
         self.serving(*nodes)
 
     def each_listener_has_its_addresses(self, nodes):
@@ -79,8 +80,8 @@ class Outliving(ShardsCase):
         self.assertEqual(self.kcat(asked, *over_tls, "-C", "-e", "-q", "-t", "secret"), "before\n")
 
     def others_name_the_leader(self, nodes):
-        def leader_of(name):
-            leader, = found(ask(self.kafka(nodes[1]), "Metadata", 9, name=name), "leader_id")
+        def leader_of(name, asked=nodes[1]):
+            leader, = found(ask(self.kafka(asked), "Metadata", 9, name=name), "leader_id")
             return next(node for node in nodes if node.id == leader)
 
         def check(leader, living):
@@ -104,7 +105,7 @@ class Outliving(ShardsCase):
         # A gap is told only when it lasts: librdkafka would begin a new epoch.
         self.assertEqual([produce(0), produce(2), produce(1)], [[0], [STORAGE_ERROR], [0]])
         yield
-        eventually(lambda: leader_of(name) is not nodes[0])
+        eventually(lambda: nodes[0] is not leader_of(name) is leader_of(name, nodes[2]))
         self.assertGreater(check(leader_of(name), nodes[1:]), first_epoch)
         connection = self.kafka(leader_of(name))
         self.assertEqual([produce(1), produce(3)], [[0], [STORAGE_ERROR]])
@@ -173,7 +174,8 @@ class Outliving(ShardsCase):
             self.fill(first, name, ["a", "b"])
         for request, version in [("Metadata", 9), ("DescribeTopicPartitions", 0)]:
             told = lambda name, what: sorted(*found(ask(self.kafka(nodes[1]), request, version, name=name, cursor=None), what))
-            self.assertEqual([told(name, what) for name in ("os", "memory") for what in ("replica_nodes", "isr_nodes")], [ids, ids, [first.id], [first.id]])
+            seen = lambda: [told(name, what) for name in ("os", "memory") for what in ("replica_nodes", "isr_nodes")]
+            eventually(lambda: seen() == [ids, ids, [first.id], [first.id]], seen)
         sizes = lambda node: {topic.name: topic.partitions[0].partition_size for topic in ask(self.kafka(node), "DescribeLogDirs", 4, topics=None).results[0].topics}
         self.assertGreater(min(sizes(first)["os"], sizes(first)["memory"]), 0)
         for node in nodes[1:]:

@@ -102,6 +102,7 @@ class Places(ShardsCase):
         listed, = two.braid("client", "list", "--search", "pump")
         self.assertIn("3 replicas", two.tries("partition", "move", one.id, two.id).stderr)
         one.braid("partition", "transfer", two.id)
+        self.serving(two)
         self.assertEqual(self.shards(one)[two.id], "leader")
         pump.ends.get(timeout=PATIENCE_S)
         self.assertEqual(three.tries("client", "kick", listed["id"]).returncode, 4)
@@ -113,7 +114,7 @@ class Places(ShardsCase):
         self.assertIn("moved to other nodes", two.tries("partition", "transfer", four.id).stderr)
         three.braid("cluster", "rebalance")
         eventually(lambda: self.shards(two).get(four.id) == "in sync" and len(self.shards(two)) == 3)
-        two.braid("partition", "move", four.id, three.id, one.id)
+        four.braid("partition", "move", four.id, three.id, one.id)
         self.assertEqual(set(self.shards(four)), {one.id, three.id, four.id})
         self.assertEqual(self.records(self.serving(one, three, four), "along"), ["kept"])
 

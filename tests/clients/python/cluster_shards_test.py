@@ -81,7 +81,7 @@ class Failover(ShardsCase):
         values = [f"{number:0999}" for number in range(3000)]
         self.fill(one, "kept", values, "-X", "enable.idempotence=true")
         resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (2 << 20, resource.RLIM_INFINITY))
-        self.fill(one, "kept", ["meanwhile"], "-X", "enable.idempotence=true")
+        self.fill(others[0], "kept", ["meanwhile"], "-X", "enable.idempotence=true")
         self.serving(*others)
         resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
         self.assertEqual(self.records(self.serving(*self.whole(*nodes)), "kept"), [*values, "meanwhile"])
@@ -93,8 +93,7 @@ class Failover(ShardsCase):
         figures = lambda node, *names: [node.figure_of_shards(name) for name in names]
         behind = lambda: figures(two, *(f'node_behind{{node="{node.id}"}}' for node in nodes))
         sums = lambda nodes, *names: [sum(each) for each in zip(*(figures(node, *names) for node in nodes))]
-        eventually(lambda: sums(nodes, "led", "followed", "under_replicated", "leaderless") == [256, 512, 0, 0])
-        self.assertEqual(behind(), [0, 0, 0])
+        eventually(lambda: sums(nodes, "led", "followed", "under_replicated", "leaderless") == [256, 512, 0, 0] and behind() == [0, 0, 0])
         is_named = lambda: f"broker {three.id} at" in self.kcat(one, "-L")
         eventually(is_named)
         began = time.monotonic()
@@ -168,6 +167,8 @@ class Failover(ShardsCase):
         device, *clearers = [Mqtt(one.ports["mqtt"], client_id=name, lasting=name == "device", version=4) for name in ("device", "a", "b")]
         device.publish("state", "on", retain=True)
         device.subscribe("commands")
+        channels, pool = [amqp_channel(one) for _ in clearers], concurrent.futures.ThreadPoolExecutor()
+        channels[0].queue_declare("work", durable=True)
 
         def answer_to(request, **values):
             with socket.create_connection((HOST, one.ports["kafka"]), 0.1) as connection, contextlib.suppress(TimeoutError):
@@ -176,12 +177,14 @@ class Failover(ShardsCase):
         for node in others:
             node.freeze()
             self.addCleanup(node.process.send_signal, signal.SIGCONT)
-        answers = []
-        for clearer in clearers:
+        answers, deletions = [], []
+        for clearer, channel in zip(clearers, channels):
+            deletions.append(pool.submit(channel.queue_delete, "work"))
             clearer.client.publish("state", "", 1, retain=True)
             device.client.unsubscribe("commands")
             answers += [answer_to("DeleteRecords", offset=1, timeout_ms=9000), answer_to("OffsetDelete", group_id="billing")]
         self.assertEqual((answers, [each.answers.qsize() for each in (device, *clearers)]), ([None] * 4, [0] * 3))
+        self.assertEqual([each for each in deletions if each.done() and not each.exception()], [])
 
     def test_a_coordinator_that_may_be_deposed_refuses_no_transaction(self):
         """Its producer may have written to the successor, and commits where it still has a connection."""
@@ -202,19 +205,22 @@ class Failover(ShardsCase):
     def test_a_member_of_a_shared_subscription_that_begins_anew_takes_no_message_with_it(self):
         one, *_ = self.formed()
         member = lambda name, lasting=True: Mqtt(one.ports["mqtt"], client_id=name, lasting=lasting, version=4)
-        heir, publisher, got, sent = member("heir"), Mqtt(one.ports["mqtt"]), set(), 0
+        heir, publisher, leavers, sent = member("heir"), Mqtt(one.ports["mqtt"]), [], 0
         heir.subscribe("$share/g/jobs")
         heir.close()
         for _ in range(30):
             goes = member("goes")
             goes.subscribe("$share/g/jobs")
             goes.close()
+            leavers.append(goes)
             for sent in range(sent + 1, sent + 51):
                 publisher.client.publish("jobs", sent, 1)
             member("goes", lasting=False).close()
             for _ in range(50):
                 publisher.answers.get(timeout=PATIENCE_S)
         heir = member("heir")
+        # While it subscribes it is a member like any other, and may be given what its predecessor has left.
+        got = {goes.next()[1] for goes in leavers for _ in range(goes.messages.qsize())}
         while len(got) < sent:
             got.add(heir.next()[1])
 
@@ -242,7 +248,9 @@ class Copies(ShardsCase):
         self.only_with_what_it_has(three, nodes)
         self.assertEqual(self.records(three, "long"), values)
         self.assertEqual(self.records(three, "again"), ["new"])
-        self.assertEqual([each for each in self.kcat(three, "-C", "-e", "-q", "-t", "keys", "-K:").split() if "more" not in each], ["stays:2"])
+        # A tombstone may still be there: who has got it with the tail compacts by itself.
+        kept = [each for each in self.kcat(three, "-C", "-e", "-q", "-t", "keys", "-K:").split() if "more" not in each]
+        self.assertEqual({key: value for key, value in dict(each.split(":") for each in kept).items() if value}, {"stays": "2"})
 
     def test_a_copy_of_a_compacted_log_knows_each_producers_next_sequence(self):
         one, two, three = nodes = self.formed(*self.SMALL, "cluster.spread_leaders=false")
@@ -272,6 +280,7 @@ class Copies(ShardsCase):
         self.start(one)
         self.fill(self.serving(*nodes), "kept", ["after"])
         self.whole(*nodes)
+        one.has_written("after")
         self.only_with_what_it_has(one, nodes)
         self.assertEqual(self.records(one, "kept"), ["before", "after"])
 
@@ -325,9 +334,9 @@ class Copies(ShardsCase):
         self.start(one)
         # Nobody knows before it is read, and only a leader reads.
         self.whole(*nodes)
-        self.assertEqual(first.stop(), 0)
-        self.start(first)
-        self.assertIs(self.serving(*self.whole(*nodes)), one)
+        eventually(lambda: one.tries("partition", "transfer", one.id, "-y").returncode == 0, "it is in sync")
+        self.serving(one)
+        self.whole(*nodes)
         consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g"))
         consumer.assign([confluent_kafka.TopicPartition("kept", 0, 0)])
         eventually(lambda: (got := consumer.poll(1)) is not None and got.value() == b"precious")

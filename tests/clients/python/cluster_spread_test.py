@@ -35,7 +35,11 @@ class SpreadCase(ShardsCase):
         return [leader for leader, _ in self.places(node, topic)]
 
     def is_spread(self, topic, *nodes):
-        eventually(lambda: set(self.leaders(nodes[0], topic)) == {node.id for node in nodes}, lambda: (topic, self.leaders(nodes[0], topic)))
+        def leaders():
+            answer = self.ask(nodes[0], "Metadata", 9, name=topic)  # none in a long election of the catalog
+            return answer and {each.leader_id for each in answer.topics[0].partitions}
+
+        eventually(lambda: leaders() == {node.id for node in nodes}, lambda: (topic, leaders()))
 
     def created(self, nodes, topic, *words):
         nodes[0].braid("topic", "create", topic, "--partitions", PARTITIONS, *words)
@@ -136,10 +140,9 @@ class Lending(SpreadCase):
         topic = self.created(nodes, "all", "--config", "min.insync.replicas=3")
         three.kill()
         self.is_spread(topic, one, two)
-        eventually(lambda: two.figure_of_shards(f'node_behind{{node="{three.id}"}}'))
-        for partition in range(PARTITIONS):
-            refused = run("kcat", "-b", f"{HOST}:{two.ports['kafka']}", "-P", "-t", topic, "-p", str(partition), "-X", "retries=0", input="x")
-            self.assertIn("Not enough in-sync replicas", refused.stderr)
+        for partition in range(PARTITIONS):  # each loop of each leader misses the dead one by its own clock
+            produce = ["kcat", "-b", f"{HOST}:{two.ports['kafka']}", "-P", "-t", topic, "-p", str(partition), "-X", "retries=0"]
+            eventually(lambda: "Not enough in-sync replicas" in run(*produce, input="x").stderr, f"partition {partition} refuses")
 
     def test_kafkas_tools_choose_the_leader_of_a_shard(self):
         one, two, three = nodes = self.formed()
@@ -158,7 +161,7 @@ class Lending(SpreadCase):
         self.assertEqual(reassign({0: wish, 128: wish[::-1]}), [INVALID_ASSIGNMENT] * 2)
         self.assertEqual(reassign({0: wish, 1: wish[::-1]}), [0, 0])
         elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="wide", partitions=[0]), "error_code")[-1]
-        self.assertIn(elect(), (0, NOT_NEEDED))
+        self.assertTrue(any(elect() in (0, NOT_NEEDED) for _ in range(3)), "each waits 4 s, and a stall begins the lender's 3 s anew")
         wanted = [{0: wish[0], 1: wish[-1]}.get(at % 128, leader) for at, leader in enumerate(before)]
         self.assertEqual(self.leaders(two, "wide"), wanted)
         self.assertEqual(self.ask(two, "Metadata", 9, name="wide").topics[0].partitions[128].replica_nodes, wish)
@@ -245,7 +248,7 @@ class ComingHome(SpreadCase):
                 before = self.places(one, topic)
                 use(topic)
                 self.assertTrue(all(now[1] > then[1] for then, now in zip(before, self.places(one, topic))))
-                self.assertTrue(self.records(three, topic))
+                eventually(lambda: self.records(three, topic))  # a commit is answered before its markers
         for topic in topics.values():
             self.is_spread(topic, *nodes)
 

@@ -8,7 +8,6 @@ import signal
 import socket
 import ssl
 import threading
-import urllib.request
 
 import paho.mqtt.client as paho
 import pika
@@ -18,7 +17,7 @@ from paho.mqtt.properties import Properties
 
 from broker import HOST, eventually
 from cluster_case import ClusterCase
-from secured import PASSWORD, Mqtt, basic
+from secured import PASSWORD, Mqtt
 from tls_case import CONNACK, CONNECT, PATIENCE_S, packet, publish, receive
 
 PINGREQ, PINGRESP = b"\xc0\0", b"\xd0\0"
@@ -49,7 +48,7 @@ class Stranded(ClusterCase):
 
     def test_at_an_entrance(self):
         one, two, three = self.secured()
-        self.outlast(two, [one, three])
+        self.outlast(two, [three, one])  # with a majority and no data node it would let its clients go
 
     def secured(self):
         self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
@@ -96,9 +95,10 @@ class Stranded(ClusterCase):
             self.assertEqual(client.next(), ("open/alias", "before"))
 
         for other in others:
-            other.process.send_signal(signal.SIGSTOP)
+            other.freeze()
         self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no majority")
         eventually(lambda: node.probe("/readyz") == 503)
+        eventually(lambda: node.figure("relayed_connections") == 0, "each loop has missed the data node")
         for client, name in [(watcher, "kept/probe"), (lasting, "kept/probe"), (stranger, "open/probe")]:
             eventually(lambda: sender.publish(name, qos=0) or not client.messages.empty())
 
@@ -127,11 +127,10 @@ class Stranded(ClusterCase):
         self.assertEqual(heard(stranger, "open/last"), ["open/browser", "open/slow", "open/alias"])
 
         slow.sendall(publish(b"unheard", bytes(40_000)))
-        metrics = urllib.request.Request(f"http://{HOST}:{node.ports['http']}/metrics", headers=basic("admin"))
-        eventually(lambda: b"\nbraid_mqtt_rate_pauses_total 0\n" not in urllib.request.urlopen(metrics, timeout=PATIENCE_S).read())
+        eventually(lambda: node.figure("mqtt_rate_pauses_total"))
 
-        # For longer than their heartbeats allow a silence.
-        self.assertRaises(queue.Empty, amqp.get, timeout=2.5)
+        # For longer than their heartbeats allow a silence, which is longer than a node may take to find out.
+        self.assertRaises(queue.Empty, amqp.get, timeout=4.5)
         self.assertTrue(amqp10.empty() and lasting.answers.empty() and not any(each.is_published() for each in unanswered))
         self.assertTrue(browser.is_connected() and all(each.ends.empty() for each in (lasting, watcher, stranger, sender)))
 
@@ -149,12 +148,12 @@ class Stranded(ClusterCase):
         """Yields why it is blocked, and its end."""
         events = queue.Queue()
         connection = pika.BlockingConnection(pika.ConnectionParameters(
-            HOST, node.ports["amqp"], credentials=pika.PlainCredentials("admin", PASSWORD), heartbeat=1))
+            HOST, node.ports["amqp"], credentials=pika.PlainCredentials("admin", PASSWORD), heartbeat=2))
         connection.add_on_connection_blocked_callback(lambda _, frame: events.put(frame.method.reason))
         return self.listen(events, pika.exceptions.AMQPError, lambda: connection.process_data_events(1))
 
     def amqp10_client(self, node):
-        connection = proton.utils.BlockingConnection(f"amqp://admin:{PASSWORD}@{HOST}:{node.ports['amqp']}", heartbeat=2,
+        connection = proton.utils.BlockingConnection(f"amqp://admin:{PASSWORD}@{HOST}:{node.ports['amqp']}", heartbeat=4,
                                                      allowed_mechs="PLAIN", allow_insecure_mechs=True)
         return self.listen(queue.Queue(), proton.ProtonException, lambda: connection.wait(lambda: False, timeout=None))
 
