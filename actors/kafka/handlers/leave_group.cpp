@@ -35,6 +35,9 @@ void leave_group(Session& session, const Call& call, LeaveGroupRequest request) 
         response.error_code = left.error;
         if (call.version < kFirstLeaveGroupBatched && left.error == ErrorCode::none)
           response.error_code = left.member_errors.empty() ? ErrorCode::none : left.member_errors.front();
+        // As in Kafka an error of the whole comes without members: given both, kafkajs ends its process. A part of a
+        // long request has only its members to say it with.
+        if (left.error != ErrorCode::none && call.part == 0) response.members.clear();
         for (std::size_t i = 0; i < response.members.size(); ++i)
           response.members[i].error_code = i < left.member_errors.size() ? left.member_errors[i] : left.error;
         session.respond(call, response);

@@ -47,8 +47,6 @@ async function produce(topic, step, settings) {
   }
 }
 
-// A consumer that starts anew first leaves its group. Told that the coordinator has moved, it throws where nobody can catch it.
-process.on('unhandledRejection', (error) => (error.type === 'NOT_COORDINATOR_FOR_GROUP' ? consume().catch(fail) : fail(error)));
 process.stdin.on('end', () => { over = true; }).resume();
 Promise.all([consume(), produce('kafkajs', 'sends'), produce('kafkajs-once', 'sends once', { idempotent: true })])
   .then(() => process.exit(0), fail);

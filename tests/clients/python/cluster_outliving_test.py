@@ -95,6 +95,8 @@ class Outliving(ShardsCase):
             connection = self.kafka(next(node for node in living if not node.leads()))
             for request, version in [("JoinGroup", 7), ("SyncGroup", 3), ("Heartbeat", 4), ("LeaveGroup", 2), ("OffsetCommit", 8)]:
                 self.assertIn(NOT_COORDINATOR, found(ask(connection, request, version, group_id="g", **topic), "error_code"), request)
+            # Without a word of the members: kafkajs cannot catch both errors.
+            self.assertEqual(found(ask(connection, "LeaveGroup", 3, group_id="g"), "error_code"), [NOT_COORDINATOR])
             return found(told, "leader_epoch")
 
         name = next(name for name in map("told{}".format, range(6)) if nodes[0].braid("topic", "create", name) and leader_of(name) is nodes[0])
