@@ -16,7 +16,7 @@ import unittest
 
 from broker import eventually
 from cluster_load import LoadCase
-from cluster_witnesses import LONG
+from cluster_witnesses import LONG, programs
 from kafka_requests import ask
 from secured import Mqtt
 from tls_case import PATIENCE_S
@@ -30,6 +30,7 @@ def shell(lines):
 
 def setUpModule():
     """Nothing of what follows is seen outside this process and its children."""
+    programs()  # while their libraries can still be fetched
     user, group, unshare = os.getuid(), os.getgid(), ctypes.CDLL(None).unshare
     if unshare(NEW_MOUNTS | NEW_NETWORK) != 0:
         if unshare(NEW_USERS | NEW_MOUNTS | NEW_NETWORK) != 0:
