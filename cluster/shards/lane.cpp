@@ -8,6 +8,8 @@ namespace braid::cluster {
 namespace {
 
 constexpr std::int64_t lane_tick_ms = 250;
+/// A lane that has sent nothing but heartbeats for so long, and missed none, rests: its ticks are `rest_tick_ms` apart.
+constexpr std::uint32_t ticks_until_rest = 8;
 /// Without a sync. Where all disks are as slow, or nobody waits for this one, nothing is won by giving up soon.
 constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 /// A parcel is sent before it grows past this.
@@ -27,6 +29,12 @@ std::size_t weight_of(const ShardMessage& message) {
     bytes += offer->logs.size() * sizeof(LogRange);
   }
   return bytes;
+}
+
+bool is_heartbeat(const ShardMessage& message) {
+  const auto* frame = std::get_if<RaftFrame>(&message.body);
+  return frame && (std::holds_alternative<raft::Heartbeat>(frame->payload) ||
+                   std::holds_alternative<raft::HeartbeatReply>(frame->payload));
 }
 
 }  // namespace
@@ -64,6 +72,7 @@ void Lane::follow(const LaneOrder& order) {
   }
   const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
   order_ = order;
+  stir();
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
   if (is_first) pass_on_loans();
@@ -73,12 +82,13 @@ void Lane::follow(const LaneOrder& order) {
   }
   status_changed();
   if (!is_first) return;
-  loop_.after(lane_tick_ms, [this] { tick(); });
+  tick_after(lane_tick_ms);
   read_suspects();
 }
 
 void Lane::follow(std::shared_ptr<const Loans> loans) {
   loans_ = std::move(loans);
+  stir();
   if (order_ && !is_stopped_) pass_on_loans();
 }
 
@@ -96,6 +106,7 @@ void Lane::pursue_loans() {
     if (const auto pursuit = replica->pursuit()) asking.emplace_back(replica.get(), *pursuit);
   if (asking.empty()) return;
   is_confirming_ = true;
+  stir();
   options_.confirm([this, asking = std::move(asking)](bool is_confirmed) {
     is_confirming_ = false;
     if (!is_confirmed || is_stopped_) return;  // the next tick asks again
@@ -216,6 +227,7 @@ void Lane::wake(ShardReplica& replica) {
 }
 
 void Lane::send(NodeId to, ShardMessage message) {
+  if (!is_heartbeat(message)) stir();
   Outbox& outbox = outboxes_[to];
   const std::size_t bytes = weight_of(message);
   if (outbox.bytes + bytes > parcel_bytes) send_parcel(to, outbox);
@@ -243,6 +255,7 @@ void Lane::remember(ShardReplica& replica, RaftIndex index, std::size_t bytes) {
 void Lane::write_began(std::size_t bytes) {
   unsynced_bytes_ += bytes;
   ++unsynced_writes_;
+  stir();
 }
 
 bool Lane::write_ended(std::size_t bytes, Errc error) {
@@ -291,11 +304,23 @@ void Lane::tick() {
     return fail_disk("the disk has not answered for ten seconds");
   if (ticks_without_sync_ >= outrun_journal_ticks && std::ranges::any_of(replicas_, &ShardReplica::is_outrun))
     make_way("the disk has not answered for a second, and those of other nodes have");
-  loop_.after(lane_tick_ms, [this] { tick(); });
+  const bool is_quiet = unsynced_writes_ == 0 && std::ranges::all_of(replicas_, &ShardReplica::is_in_touch);
+  quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
+  tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
   repair();
   loans_changed();
   status_changed();
+}
+
+void Lane::tick_after(std::int64_t delay_ms) {
+  next_tick_ = loop_.after(delay_ms, [this] { tick(); });
+}
+
+void Lane::stir() {
+  if (std::exchange(quiet_ticks_, 0) < ticks_until_rest || is_stopped_) return;
+  loop_.cancel(next_tick_);
+  tick_after(lane_tick_ms);
 }
 
 void Lane::count_copied(std::size_t bytes) {

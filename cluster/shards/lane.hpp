@@ -130,6 +130,9 @@ class Lane {
   /// Finds out, and stops if a journal has.
   bool has_halted();
   void tick();
+  void tick_after(std::int64_t delay_ms);
+  /// Something happens that ticks may have to see through: the lane does not rest, or no longer.
+  void stir();
   void schedule();
   void end_turn();
   void send_parcel(NodeId to, Outbox& outbox);
@@ -164,7 +167,8 @@ class Lane {
   Fifo<Remembered> history_;
   std::size_t history_bytes_ = 0;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
-  std::uint32_t ticks_without_sync_ = 0;
+  std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;
+  TimerId next_tick_;
   std::uint64_t copied_bytes_ = 0;
 };
 

@@ -11,7 +11,8 @@
 namespace braid::cluster {
 namespace {
 
-/// The catalog says when a leader is gone, and within a second. These three to six are for when it cannot.
+/// The catalog says when a leader is gone, and within a second. These three to six, and up to two more of a lane that
+/// rests, are for when it cannot.
 constexpr raft::Limits shard_limits{
     .election_ticks = 12, .probe_ticks = 1, .window_bytes = 4 << 20, .tail_bytes = SIZE_MAX / 4};  // the lane's bound
 constexpr std::uint32_t ballot_ticks = 4;
@@ -153,6 +154,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
   if (raft_->step({from, id(), frame.term, frame.payload}) != raft::Receipt::taken)
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
+  if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
   // Who is to lead lacks entries, and only a leader can give them to it.
   if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
       raft_->role() != raft::Role::candidate)
@@ -173,6 +175,13 @@ void ShardReplica::tick() {
   if (is_wanted() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
   if (raft_->leadership()) count_silence();
   if (mark_.is_copying) tick_copying();
+}
+
+bool ShardReplica::is_in_touch() const {
+  if (!raft_ || !raft_->leader() || lacks_copy()) return false;
+  if (!raft_->leadership()) return lane_.loop().now_ms() - heard_leader_at_ms_ < rest_tick_ms * 5 / 4;
+  return std::ranges::all_of(raft_->leadership()->followers(),
+                             [](const auto& follower) { return follower.second.is_alive({.election_ticks = 1}); });
 }
 
 // -- outputs ----------------------------------------------------------------------------------------------------------

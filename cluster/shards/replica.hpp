@@ -19,6 +19,9 @@ namespace braid::cluster {
 
 class Lane;
 
+/// Between the heartbeats of a lane that rests: a third of the least that a follower waits for one.
+inline constexpr std::int64_t rest_tick_ms = 1000;
+
 class ShardReplica final : public Quorum {
  public:
   /// `is_whole`: the journal has every entry that it ever had.
@@ -32,6 +35,8 @@ class ShardReplica final : public Quorum {
   void follow_order(bool is_newly_wanted);
   void hear(NodeId from, const ShardMessage& message);
   void tick();
+  /// No heartbeat is overdue, nor any answer to one.
+  bool is_in_touch() const;
   void end_turn();
   void forget_through(RaftIndex index);
   /// For good. What waits has an unknown outcome.
@@ -192,6 +197,7 @@ class ShardReplica final : public Quorum {
   // Of a follower.
   std::unique_ptr<ShardCopy> copy_;
   raft::ReplicaId source_;
+  std::int64_t heard_leader_at_ms_ = 0;
   std::uint32_t stalled_ticks_ = 0;
   bool is_copy_held_back_ = false;  ///< by the lane's disk or budget
 };

@@ -16,7 +16,7 @@ BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
 # And their shares of the seeds.
-MIXTURES = {CHAOS: 0.25, CHAOS.with_name("dense.yaml"): 0.5, CHAOS.with_name("spread.yaml"): 0.25}
+MIXTURES = {CHAOS.with_stem(name): share for name, share in {"chaos": 0.25, "dense": 0.45, "spread": 0.2, "seldom": 0.1}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))

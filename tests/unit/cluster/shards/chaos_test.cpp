@@ -31,6 +31,7 @@ class ShardChaos {
     for (int i = 0; i < 5; ++i) work();  // on their way while the shards are founded
     if (!shards_.form()) return "the shards were not formed\n" + shards_.describe();
     for (int round = 0; round < 40 && ledger_.violations.empty(); ++round) {
+      if (below(8) == 0) shards_.run_for(static_cast<std::int64_t>(2000 + below(3000)));  // lanes come to rest
       harm();
       work_for(static_cast<std::int64_t>(below(4) == 0 ? below(5000) : below(400)));
       if (below(3) == 0) shards_.heal();

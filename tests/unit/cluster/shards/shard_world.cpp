@@ -50,6 +50,7 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
 
 void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {
   Keeper& receiver = keepers[static_cast<std::size_t>(to.value - 1)];
+  ++tally["parcels"];
   if (world.random() % 1'000'000 < loss_per_million) return;
   for (const ShardMessage& message : parcel.messages) {
     tally["offers"] += std::holds_alternative<CopyOffer>(message.body);

@@ -1,0 +1,67 @@
+// Braid, Apache-2.0.
+//
+// A lane with nothing to do beats seldom, and is as quick as ever when that ends.
+#include <catch2/catch.hpp>
+
+#include "ledger.hpp"
+#include "support/seed.hpp"
+
+namespace braid::cluster::test {
+namespace {
+
+struct Resting {
+  ShardWorld shards{{.seed = test_seed()}, 3, 1 << 20};
+  Ledger ledger{shards};
+
+  Resting() {
+    REQUIRE(shards.form());
+    come_to_rest();
+  }
+  void come_to_rest() { shards.run_for(5000 + static_cast<std::int64_t>(shards.world.random() % rest_tick_ms)); }
+  std::size_t parcels_in(std::int64_t ms) {
+    const std::size_t before = shards.tally["parcels"];
+    shards.run_for(ms);
+    return shards.tally["parcels"] - before;
+  }
+  void append() {
+    shards.on(shards.appointed(), [this] { ledger.append(shards.appointed(), 0); });
+  }
+  bool is_in_sync(const Keeper& keeper) { return shards.appointed().status.own->in_sync.contains(keeper.id); }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Resting, "a lane that rests beats once a second, and keeps its terms", "[shards]") {
+  const std::uint64_t terms = shards.appointed().lane->terms_won;
+  // To two followers and back; a parcel that is late keeps it up for two seconds.
+  CHECK(parcels_in(60'000) < 60 * 4 * 3 / 2);
+  CHECK(shards.is_whole());
+  CHECK(shards.appointed().lane->terms_won == terms);
+}
+
+TEST_CASE_METHOD(Resting, "an append ends the rest, so one that is lost is sent again at once", "[shards]") {
+  for (std::size_t appends = 1; appends <= 15; ++appends) {  // the next beat may be near by chance
+    shards.loss_per_million = 1'000'000;
+    append();
+    shards.run_for(20);
+    shards.loss_per_million = 0;
+    CHECK(shards.run_until([&] { return ledger.acknowledged == appends; }, 750));
+    come_to_rest();
+  }
+}
+
+TEST_CASE_METHOD(Resting, "a follower that falls silent during the rest is missed", "[shards]") {
+  Keeper& follower = shards.keepers.back();
+  REQUIRE(is_in_sync(follower));
+  follower.node.pause(true);
+  CHECK(shards.run_until([&] { return !is_in_sync(follower); }, 2600));
+}
+
+TEST_CASE_METHOD(Resting, "a leader that falls silent during the rest is replaced, without the catalog", "[shards]") {
+  shards.appointed().node.pause(true);
+  const auto terms_won = [this] { return shards.keepers[1].lane->terms_won + shards.keepers[2].lane->terms_won; };
+  const std::uint64_t before = terms_won();
+  CHECK(shards.run_until([&] { return terms_won() > before; }, 9000));
+}
+
+}  // namespace braid::cluster::test
