@@ -4,6 +4,7 @@
 #include "actors/core/proxy_handshake.hpp"
 #include "config/ports.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 
@@ -19,7 +20,25 @@ Result<Address, std::string> ProtocolListener::bind(std::uint16_t port) {
                       : network.listen_at_path(settings.path, modes[static_cast<int>(settings.path_users)], accepted);
   if (!listener) return Unexpected{listener.error()};
   listener_ = std::move(*listener);
+  port_ = listener_->address().port;
   return listener_->address();
+}
+
+void ProtocolListener::close_while(std::function<bool()> holds) {
+  is_to_be_closed_ = std::move(holds);
+  next_look_ = after(until_next_round(loop(), kRoundEveryMs), [this] { open_or_close(); });
+}
+
+void ProtocolListener::open_or_close() {
+  constexpr std::int64_t open_again_ms = 100;
+  if (is_to_be_closed_()) {
+    if (std::exchange(listener_, nullptr) && loop().index().value == 0)
+      log::warning("cluster", "the listener {} is closed while this node is cut off", terms_.settings.name);
+  } else if (!listener_) {
+    if (const auto bound = bind(port_); !bound)
+      BRAID_LOG_LIMITED(error, "cluster", {}, "the listener {} stays closed: {}", terms_.settings.name, bound.error());
+  }
+  next_look_ = after(listener_ ? until_next_round(loop(), kRoundEveryMs) : open_again_ms, [this] { open_or_close(); });
 }
 
 void ProtocolListener::accept_from_proxy(std::unique_ptr<Stream> stream) {

@@ -44,6 +44,8 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
 
   /// On the loop, before the loop turns again, so that a port in use stops the start: with a sentence that names it.
   Result<Address, std::string> bind(std::uint16_t port);
+  /// Behind `bind`. While `holds`, which is asked once a second, nobody listens: the system refuses who comes.
+  void close_while(std::function<bool()> holds);
 
  protected:
   behavior_type make_behavior() override {
@@ -51,6 +53,7 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
   }
 
  private:
+  void open_or_close();
   void accept_from_proxy(std::unique_ptr<Stream> stream);
   void accept(std::unique_ptr<Stream> stream);
   /// Nothing when it is refused, which is counted and logged.
@@ -61,6 +64,9 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
   ListenerTerms& terms_;
   SessionFactory factory_;
   std::unique_ptr<Listener> listener_;
+  std::uint16_t port_ = 0;
+  std::function<bool()> is_to_be_closed_;
+  Timer next_look_;
 };
 
 }  // namespace braid

@@ -238,6 +238,8 @@ bool Session::points_to_data(ApiKey key) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
   }
+  // Its ports are closed, and with one connection left kafkajs would take it for alive and wait for the other.
+  if (status->lacks_majority) draining_ = true;
   if ((is_for_leader(key) || key == ApiKey::share_fetch) && borrows() && status->reaches_majority() &&
       !status->lacks_majority)
     return true;

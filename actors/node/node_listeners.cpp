@@ -31,6 +31,14 @@ std::function<bool(const std::string&)> is_among(const std::string& listed) {
   };
 }
 
+/// It cannot say who leads, and kafkajs comes back to the same seed for as long as that accepts it. Not in the first
+/// seconds without a majority: a group's members find their new coordinator sooner if they are told to look for it.
+bool is_cut_off(const Services& services) {
+  if (!services.data_elsewhere) return false;
+  const auto status = services.member->status();
+  return status->lacks_majority || status->waits_for_disk;
+}
+
 }  // namespace
 
 Result<NodeAddresses, std::string> Node::listen(const RunOn& run_on) {
@@ -66,8 +74,11 @@ Result<Address, std::string> Node::open_listener(const NamedListener& listener, 
     run_on(i, [&] {
       auto actor =
           spawn_on<ProtocolListener>(*loops_[i], *services_[i], terms, session_factory(i, listener, is_further));
-      bound = static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor))->bind(port);
+      auto& own = *static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor));
+      bound = own.bind(port);
       if (!bound) return caf::anon_send(actor, StopListening{});
+      if (listener.protocol == ListenerProtocol::kafka)
+        own.close_while([this, i] { return is_cut_off(*services_[i]); });
       if (!is_further) admins_[i]->note_port(listener.name, bound->port);
       listeners_[i].push_back(actor);
     });

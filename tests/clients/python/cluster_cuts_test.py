@@ -3,6 +3,7 @@
 # Each node in a network namespace and on a small volume of its own, with this process as the router between them and as
 # their clients: the network is really cut, one way too, and disks are really full.
 import ctypes
+import errno
 import functools
 import itertools
 import os
@@ -16,16 +17,22 @@ import unittest
 
 from broker import eventually
 from cluster_load import LoadCase
-from cluster_witnesses import LONG, programs
+from cluster_witnesses import LONG, Witnesses, programs
 from kafka_requests import ask
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
 NEW_MOUNTS, NEW_USERS, NEW_NETWORK = 0x20000, 0x10000000, 0x40000000
+NOT_COORDINATOR = 16
 
 
 def shell(lines):
     subprocess.run(["sh", "-ec", lines], check=True, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
+
+
+def refuses_kafka(node):
+    with socket.socket() as connection:
+        return connection.connect_ex((node.host, node.ports["kafka"])) == errno.ECONNREFUSED
 
 
 def setUpModule():
@@ -166,13 +173,33 @@ class Healing(CutsCase):
             data.braid("partition", "transfer", data.id, "-y")
             before.says("starts again from its journals")
         self.spread(*self.whole(*nodes))
-        self.cut(list(itertools.permutations([leader, lonely])))
+        connection, member = (self.enterContext(socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S)) for _ in range(2))
+        self.assertTrue(ask(connection, "ApiVersions", 0) and ask(member, "ApiVersions", 0))
+        heal = self.cut(list(itertools.permutations([leader, lonely])))
         data.braid("topic", "create", "orders", "--partitions", 3)
         for partition in range(3):
             self.fill(data, "orders", [str(partition)], "-p", partition)
         self.assertEqual(sorted(self.records(data, "orders")), ["0", "1", "2"])
-        with socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S) as connection:
-            eventually(lambda: ask(connection, "Metadata", 9, name="orders") is None, "it stops naming itself")
+        eventually(lambda: ask(connection, "Metadata", 9, name="orders") is None, "it stops naming itself")
+        eventually(lambda: refuses_kafka(lonely), "it takes no new client")
+        self.assertEqual(ask(member, "Heartbeat", 3, group_id="any").error_code, NOT_COORDINATOR)
+        self.assertEqual(member.recv(1), b"")
+        heal()
+        eventually(lambda: not refuses_kafka(lonely), "it listens again")
+
+    def test_clients_begin_though_the_first_node_that_they_know_is_cut_off(self):
+        nodes, heals = self.formed(*self.SETTINGS), []
+
+        def isolate_first():
+            heals.append(self.cut([way for way in itertools.permutations(nodes, 2) if nodes[0] in way]))
+            self.serving(*nodes[1:])
+            eventually(lambda: refuses_kafka(nodes[0]), "it finds out")
+
+        load = Witnesses(self, nodes, isolate_first)
+        self.go_on(load)
+        heals[0]()
+        self.whole(*nodes)
+        load.check()
 
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):

@@ -91,12 +91,13 @@ class Proxy:
 class Witnesses:
     AWAY = {"client_id": "away", "lasting": True, "version": 4}
 
-    def __init__(self, case, nodes):
+    def __init__(self, case, nodes, before_they_start=lambda: None):
         self.case, self.nodes, self.proxy = case, nodes, Proxy(case, nodes)
         self.over, self.is_given_up, self.failures, self.steps, self.threads = threading.Event(), False, [], {}, []
         self.sent, self.read = {}, {}
         case.addCleanup(self.give_up)
         self.declare()
+        before_they_start()
         self.processes = [self.start_program(name, *how) for name, how in programs().items()]
         for work in (self.librdkafka_sends, self.librdkafka_reads, self.pika_sends, self.pika_reads, self.paho_sends, self.paho_reads):
             name = work.__name__.replace("_", " ")

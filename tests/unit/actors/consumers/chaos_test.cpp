@@ -87,7 +87,7 @@ class Counter {
     }
     INFO(to_string(error));
     REQUIRE((error == none || error == stale_member_epoch || error == coordinator_load_in_progress ||
-             error == coordinator_not_available || error == request_timed_out));
+             error == coordinator_not_available || error == not_coordinator));
     return error == none;
   }
   void have(const std::vector<std::int32_t>& partitions) {
