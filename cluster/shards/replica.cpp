@@ -16,6 +16,8 @@ namespace {
 constexpr raft::Limits shard_limits{
     .election_ticks = 12, .probe_ticks = 1, .window_bytes = 4 << 20, .tail_bytes = SIZE_MAX / 4};  // the lane's bound
 constexpr std::uint32_t ballot_ticks = 4;
+/// So long behind the catalog's word a borrower hurries. Later the loan may have ended without its hearing of it.
+constexpr std::uint32_t fresh_loan_ticks = 8;
 
 }  // namespace
 
@@ -172,7 +174,8 @@ void ShardReplica::tick() {
   ticks_as_candidate_ = raft_->role() == raft::Role::candidate ? ticks_as_candidate_ + 1 : 0;
   ticks_as_leader_ = leads() ? ticks_as_leader_ + 1 : 0;
   ++ticks_of_loan_;
-  if (is_wanted() && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
+  const bool hurries = is_wanted() && (!is_lent() || ticks_of_loan_ < fresh_loan_ticks);
+  if (hurries && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
   if (raft_->leadership()) count_silence();
   if (mark_.is_copying) tick_copying();
 }

@@ -12,6 +12,9 @@ namespace {
 
 /// For a leader that is in reach to hand over, which costs its clients nothing.
 constexpr std::uint32_t patience_ticks = 3;
+/// A borrower that has not heard of its loan's end may win the shard back, with the vote of a third that reaches both.
+/// Who is cut off from it then knows no leader, and no ordinary election helps. Long enough for one that would.
+constexpr std::uint32_t stand_again_ticks = 8;
 
 }  // namespace
 
@@ -49,7 +52,8 @@ std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
     return is_able() && (is_lent() || lane_.serves()) ? std::optional(Pursuit{loan_, led_term_}) : std::nullopt;
   const auto leader = raft_->leader();
   const bool is_gone = leader && !lane_.options().is_in_reach(leader->node);
-  const bool has_waited = !has_stood_for_loan_ && (!leader || ticks_of_loan_ >= patience_ticks);
+  const bool has_waited = has_stood_for_loan_ ? !leader && ticks_of_loan_ >= stand_again_ticks
+                                              : !leader || ticks_of_loan_ >= patience_ticks;
   if (raft_->role() == raft::Role::candidate || !is_standing() || !(is_gone || has_waited)) return std::nullopt;
   return Pursuit{loan_, std::nullopt};
 }
@@ -57,6 +61,7 @@ std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
 void ShardReplica::pursue() {
   if (raft_->leadership()) return begin_tenure();
   has_stood_for_loan_ = true;
+  ticks_of_loan_ = 0;
   raft_->take_over();
   lane_.wake(*this);
 }

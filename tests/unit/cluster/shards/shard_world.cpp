@@ -41,11 +41,14 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
     shards.push_back({keeper.logs.emplace_back(ShardId(shard), *keeper.journal), report.is_whole});
   keeper.lane = std::make_unique<Lane>(
       keeper.node.loop(), shards,
-      LaneOptions{.send = [this, &keeper](NodeId to, const Parcel& parcel) { carry(keeper, to, parcel); },
-                  .report = [&keeper](LaneStatus status) { keeper.status = std::move(status); },
-                  .serves = is_alone,
-                  .history_bytes = history_bytes_,
-                  .tail_bytes = 256 << 10});
+      LaneOptions{
+          .send = [this, &keeper](NodeId to, const Parcel& parcel) { carry(keeper, to, parcel); },
+          .report = [&keeper](LaneStatus status) { keeper.status = std::move(status); },
+          .serves = is_alone,
+          .history_bytes = history_bytes_,
+          .tail_bytes = 256 << 10,
+          .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
+          .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); }});
 }
 
 void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {

@@ -22,6 +22,7 @@ struct Keeper {
   LaneStatus status{};
   std::uint64_t life = 0;
   std::set<NodeId> deaf_to{};
+  bool hears_catalog = true;
   std::int64_t ended_at_us = 0;
 
   bool serves() const { return node.running() && lane->serves(); }
