@@ -131,6 +131,22 @@ class Simulation(unittest.TestCase):
                 for client in re.findall(r"name: (\w+)", BUSY):
                     self.assertLess(first_served(events, 18000, client), 22000, client)
 
+    def test_each_lent_partition_gets_a_leader_while_a_cut_lasts(self):
+        scenario = """
+shards: 8
+duration: 24s
+disk_delay: [3ms, 30ms, 150ms]
+delay: [2ms, 20ms]
+settings: {cluster.spread_after: 1s}
+topics: {a: 1, b: 1, c: 1, d: 1}
+clients:
+""" + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in "abcd")
+        for kind, seed in itertools.product(("cut", "isolate", "mute", "deafen", "split"), range(1, SEEDS // 50 + 2)):
+            with self.subTest(kind, seed=seed):
+                events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: any, for: 16s}}]", f"--seed={seed}")
+                for client in "abcd":
+                    self.assertLess(first_served(events, 19000, client), 23000, client)
+
     def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
         for seed in range(1, 6):
             events = self.events(BUSY + "faults: [{at: 5s, do: hang_disk, node: 1, for: 10s}]", f"--seed={seed}")
