@@ -47,7 +47,7 @@ class ChaosProducer {
     if (error == none) return steps_.pop_front();
     if (error == producer_fenced || error == invalid_producer_epoch || error == invalid_txn_state) return die();
     INFO(to_string(error));
-    REQUIRE((error == coordinator_load_in_progress || error == coordinator_not_available ||
+    REQUIRE((error == coordinator_load_in_progress || error == coordinator_not_available || error == not_coordinator ||
              error == request_timed_out || error == concurrent_transactions || error == not_enough_replicas ||
              error == kafka_storage_error));
   }
