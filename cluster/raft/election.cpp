@@ -13,6 +13,11 @@ bool Replica::may_stand() const {
   return log_.is_changing_members() && log_.members_before_changes(1).is_voter(self_);
 }
 
+// Safety rests on the voters' majorities alone, and a leader need not be one of them (§4.2.2).
+bool Replica::may_take_over() const {
+  return may_stand() || (disk_works_ && term() != max_term && log_.members().is_learner(self_));
+}
+
 bool Replica::has_living_leader() const {
   return leadership_ || (leader_ && waited_ticks_ < limits_.election_ticks);
 }
@@ -24,7 +29,7 @@ void Replica::campaign() {
 }
 
 void Replica::take_over() {
-  if (!leadership_ && may_stand()) open_ballot(Ballot::transfer);
+  if (!leadership_ && may_take_over()) open_ballot(Ballot::transfer);
 }
 
 void Replica::lead_alone() {

@@ -24,7 +24,7 @@ Receipt Replica::hear_leader(const Message& message) {
   } else if (const auto* answer = std::get_if<ReadIndex>(&message.payload)) {
     learn_commit(answer->index);
     own_reads_.index_named(*answer);
-  } else if (message.is_a<TimeoutNow>() && may_stand()) {
+  } else if (message.is_a<TimeoutNow>() && may_take_over()) {
     open_ballot(Ballot::transfer);  // §3.10
   }
   return Receipt::taken;

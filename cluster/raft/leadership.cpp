@@ -42,7 +42,7 @@ Result<Position, Refusal> Leadership::change_members(MemberChange change, Replic
   if (log_.is_changing_members() || !has_committed_in_term()) return Unexpected{Refusal::change_pending};
   auto changed = log_.members().changed_by(change, id);
   if (!changed) return Unexpected{Refusal::wrong_replica};
-  if (change == MemberChange::promote) {
+  if (change == MemberChange::promote && id != self_) {
     const Progress& learner = followers_.at(id);
     if (learner.match() < recent_commit_ || !learner.is_alive(limits_)) return Unexpected{Refusal::learner_behind};
   }
@@ -59,7 +59,7 @@ void Leadership::track_members() {
 
 Outcome<Refusal> Leadership::transfer_to(ReplicaId id) {
   if (is_handing_over()) return Unexpected{Refusal::handing_over};
-  if (id == self_ || !log_.members().is_voter(id)) return Unexpected{Refusal::wrong_replica};
+  if (id == self_ || !log_.members().is_member(id)) return Unexpected{Refusal::wrong_replica};
   transfer_ = Transfer{id, ticks_ + limits_.election_ticks};
   return ok;
 }

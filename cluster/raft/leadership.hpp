@@ -25,10 +25,10 @@ class Leadership {
   /// Check-quorum (§6.2): a majority was heard within an election timeout.
   bool has_quorum() const;
   /// §4.2.2: a leader that removes itself leads until that is committed.
-  bool is_removed() const { return !log_.members().is_voter(self_) && !log_.is_changing_members(); }
+  bool is_removed() const { return !log_.members().is_member(self_) && !log_.is_changing_members(); }
 
   /// It takes no proposal then.
-  bool is_handing_over() const { return transfer_ || !log_.members().is_voter(self_); }
+  bool is_handing_over() const { return transfer_ || !log_.members().is_member(self_); }
 
   Result<Position, Refusal> propose(Bytes body);
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);

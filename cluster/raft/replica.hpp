@@ -34,7 +34,7 @@ class Replica {
   /// A resident names the term that it lives in, so one that has slept through an election writes nothing.
   Result<Position, Refusal> propose(Term resident_term, Bytes body);
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
-  /// Given up after an election timeout.
+  /// To any other member. Given up after an election timeout.
   Outcome<Refusal> transfer_leadership(ReplicaId successor);
   /// A linearizable read, on any member: see `Output::readable`. It waits as long as there is no leader.
   ReadTicket request_read() { return own_reads_.draw_ticket(); }
@@ -42,7 +42,8 @@ class Replica {
   void campaign();
   /// A leader ends its term, and names the follower that has most.
   void resign();
-  /// Stands at once, and is heard though the others have a leader: for one that the host knows to be wanted.
+  /// Stands at once, and is heard though the others have a leader: for one that the host knows to be wanted. A learner
+  /// leads only by this or by a transfer, and then counts in no majority.
   void take_over();
   /// For the only voter of a group that has just been founded on what it wrote alone: it goes on in its term.
   void lead_alone();
@@ -70,6 +71,7 @@ class Replica {
 
   // election.cpp
   bool may_stand() const;
+  bool may_take_over() const;
   bool has_living_leader() const;
   void open_ballot(Ballot ballot);
   void consider_candidate(ReplicaId candidate, const VoteRequest& request);

@@ -41,7 +41,7 @@ class Invariants {
   /// If the power went now, everywhere.
   void check_disks(const std::vector<Host>& hosts) const {
     for (const auto& host : hosts) {
-      if (host.disk.holds(last_committed()) || !host.disk.members().is_voter(host.id)) continue;
+      if (host.disk.holds(last_committed()) || !host.disk.members().is_member(host.id)) continue;
       const bool could_win = host.disk.members().has_majority([&](ReplicaId id) {
         const Host& voter = hosts.at(id.node.value);
         return voter.id == id && voter.disk.last() <= host.disk.last();

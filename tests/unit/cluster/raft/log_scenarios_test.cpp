@@ -102,6 +102,24 @@ TEST_CASE("a sole voter grows by a learner that gets a snapshot and is promoted"
   )");
 }
 
+TEST_CASE("a learner leads when it is handed the lead, and counts in no majority", "[raft]") {
+  play("abc", R"(
+    a wins bc
+    a settles bc
+    a adds d
+    a settles bcd
+    a transfers d
+    d settles abc
+    d shows        | leader t3, last 3.4, commit 4, abc+d
+    d proposes x
+    d settles a
+    d shows        | leader t3, last 3.5, commit 4, abc+d
+    d proposes y
+    d settles ab
+    d shows        | leader t3, last 3.6, commit 6, abc+d
+  )");
+}
+
 TEST_CASE("a snapshot that was lost is sent again", "[raft]") {
   play("abc", R"(
     a wins bc

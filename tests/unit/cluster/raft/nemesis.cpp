@@ -30,13 +30,22 @@ void Nemesis::draw_mix() {
   for (const auto event : {Event::propose, Event::end_stream}) add(event, 5 + below(80));
   for (const auto event : {Event::reorder, Event::lose, Event::duplicate, Event::read, Event::change_members})
     if (below(3)) add(event, below(60));
-  for (const auto event : {Event::transfer, Event::campaign, Event::compact})
+  for (const auto event : {Event::transfer, Event::campaign, Event::take_over, Event::compact})
     if (below(2)) add(event, below(25));
   for (const auto event : {Event::crash, Event::wipe, Event::refuse, Event::hang, Event::cut, Event::isolate})
     if (below(event == Event::wipe ? 6 : 2) == 0) add(event, 1 + below(3));
 }
 
+/// Under faults few come to be any, and not for long.
+void Nemesis::admit_learners() {
+  for (std::uint32_t ticks = 0; ticks < 4 * group_.limits.election_ticks; ++ticks) {
+    calm_tick();
+    if (Host* leader = newest_leader()) try_change(*leader->replica, MemberChange::add_learner, any_host().id);
+  }
+}
+
 void Nemesis::wreak_havoc(int steps) {
+  if (below(2)) admit_learners();
   for (int step = 0; step < steps; ++step) {
     if (step % 2000 == 0) draw_mix();
     Host& host = any_host();
@@ -63,7 +72,9 @@ void Nemesis::ambush_leader() {
   const auto victim = leader->id.node.value, companion = any_host().id.node.value;
   if (below(2)) cut_[victim][companion] = cut_[companion][victim] = false;
   stopped_clock_ = below(3) == 0 ? leader : nullptr;
-  for (auto& host : group_.hosts) host.replica->campaign();
+  for (auto& host : group_.hosts)
+    host.replica->log().members().is_learner(host.id) && below(2) ? host.replica->take_over()
+                                                                  : host.replica->campaign();
 }
 
 void Nemesis::inflict(Event event, Host& host) {
@@ -96,6 +107,9 @@ void Nemesis::inflict(Event event, Host& host) {
       return void(replica.transfer_leadership(any_host().id));
     case Event::campaign:
       return replica.campaign();
+    case Event::take_over:
+      if (replica.log().members().is_learner(host.id) || below(8) == 0) replica.take_over();
+      return;
     case Event::compact:
       return host.compact(below(2) ? below(4) : 100);
     case Event::crash:
@@ -173,6 +187,7 @@ void Nemesis::wipe_if_bearable(Host& host) {
 
 void Nemesis::end_turn(Host& host) {
   const Output output = group_.end_turn(host);
+  reached_.terms_of_learners += output.term_began && host.replica->log().members().is_learner(host.id);
   reached_.loads += output.loads.size();
   reached_.reads += output.readable.has_value();
   if (output.readable) readable_[host.id.node.value] = *output.readable;

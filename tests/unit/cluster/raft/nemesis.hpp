@@ -14,6 +14,7 @@ namespace braid::raft::testing {
 /// What the runs have been through: a nemesis that no longer gets somewhere proves nothing about it.
 struct Reached {
   std::uint64_t leaders = 0, commits = 0, truncations = 0, snapshots = 0, loads = 0, changes = 0, reads = 0, wipes = 0;
+  std::uint64_t terms_of_learners = 0;
   friend bool operator==(const Reached&, const Reached&) = default;
 };
 
@@ -41,6 +42,7 @@ class Nemesis {
     change_members,
     transfer,
     campaign,
+    take_over,
     compact,
     crash,
     wipe,
@@ -56,6 +58,7 @@ class Nemesis {
   Host& any_host() { return group_.hosts[below(group_.hosts.size())]; }
   Group draw_group();
   void draw_mix();
+  void admit_learners();
 
   void ambush_leader();
   void inflict(Event event, Host& host);

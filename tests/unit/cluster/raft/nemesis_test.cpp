@@ -26,9 +26,11 @@ Reached run_nemesis(std::uint64_t first_seed, int runs) {
 
 TEST_CASE("Raft is safe under any faults and live after them", "[raft][long]") {
   const int runs = how_many(300, 10'000);
-  const auto [leaders, commits, truncations, snapshots, loads, changes, reads, wipes] = run_nemesis(test_seed(), runs);
-  CAPTURE(leaders, commits, truncations, snapshots, loads, changes, reads, wipes);
+  const auto [leaders, commits, truncations, snapshots, loads, changes, reads, wipes, terms_of_learners] =
+      run_nemesis(test_seed(), runs);
+  CAPTURE(leaders, commits, truncations, snapshots, loads, changes, reads, wipes, terms_of_learners);
   CHECK(std::min({leaders, commits, truncations, snapshots, loads, changes, reads, wipes}) > runs / 10u);
+  CHECK(terms_of_learners > runs / 50u);
 }
 
 TEST_CASE("a seed of the nemesis replays", "[raft]") {
