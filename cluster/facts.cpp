@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "cluster/facts.hpp"
 
+#include <ranges>
+
 #include "config/json.hpp"
 #include "persistence/catalog/commands.hpp"
 
@@ -36,6 +38,25 @@ Json::Array fact_of(const std::ranges::range auto& nodes) {
   return all;
 }
 
+/// Two lists, as for loans.
+Guests guests_in(const Json& object) {
+  Guests guests;
+  const auto nodes = nodes_in<std::vector<NodeId>>(object, "guests");
+  const auto shards = object.items("shards of guests");
+  for (std::size_t i = 0; i < std::min(nodes.size(), shards.size()); ++i)
+    if (const auto* shard = shards[i].get<std::int64_t>())
+      guests.emplace(ShardId{static_cast<std::uint32_t>(*shard)}, nodes[i]);
+  return guests;
+}
+Json::Object with_guests(Json::Object fact, const Guests& guests) {
+  if (guests.empty()) return fact;
+  Json::Array shards;
+  for (const ShardId shard : guests | std::views::keys) shards.emplace_back(std::int64_t{shard.value});
+  fact.emplace_back("guests", fact_of(guests | std::views::values));
+  fact.emplace_back("shards of guests", std::move(shards));
+  return fact;
+}
+
 KafkaEndpoints endpoints_in(const Json& it) {
   return {NodeId{number_in<std::int32_t>(it, "node")}, LeaderEpoch{number_in<std::int32_t>(it, "epoch")},
           it.text("plain"), it.text("tls")};
@@ -58,6 +79,16 @@ Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& 
 }
 
 }  // namespace
+
+bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
+  const std::set named(nodes.begin(), nodes.end());
+  return named.size() == nodes.size() && named.size() <= keepers.size() + 1 && std::ranges::includes(named, keepers);
+}
+
+std::optional<NodeId> guest_in_order(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
+  const auto other = std::ranges::find_if(nodes, [&](NodeId node) { return !keepers.contains(node); });
+  return other != nodes.end() && is_order_of(keepers, nodes) ? std::optional(*other) : std::nullopt;
+}
 
 void Facts::follow(const CatalogChange& change) {
   if (change.is_whole) texts_.clear();
@@ -134,6 +165,7 @@ Loans Facts::loans() const {
   if (!it || number_in<std::uint64_t>(*it, "generation") != loans.generation) return loans;
   loans.changes = number_in<std::uint64_t>(*it, "changes");
   loans.vetted = PartitionId{number_in<std::uint64_t>(*it, "vetted")};
+  loans.guests = guests_in(*it);
   const auto nodes = nodes_in<std::vector<NodeId>>(*it, "borrowers");
   for (const Json& epoch : it->items("epochs")) {
     if (loans.shards.size() == nodes.size() || !epoch.get<std::int64_t>()) break;
@@ -150,11 +182,12 @@ Bytes Facts::note(const Loans& it) const {
     epochs.emplace_back(loan.epoch.value);
   }
   return replace_fact(texts_, loans_key,
-                      {{"generation", static_cast<std::int64_t>(it.generation)},
-                       {"changes", static_cast<std::int64_t>(it.changes)},
-                       {"vetted", static_cast<std::int64_t>(it.vetted.value)},
-                       {"borrowers", std::move(nodes)},
-                       {"epochs", std::move(epochs)}},
+                      with_guests({{"generation", static_cast<std::int64_t>(it.generation)},
+                                   {"changes", static_cast<std::int64_t>(it.changes)},
+                                   {"vetted", static_cast<std::int64_t>(it.vetted.value)},
+                                   {"borrowers", std::move(nodes)},
+                                   {"epochs", std::move(epochs)}},
+                                  it.guests),
                       data_node_key);
 }
 
@@ -162,7 +195,11 @@ std::vector<Borrower> Facts::borrowers() const {
   std::vector<Borrower> all;
   if (const auto list = read_fact(texts_, borrowers_key))
     for (const Json& it : list->items("all")) {
-      all.push_back({NodeId{number_in<std::int32_t>(it, "node")}, number_in<bool>(it, "willing")});
+      all.push_back({NodeId{number_in<std::int32_t>(it, "node")},
+                     number_in<bool>(it, "willing"),
+                     {},
+                     guests_in(it),
+                     number_in<bool>(it, "has copies")});
       if (it.find("voters"))
         all.back().followers = {nodes_in(it, "voters"), nodes_in(it, "in sync"), nodes_in(it, "members")};
     }
@@ -177,7 +214,8 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
       fact.emplace_back("in sync", fact_of(it.followers->in_sync));
       fact.emplace_back("members", fact_of(it.followers->members));
     }
-    all.push_back(std::move(fact));
+    if (it.has_copies) fact.emplace_back("has copies", 1);
+    all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }
   return replace_fact(texts_, borrowers_key, {{"all", std::move(all)}});
 }

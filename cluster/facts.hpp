@@ -29,10 +29,15 @@ struct DataNode {
 struct Wishes {
   std::set<NodeId> drained{};
   std::vector<NodeId> replicas{};  ///< the preferred leader first; empty: the cluster chooses
-  /// Without `replicas`: those that a shard has, its preferred leader first.
+  /// Without `replicas`: the keepers and perhaps a guest, the shard's preferred leader first.
   std::map<ShardId, std::vector<NodeId>> orders{};
   friend bool operator==(const Wishes&, const Wishes&) = default;
 };
+
+/// Whether these are the keepers and at most one other node, each once.
+bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
+/// That other node.
+std::optional<NodeId> guest_in_order(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
 
 /// Where Kafka's clients find a node.
 struct KafkaEndpoints {

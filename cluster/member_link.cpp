@@ -28,7 +28,9 @@ std::vector<NodeId> MemberStatus::possible_keepers() const {
 
 bool MemberStatus::is_drained_empty(NodeId node) const {
   if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
-  if (!data || !data->keeps_any(node)) return true;
+  if (shards_of(loans->guests, node) > 0) return false;
+  const bool is_in_reach = node == replica.replica.node || replica.peers.contains(node);
+  if (!data || !data->keeps_any(node)) return !is_in_reach || !with_copies.contains(node);
   const auto others = possible_keepers();
   return others.size() < replicas && 2 * others.size() > data->copies.size() &&
          std::ranges::all_of(others, [&](NodeId other) { return data->in_sync.contains(other); });

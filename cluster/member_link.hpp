@@ -90,6 +90,8 @@ struct MemberStatus {
   std::size_t shards = 0;
   /// The node has to start anew, and its disk hangs. What it knows of the catalog grows old, so it keeps no client.
   bool waits_for_disk = false;
+  Guests guests_in_sync{};
+  std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.

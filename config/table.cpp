@@ -125,7 +125,7 @@ void add_cluster(std::vector<Setting>& t) {
                    "catches up."));
   t.back().since_version = 3;
   t.push_back(boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
-                      "Partitions that only Kafka's clients use are led by all nodes that keep them "
+                      "Partitions that only Kafka's clients use are led by all nodes that have the role journal "
                       "([cluster.md](cluster.md#who-leads-a-partition)). Off, the data node leads all."));
   t.back().since_version = 8;
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,

@@ -26,13 +26,16 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
   const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
   const bool leads = !status || (id == status->data_node() && !status->lacks_data);
   const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
+  const bool is_guest = status && cluster::shards_of(status->loans->guests, id) > 0;
   return Json::Object{{"id", id.value},
                       {"address", address},
                       {"role", role},
                       {"state", state},
                       {"has_messages", has_copy},
                       {"shards", leads                        ? "leader"
-                                 : !has_copy                  ? (data && data->keeps_any(id) ? "behind" : "none")
+                                 : !has_copy                  ? (is_guest                      ? "guest"
+                                                                 : data && data->keeps_any(id) ? "behind"
+                                                                                               : "none")
                                  : data->in_sync.contains(id) ? "in sync"
                                                               : "behind"},
                       {"leads", status ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},

@@ -60,6 +60,9 @@ Brokers::Brokers(const Session& session)
 std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   std::vector<std::int32_t> nodes = replicas;
   if (!status || !status->wishes.replicas.empty()) return nodes;
+  const auto guest =
+      awaited_guest_of(shard).value_or(cluster::guest_of(loans->guests, shard).value_or(NodeId{leader}).value);
+  if (std::ranges::count(nodes, guest) == 0) nodes.push_back(guest);
   const auto put_first = [&](std::int32_t node) {
     if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
   };
@@ -67,6 +70,23 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   if (const auto order = status->wishes.orders.find(shard); order != status->wishes.orders.end())
     for (const NodeId node : order->second | std::views::reverse) put_first(node.value);
   return nodes;
+}
+
+std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
+  std::vector<std::int32_t> nodes = in_sync;
+  if (!status || !status->wishes.replicas.empty()) return nodes;
+  const auto guest = cluster::guest_of(loans->guests, shard);
+  if (guest && guest == cluster::guest_of(status->guests_in_sync, shard) &&
+      std::ranges::count(nodes, guest->value) == 0)
+    nodes.push_back(guest->value);
+  return nodes;
+}
+
+std::optional<std::int32_t> Brokers::awaited_guest_of(ShardId shard) const {
+  if (!status || !status->data || !status->wishes.orders.contains(shard)) return std::nullopt;
+  const auto wished = cluster::guest_in_order(status->data->copies, status->wishes.orders.at(shard));
+  if (!wished || wished == cluster::guest_of(status->guests_in_sync, shard)) return std::nullopt;
+  return wished->value;
 }
 
 bool Brokers::can_hold(const std::vector<std::int32_t>& wished) const {

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
-// listener which the client has dialled. All partitions that are stored have the same replicas. Any thread may look.
+// listener which the client has dialled. All partitions that are stored have the same replicas, but for their shard's
+// guest (cluster/shards/loans.hpp). Any thread may look.
 #pragma once
 
 #include <cstdint>
@@ -41,12 +42,15 @@ struct Brokers {
     place.leader_id = leader_of(partition.shard);
     place.leader_epoch = std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch)).value;
     place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard));
-    place.isr_nodes = keeping(topic.settings, in_sync);
+    place.isr_nodes = keeping(topic.settings, in_sync_of(partition.shard));
     if (std::ranges::count(place.isr_nodes, place.leader_id) == 0) place.isr_nodes.push_back(place.leader_id);
   }
   std::int32_t leader_of(ShardId shard) const { return loans->of(shard).borrower.value_or(NodeId{leader}).value; }
   /// Its preferred leader first: the one that was wished, else the one that it has.
   std::vector<std::int32_t> replicas_of(ShardId shard) const;
+  std::vector<std::int32_t> in_sync_of(ShardId shard) const;
+  /// The guest that an operator has wished for it, until that has its copy.
+  std::optional<std::int32_t> awaited_guest_of(ShardId shard) const;
 
   std::vector<Broker> reached;    ///< the data node first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too

@@ -4,13 +4,14 @@
 #include <fmt/core.h>
 
 #include "actors/member/appointment.hpp"
+#include "cluster/nodes/common_version.hpp"
 
 namespace braid::member {
 namespace {
 
-bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status) {
+bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status, std::size_t guests = 0) {
   const auto is_wished_once = [&](NodeId node) { return std::ranges::count(nodes, node) == 1; };
-  return nodes.size() == status.wanted_copies() &&
+  return nodes.size() >= status.wanted_copies() && nodes.size() <= status.wanted_copies() + guests &&
          std::ranges::count_if(status.possible_keepers(), is_wished_once) == std::ssize(nodes);
 }
 
@@ -25,8 +26,15 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   cluster::Wishes wishes = facts.wishes();
   if (direction.kind == order) {
     for (const auto& [shard, nodes] : direction.orders) {
-      if (!wishes.replicas.empty() || !std::ranges::is_permutation(nodes, noted->copies))
+      if (!wishes.replicas.empty() || !cluster::is_order_of(noted->copies, nodes))
         return Unexpected{"the replicas of all partitions are being moved"};
+      if (const auto guest = cluster::guest_in_order(noted->copies, nodes)) {
+        if (status.replica.roster.version() < cluster::version_of_guests) return Unexpected{"first upgrade all nodes"};
+        if (std::ranges::count(status.possible_keepers(), *guest) == 0)
+          return Unexpected{fmt::format("node {} is none that has the role journal and is not drained", guest->value)};
+        if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
+          return Unexpected{"the data node needs this partition's shard, so only the keepers have it"};
+      }
       wishes.orders[shard] = nodes;
     }
     return facts.note(wishes);
@@ -62,7 +70,7 @@ cluster::Wishes lasting_wishes(const cluster::MemberStatus& status) {
   cluster::Wishes wishes = status.wishes;
   std::erase_if(wishes.drained, [&](NodeId node) { return !status.replica.roster.card_of(node); });
   if (!can_be_replicas(wishes.replicas, status)) wishes.replicas.clear();
-  std::erase_if(wishes.orders, [&](const auto& order) { return !can_be_replicas(order.second, status); });
+  std::erase_if(wishes.orders, [&](const auto& order) { return !can_be_replicas(order.second, status, 1); });
   return wishes;
 }
 

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/member/lender.hpp"
 
+#include "cluster/nodes/common_version.hpp"
+
 namespace braid::member {
 namespace {
 
@@ -21,6 +23,15 @@ std::optional<NodeId> borrower_for(std::size_t shard, const Fitness& fitness) {
   const std::set<NodeId>& nodes = fitness.may_get;
   if (const auto preferred = preferred_for(shard, fitness); preferred || nodes.empty()) return preferred;
   return *std::next(nodes.begin(), static_cast<std::ptrdiff_t>((shard + shard / 40) % nodes.size()));
+}
+
+/// The shard's guest, if that is to go on leading it, or to begin.
+std::optional<NodeId> leading_guest(const Loans& loans, ShardId shard, const Fitness& fitness) {
+  const auto guest = cluster::guest_of(loans.guests, shard);
+  if (!guest || !fitness.guests.may_lead.contains(*guest)) return std::nullopt;
+  if (fitness.is_settled && preferred_for(shard.value, fitness)) return std::nullopt;
+  const bool is_ready = fitness.is_settled && cluster::guest_of(fitness.guests.in_sync, shard) == guest;
+  return is_ready || loans.of(shard).borrower == guest ? guest : std::nullopt;
 }
 
 bool is_lopsided(const Loans& loans, const std::set<NodeId>& nodes) {
@@ -48,12 +59,15 @@ Loans with_recalls(Loans loans, const std::vector<ShardId>& recalled, LeaderEpoc
 Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
                  LeaderEpoch epoch) {
   Loans next = with_recalls(loans, asked.recalled, epoch);
+  next.guests = next_guests(next, fitness.guests, fitness.is_settled);
   const bool balances = fitness.is_settled && is_lopsided(next, fitness.may_get);
   for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
     const auto borrower = next.shards[shard].borrower;
     if (!borrower) continue;
     const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
-    if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
+    if (const auto guest = leading_guest(next, ShardId(static_cast<std::uint32_t>(shard)), fitness))
+      move(next, shard, guest, epoch);
+    else if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
       move(next, shard, borrower_for(shard, fitness), epoch);
   }
   for (const ShardId shard : asked.released) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
@@ -68,8 +82,8 @@ void hold_back_recalls(cluster::ShardClaims::Asked& asked, const Loans& loans,
                        const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node) {
   const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
     const auto word = std::ranges::find(borrowers, *loans.of(shard).borrower, &cluster::Borrower::node);
-    return word != borrowers.end() && fitness.may_keep.contains(word->node) && word->followers &&
-           !word->followers->in_sync.contains(data_node);
+    return word != borrowers.end() && word->followers && !word->followers->in_sync.contains(data_node) &&
+           (fitness.may_keep.contains(word->node) || fitness.guests.may_lead.contains(word->node));
   });
   if (held_back > 0) asked.vetted = loans.vetted;  // one of them may have a new topic with subscribers
 }
@@ -95,7 +109,8 @@ std::optional<cluster::Followers> followers_of_loans(const Loans& loans,
   return all;
 }
 
-Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, bool has_ever_lent, std::int64_t now_ms) {
+Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans,
+                      const cluster::Guests& in_sync, std::int64_t now_ms) {
   const cluster::DataNode& noted = now.noted;
   const std::set<NodeId> keepers = choose_keepers(now);
   Fitness fitness;
@@ -105,26 +120,41 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, boo
     due_index_ = std::exchange(next_due_index_, now.catalog.catalog.applied_index);
     next_due_ms_ = now_ms + kBehindForMs;
   }
+  const auto could_borrow = [&](NodeId node) {
+    // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
+    const auto peer = now.catalog.peers.find(node);
+    return lends && willing.contains(node) && is_in_reach(now, node) && is_welcome_to_lead(now, node) &&
+           (peer == now.catalog.peers.end() || peer->second >= due_index_);
+  };
   for (const NodeId node : noted.copies) {
     // By the data node's own shards: a borrower that others cannot hear would else speak against all of them.
     if (!now.lanes || !now.lanes->own || now.lanes->own->in_sync.contains(node))
       behind_since_ms_.erase(node);
     else
       behind_since_ms_.try_emplace(node, now_ms);
-    // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
-    if (const auto peer = now.catalog.peers.find(node); peer != now.catalog.peers.end() && peer->second < due_index_)
-      continue;
     const auto behind = behind_since_ms_.find(node);
-    if (!lends || !willing.contains(node) || !keepers.contains(node) || !is_in_reach(now, node) ||
-        !is_welcome_to_lead(now, node) || (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs))
+    if (!could_borrow(node) || !keepers.contains(node) ||
+        (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs))
       continue;
     fitness.may_keep.insert(node);
     if (noted.in_sync.contains(node)) fitness.may_get.insert(node);
   }
-  for (const auto& [shard, order] : now.wishes.orders) fitness.preferred[shard] = order.front();
+  std::set<NodeId> possible_guests, fit_guests;
+  if (now.catalog.roster.version() >= cluster::version_of_guests && now.wishes.replicas.empty())
+    for (const NodeId node : now.catalog.roster.with_role(&cluster::Traits::is_journal)) {
+      if (keepers.contains(node) || noted.copies.contains(node) || !is_welcome_to_lead(now, node)) continue;
+      possible_guests.insert(node);
+      if (could_borrow(node)) fit_guests.insert(node);
+    }
+  fitness.guests = guest_book_.judge(loans, in_sync, possible_guests, fit_guests, now_ms);
+  fitness.guests.keepers = keepers.size();
+  for (const auto& [shard, order] : now.wishes.orders) {
+    fitness.preferred[shard] = order.front();
+    fitness.guests.fixed[shard] = cluster::guest_in_order(keepers, order);
+  }
   if (std::exchange(fit_, fitness.may_get) != fitness.may_get) fit_since_ms_ = now_ms;
   // A new cluster does not wait: its first clients find the leaders that stay.
-  const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (!has_ever_lent && fit_ == keepers);
+  const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (loans.shards.empty() && fit_ == keepers);
   fitness.is_settled = has_lasted && fit_.size() >= 2 && keepers == noted.copies && noted.moving.empty();
   return fitness;
 }

@@ -7,16 +7,18 @@
 #include <map>
 
 #include "actors/member/appointment.hpp"
+#include "actors/member/guests.hpp"
 #include "cluster/shards/claims.hpp"
 
 namespace braid::member {
 
 /// Who is fit to borrow.
 struct Fitness {
-  std::set<NodeId> may_keep{};            ///< what they have
+  std::set<NodeId> may_keep{};            ///< keepers: what they have
   std::set<NodeId> may_get{};             ///< of these: they are in sync in all shards, so a move takes milliseconds
   bool is_settled = false;                ///< shards may move for the sake of balance alone
   std::map<ShardId, NodeId> preferred{};  ///< as operators have wished
+  Welcome guests{};
 };
 
 /// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
@@ -41,9 +43,11 @@ std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans
 /// Remembers how long things have been as they are, so that a node that falters moves no shard back and forth.
 class Lender {
  public:
-  Fitness judge(const Situation& now, const std::set<NodeId>& willing, bool has_ever_lent, std::int64_t now_ms);
+  Fitness judge(const Situation& now, const std::set<NodeId>& willing, const cluster::Loans& loans,
+                const cluster::Guests& in_sync, std::int64_t now_ms);
 
  private:
+  GuestBook guest_book_;
   std::map<NodeId, std::int64_t> behind_since_ms_;
   /// Of the catalog: what all should have by now, and what they should have from `next_due_ms_` on.
   std::uint64_t due_index_ = 0, next_due_index_ = 0;

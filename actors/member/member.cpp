@@ -93,6 +93,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     loans_ = std::make_shared<const cluster::Loans>(facts_.loans());
     borrowers_ = facts_.borrowers();
     of_loans_ = followers_of_loans(*loans_, borrowers_);
+    guests_in_sync_ = guests_in_sync(*loans_, borrowers_, data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
@@ -125,6 +126,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     auto shown = noted_;
     if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
       shown->in_sync.erase(options_.place.node);
+    std::set<NodeId> with_copies;
+    for (const cluster::Borrower& each : borrowers_)
+      if (each.has_copies) with_copies.insert(each.node);
     return {status_,
             options_.place.address,
             shown,
@@ -137,7 +141,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             reached_at_ms_,
             loans_,
             state_.shards,
-            waits_for_disk()};
+            waits_for_disk(),
+            guests_in_sync_,
+            with_copies};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
@@ -267,7 +273,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       std::set<NodeId> willing;
       if (served_ && takes_part_in_loans(in_force_)) willing = willing_borrowers(borrowers_, brokers_, *served_);
       if (is_stopping_) willing.erase(options_.place.node);
-      const Fitness fitness = lender_.judge(situation(), willing, !loans_->shards.empty(), loop().now_ms());
+      const Fitness fitness = lender_.judge(situation(), willing, *loans_, guests_in_sync_, loop().now_ms());
       auto asked = claims.take(*loans_, fitness.is_settled);
       hold_back_recalls(asked, *loans_, borrowers_, fitness, options_.place.node);
       next = next_loans(*loans_, asked, fitness, epoch);
@@ -277,15 +283,26 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return next.changes > loans_->changes ? facts_.note(next) : Bytes();
   }
 
+  /// Of a keeper the data node's own shards tell that.
+  bool is_guest_cut_off() const {
+    const auto is_reached = [this](NodeId node) { return status_.peers.contains(node); };
+    return !noted_->copies.empty() && !noted_->copies.contains(options_.place.node) &&
+           2 * std::ranges::count_if(noted_->copies, is_reached) <= std::ssize(noted_->copies);
+  }
+
   Bytes owed_word_as_borrower() const {
     const auto own = lanes();
     const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
                           loop().now_ms() >= disk_trusted_from_ms_;
     const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
-    const cluster::Borrower word{
-        options_.place.node,
-        is_sound && listens && !is_stopping_ && options_.place.traits.is_journal && takes_part_in_loans(in_force_),
-        own ? own->borrowed : std::nullopt};
+    cluster::Borrower word{options_.place.node,
+                           is_sound && listens && !is_stopping_ && options_.place.traits.is_journal &&
+                               takes_part_in_loans(in_force_) && !is_guest_cut_off(),
+                           own ? own->borrowed : std::nullopt};
+    if (own && status_.roster.version() >= cluster::version_of_guests) {
+      word.guests_in_sync = own->guests_in_sync;
+      word.has_copies = own->has_copies;
+    }
     const auto said = std::ranges::find(borrowers_, word.node, &cluster::Borrower::node);
     if (word == (said == borrowers_.end() ? cluster::Borrower{word.node} : *said)) return {};
     auto all = borrowers_;
@@ -345,6 +362,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
+    if (options_.duty != Duty::data) lender_ = {};  // what it has seen is of another time
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
@@ -609,6 +627,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::shared_ptr<const cluster::Loans> loans_ = std::make_shared<const cluster::Loans>();
   std::vector<cluster::Borrower> borrowers_;
   std::optional<cluster::Followers> of_loans_;
+  cluster::Guests guests_in_sync_;
   bool has_authority_ = false;
   security::Accounts accounts_;  ///< only while the node waits
 

@@ -32,6 +32,13 @@ Machine* Cluster::leader() {
   return found && !is_retired(*found) ? found : nullptr;
 }
 
+std::int64_t Cluster::shards_led_by_guests() {
+  const auto status = leader() ? leader()->status() : nullptr;
+  if (!status) return 0;
+  return std::ranges::count_if(status->guests_in_sync,
+                               [&](const auto& it) { return status->loans->of(it.first).borrower == it.second; });
+}
+
 std::string Cluster::problem() {
   for (Machine* each : machines()) {
     const auto status = each->status();

@@ -22,6 +22,8 @@ class Cluster {
   std::vector<Machine*> machines();
   /// The data node, by the newest catalog of any that runs; or null.
   Machine* leader();
+  /// As that node knows.
+  std::int64_t shards_led_by_guests();
   /// What keeps it from being healthy, as `braid cluster status` would say; empty when nothing does.
   std::string problem();
 

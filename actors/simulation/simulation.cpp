@@ -70,6 +70,7 @@ class Run {
     if (const Machine* leader = cluster_.leader(); leader && std::exchange(leader_, leader) != leader)
       stage_.record({.kind = Event::Kind::leads, .node = leader->id});
     if (cluster_.problem().empty()) faults_.note_whole();
+    most_led_by_guests_ = std::max(most_led_by_guests_, cluster_.shards_led_by_guests());
   }
 
   std::string still_awaited() {
@@ -104,6 +105,7 @@ class Run {
                         {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
                         {"received", stage_.count_of(Event::Kind::received)},
                         {"leaders", stage_.count_of(Event::Kind::leads)},
+                        {"led_by_guests", most_led_by_guests_},
                         {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
                         {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
   }
@@ -114,7 +116,7 @@ class Run {
   Faults faults_{stage_, cluster_, operator_};
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
-  std::int64_t recovery_ms_ = -1;
+  std::int64_t recovery_ms_ = -1, most_led_by_guests_ = 0;
 };
 
 }  // namespace

@@ -21,6 +21,8 @@ inline constexpr std::uint16_t version_of_briefings = 7;
 inline constexpr std::uint16_t version_of_reservations = 7;
 /// Shards without the broker's own state, and their loans (cluster/shards/loans.hpp).
 inline constexpr std::uint16_t version_of_loans = 8;
+/// Guests, and so learners that lead; replicas that ask to leave.
+inline constexpr std::uint16_t version_of_guests = 9;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

@@ -11,7 +11,7 @@ namespace braid::cluster {
 /// leads (common_version.hpp), so 2 is still understood.
 Versions own_versions() {
   // Text that no compiler folds: `strings` finds it, and the test of upgrades makes its other binaries by changing it.
-  static const volatile char text[] = "02 to 08 are the versions between Braid's nodes";
+  static const volatile char text[] = "02 to 09 are the versions between Braid's nodes";
   const auto number_at = [](int at) {
     return static_cast<std::uint16_t>((text[at] - '0') * 10 + (text[at + 1] - '0'));
   };

@@ -16,6 +16,8 @@ constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 constexpr std::size_t parcel_bytes = 1 << 20;
 /// Each has a megabyte on its way at most.
 constexpr std::size_t most_open_offers = 8;
+/// At a tick. To clear a shard takes a look at all of its journal's partitions, as an offer does.
+constexpr std::size_t most_leaving = 16;
 constexpr std::size_t answers_at_once = 2000, few_messages = 8;
 
 std::size_t weight_of(const ShardMessage& message) {
@@ -43,7 +45,9 @@ void LaneStatus::add(const LaneStatus& other) {
   leads_all &= other.leads_all;
   for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
     if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
+  guests_in_sync.insert(other.guests_in_sync.begin(), other.guests_in_sync.end());
   without_copy += other.without_copy;
+  has_copies |= other.has_copies;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
   has_disk_failed |= other.has_disk_failed;
   is_disk_low |= other.is_disk_low;
@@ -93,8 +97,10 @@ void Lane::follow(std::shared_ptr<const Loans> loans) {
 }
 
 void Lane::pass_on_loans() {
+  const Loans none;
+  const Loans& loans = loans_->generation == order_->generation ? *loans_ : none;
   for (const auto& replica : replicas_)
-    replica->follow_loan(loans_->generation == order_->generation ? loans_->of(replica->shard()) : Loan{});
+    replica->follow_loan(loans.of(replica->shard()), guest_of(loans.guests, replica->shard()));
 }
 
 /// One question to the catalog for all replicas that have one.
@@ -309,6 +315,7 @@ void Lane::tick() {
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
   repair();
+  ask_to_leave();
   loans_changed();
   status_changed();
 }
@@ -343,6 +350,12 @@ void Lane::repair() {
   }
 }
 
+void Lane::ask_to_leave() {
+  if (options_.version.is_before(version_of_guests)) return;
+  for (std::size_t seen = 0, asking = 0; seen < replicas_.size() && asking < most_leaving; ++seen)
+    asking += replicas_[next_to_leave_++ % replicas_.size()]->ask_to_leave();
+}
+
 void Lane::schedule() {
   if (!std::exchange(is_scheduled_, true)) loop_.at_turn_end([this] { end_turn(); });
 }
@@ -373,8 +386,10 @@ void Lane::end_turn() {
 void Lane::make_offers() {
   std::size_t open = 0;
   for (const auto& replica : replicas_) open += replica->open_offers();
-  for (const auto& replica : replicas_)
-    while (open < most_open_offers && replica->make_offer()) ++open;
+  // A guest's copy may take hours, and must not keep a keeper from being repaired.
+  for (const bool also_to_guests : {false, true})
+    for (const auto& replica : replicas_)
+      while (open < most_open_offers / (also_to_guests ? 2 : 1) && replica->make_offer(also_to_guests)) ++open;
 }
 
 void Lane::report() {

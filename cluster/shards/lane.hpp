@@ -141,6 +141,7 @@ class Lane {
   void pursue_loans();
   void read_suspects();
   void repair();
+  void ask_to_leave();
   void report();
   void finish_shared(SharedAppend& append, Errc error);
   /// The residents' time is over. The replicas go on, so that they can hand over what they have.
@@ -168,6 +169,7 @@ class Lane {
   std::size_t history_bytes_ = 0;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;
+  std::size_t next_to_leave_ = 0;
   TimerId next_tick_;
   std::uint64_t copied_bytes_ = 0;
 };

@@ -1,12 +1,16 @@
 // Braid, Apache-2.0.
 //
 // Who leads which shard. The data node leads all that are *at home*. One whose partitions only Kafka's clients need,
-// who find their leaders themselves, it *lends* to a node that keeps the shards, itself among them: that node, the
+// who find their leaders themselves, it *lends* to a node that has the shard, itself among them: that node, the
 // *borrower*, leads it and has its partitions. Whoever needs one of them beside the data node's residents claims the
 // shard (claims.hpp), and it comes home.
+//
+// A node that is no keeper borrows as a *guest*: it has a copy of just those shards, as a learner. It counts in no
+// majority, so what a cluster outlives does not depend on its guests.
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -21,6 +25,17 @@ struct Loan {
   friend bool operator==(const Loan&, const Loan&) = default;
 };
 
+/// One for a shard at most.
+using Guests = std::map<ShardId, NodeId>;
+
+inline std::optional<NodeId> guest_of(const Guests& guests, ShardId shard) {
+  const auto found = guests.find(shard);
+  return found == guests.end() ? std::nullopt : std::optional(found->second);
+}
+inline std::size_t shards_of(const Guests& guests, NodeId node) {
+  return static_cast<std::size_t>(std::ranges::count(guests, node, &Guests::value_type::second));
+}
+
 /// A fact of the catalog.
 struct Loans {
   std::uint64_t generation = 0;  ///< of the shards; loans of another are void
@@ -29,6 +44,7 @@ struct Loans {
   /// them.
   PartitionId vetted{0};
   std::vector<Loan> shards{};  ///< by shard; those behind its end are at home
+  Guests guests{};             ///< who is to have a copy, whether it borrows yet or not
 
   Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : Loan{}; }
   /// As Kafka's clients are told it. A data node that begins does not disturb what is lent.
@@ -52,7 +68,7 @@ struct Loans {
 struct Followers {
   std::set<NodeId> voters{};   ///< in every one of these shards
   std::set<NodeId> in_sync{};  ///< who of those answers, and needs no copy
-  std::set<NodeId> members{};  ///< of any
+  std::set<NodeId> members{};  ///< of any, but for guests
 
   /// Further shards.
   void add(const Followers& other) {
@@ -68,6 +84,8 @@ struct Borrower {
   NodeId node;
   bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
   std::optional<Followers> followers{};  ///< of the loans that it leads
+  Guests guests_in_sync{};               ///< of the shards that it leads; as a guest, itself
+  bool has_copies = false;               ///< of any shard
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

@@ -37,7 +37,9 @@ struct LaneStatus {
   bool leads_all = false;  ///< that are at home
   /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
   std::optional<Followers> own{}, borrowed{};
+  Guests guests_in_sync{};       ///< likewise
   std::size_t without_copy = 0;  ///< shards that have no whole replica here
+  bool has_copies = false;       ///< whole or not
   std::vector<DamagedRange> damaged{};
   bool has_disk_failed = false, is_disk_low = false;
   /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.

@@ -47,7 +47,7 @@ void ShardReplica::send(raft::ReplicaId to, ShardMessage::Body body) {
 void ShardReplica::follow_order(bool is_newly_wanted) {
   if (mark_.incarnation == 0) start();
   if (lane_.order().founds && raft_ && mark_.members.voters.empty()) found(journal_.shard_position(shard()));
-  if (is_newly_wanted && raft_ && !is_lent()) raft_->take_over();
+  if (is_newly_wanted && raft_ && !is_lent() && may_lead(id())) raft_->take_over();
   is_steering_due_ = true;
   lane_.wake(*this);
 }
@@ -63,9 +63,14 @@ void ShardReplica::start() {
     BRAID_LOG_LIMITED(error, "cluster", {{"shard", shard().value}},
                       "the journal has lost entries of the shard: its replica here is a new one, and gets a copy");
   }
+  if (!order.founds) return begin_empty({});
   mark_ = {order.generation, order.own.incarnation, lane_.loop().random() | 1};
-  if (order.founds) return found(stored);
-  save({}, {}, {}, nullptr);
+  found(stored);
+}
+
+void ShardReplica::begin_empty(std::span<const LogCut> cuts) {
+  mark_ = {lane_.order().generation, lane_.order().own.incarnation, lane_.loop().random() | 1};
+  save({}, {}, cuts, nullptr);
   begin_raft({});
 }
 
@@ -128,7 +133,9 @@ void ShardReplica::hear(NodeId node, const ShardMessage& message) {
   if (!raft_) return;
   const raft::ReplicaId from{node, message.from};
   lane_.wake(*this);
-  if (message.to != mark_.incarnation) {
+  if (std::holds_alternative<LeaveWanted>(message.body)) {
+    grant_leave(from);
+  } else if (message.to != mark_.incarnation) {
     if (!std::holds_alternative<Here>(message.body)) send(from, Here{});
   } else if (const auto* frame = std::get_if<RaftFrame>(&message.body)) {
     step(from, *frame);
@@ -138,6 +145,8 @@ void ShardReplica::hear(NodeId node, const ShardMessage& message) {
     if (!copy_ || from != source_ || piece->wanted != copy_->wanted()) return;
     stalled_ticks_ = 0;
     copy_->take(*piece) ? go_on_copying() : end_copy(false);
+  } else if (const auto* granted = std::get_if<LeaveGranted>(&message.body)) {
+    leave(granted->as_of);
   } else if (raft_->leadership()) {
     hear_follower(from, message.body);
   }
@@ -162,7 +171,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
       raft_->role() != raft::Role::candidate)
     raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
-  if (raft_->leadership() && !raft_->log().members().learners.empty())
+  if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())
     is_steering_due_ |= voters_among_keepers(lane_.order().keepers.size()) > 1;
 }
 
@@ -181,6 +190,7 @@ void ShardReplica::tick() {
 }
 
 bool ShardReplica::is_in_touch() const {
+  if (!has_copy() && !is_kept_here()) return true;
   if (!raft_ || !raft_->leader() || lacks_copy()) return false;
   if (!raft_->leadership()) return lane_.loop().now_ms() - heard_leader_at_ms_ < rest_tick_ms * 5 / 4;
   return std::ranges::all_of(raft_->leadership()->followers(),

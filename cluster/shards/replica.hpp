@@ -61,7 +61,7 @@ class ShardReplica final : public Quorum {
   /// Residents may write.
   bool serves() const;
   bool is_lent() const { return loan_.borrower.has_value(); }
-  void follow_loan(const Loan& loan);
+  void follow_loan(const Loan& loan, std::optional<NodeId> guest);
   /// What it wants to go on with, once the catalog has confirmed the loan.
   struct Pursuit {
     Loan loan;
@@ -89,11 +89,15 @@ class ShardReplica final : public Quorum {
   /// Of copies that are on their way from here.
   std::size_t open_offers() const;
   /// To a follower that waits for one; false if there is none.
-  bool make_offer();
+  bool make_offer(bool also_to_guest);
 
   // replica_copying.cpp
   /// A follower fetches these logs again from where they are damaged.
   void repair(const std::vector<DamagedRange>& ranges);
+
+  // replica_leaving.cpp
+  /// False if it is wanted here, or has nothing to give up.
+  bool ask_to_leave();
 
   bool is_awake = false;  ///< the lane's: it is to have an `end_turn`
 
@@ -120,6 +124,8 @@ class ShardReplica final : public Quorum {
   raft::ReplicaId id() const;
   void send(raft::ReplicaId to, ShardMessage::Body body);
   void start();
+  /// With a new identity, and no entry.
+  void begin_empty(std::span<const LogCut> cuts);
   bool recover(const ShardPosition& stored, const std::vector<ReplicatedEntry>& tail);
   void found(const ShardPosition& stored);
   void begin_raft(raft::StoredLog stored);
@@ -145,6 +151,9 @@ class ShardReplica final : public Quorum {
 
   std::optional<NodeId> wanted_leader() const;
   bool is_wanted() const;
+  std::optional<NodeId> guest() const;
+  /// Another learner is promoted first: as the leader it would wait for that for ever.
+  bool may_lead(raft::ReplicaId replica) const;
   void end_tenure();
 
   void lead();
@@ -152,6 +161,7 @@ class ShardReplica final : public Quorum {
   void steer_members();
   /// Of a voter, while this replica leads.
   bool is_in_sync(raft::ReplicaId voter) const;
+  bool has_caught_up(raft::ReplicaId member) const;
   void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
   void send_piece(raft::ReplicaId follower, CopyPiece piece);
   void end_offer(raft::ReplicaId follower);
@@ -162,6 +172,13 @@ class ShardReplica final : public Quorum {
   void go_on_copying();
   void end_copy(bool is_whole);
   void tick_copying();
+  /// Of all that the journal has of the shard.
+  std::vector<LogCut> cuts_of_everything() const;
+
+  bool has_copy() const { return mark_.is_copying || !mark_.members.voters.empty(); }
+  bool is_kept_here() const;
+  void grant_leave(raft::ReplicaId to);
+  void leave(raft::Position as_of);
 
   Lane& lane_;
   ShardLog& log_;
@@ -178,6 +195,7 @@ class ShardReplica final : public Quorum {
   std::uint32_t ticks_as_candidate_ = 0;
 
   Loan loan_;
+  std::optional<NodeId> guest_;
   std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
   bool has_tenure_;
   bool has_stood_for_loan_ = false;

@@ -34,11 +34,14 @@ void ShardReplica::hear_offer(raft::ReplicaId from, const CopyOffer& offer) {
     go_on_copying();
   };
   if (mark_.is_copying) return fetch();
-  std::vector<LogCut> cuts;
   // What a new replica finds is of another time, and may be anything.
-  if (mark_.members.voters.empty())
-    for (const PartitionId partition : journal_.partitions_of(shard())) cuts.push_back({partition, Offset{-1}});
-  begin_copying(std::move(cuts), fetch);
+  begin_copying(has_copy() ? std::vector<LogCut>() : cuts_of_everything(), fetch);
+}
+
+std::vector<LogCut> ShardReplica::cuts_of_everything() const {
+  std::vector<LogCut> cuts;
+  for (const PartitionId partition : journal_.partitions_of(shard())) cuts.push_back({partition, Offset{-1}});
+  return cuts;
 }
 
 void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {

@@ -29,7 +29,8 @@ void ShardReplica::lead() {
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
     if (follower.node != wanted_leader()) continue;
     // A new leader takes all for alive, and a transfer to one that is not would hold up the next for three seconds.
-    if (progress.is_alive(answers_soon) && progress.match() == raft_->log().last().index && !offers_.contains(follower))
+    if (progress.is_alive(answers_soon) && progress.match() == raft_->log().last().index &&
+        !offers_.contains(follower) && may_lead(follower))
       return void(raft_->transfer_leadership(follower));
     is_cut_off = !progress.is_alive(answers_at_all);
   }
@@ -43,9 +44,10 @@ bool ShardReplica::are_members_as_wanted() const {
   const std::set<NodeId>& keepers = lane_.order().keepers;
   const auto is_wanted = [&](raft::ReplicaId member) {
     const auto said = incarnations_.find(member.node);
-    return keepers.contains(member.node) && (said == incarnations_.end() || said->second == member.incarnation);
+    return (keepers.contains(member.node) || (member.node == guest_ && members.is_learner(member))) &&
+           (said == incarnations_.end() || said->second == member.incarnation);
   };
-  return members.voters.size() + members.learners.size() == keepers.size() &&
+  return members.voters.size() + members.learners.size() == keepers.size() + guest().has_value() &&
          members.voters.size() >= voters_among_keepers(keepers.size()) &&
          std::ranges::all_of(members.voters, is_wanted) && std::ranges::all_of(members.learners, is_wanted);
 }
@@ -55,19 +57,21 @@ void ShardReplica::steer_members() {
   std::map<NodeId, std::uint64_t> known = incarnations_;
   for (const auto member : members.everybody()) known.try_emplace(member.node, member.incarnation);
   Roster wanted;
-  for (const NodeId node : lane_.order().keepers) {
+  const auto want = [&](NodeId node, bool may_vote) {
     if (known.contains(node))
-      wanted.rows.push_back({{{node, known.at(node)}, {}, {}}});
+      wanted.rows.push_back({{{node, known.at(node)}, {}, {}, {.is_meta = may_vote}}});
     else
       send({node, 0}, RaftFrame{raft_->term(), raft::Heartbeat{}});  // for nobody, so it says who is there
-  }
+  };
+  for (const NodeId node : lane_.order().keepers) want(node, true);
+  // Who is wanted and has not said who it is yet is added first all the same: else two could be left that both count.
+  const bool awaits_keeper = wanted.rows.size() < lane_.order().keepers.size();
+  if (guest()) want(*guest(), false);
   const auto is_alive = [&](raft::ReplicaId member) {
     return member == id() || (known.at(member.node) == member.incarnation &&
                               raft_->leadership()->followers().at(member).is_alive(answers_soon));
   };
   const std::size_t voters = voters_among_keepers(lane_.order().keepers.size());
-  // Who is wanted and has not said who it is yet is added first all the same: else two could be left that both count.
-  const bool awaits_keeper = wanted.rows.size() < lane_.order().keepers.size();
   // A new leader takes all for alive. A fourth voter beside one that is in fact gone would leave none to spare.
   const raft::Leadership& leadership = *raft_->leadership();
   const bool doubts_voter = std::ranges::any_of(members.voters, [&](raft::ReplicaId voter) {
@@ -133,10 +137,11 @@ std::size_t ShardReplica::open_offers() const {
   return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.is_made; }));
 }
 
-bool ShardReplica::make_offer() {
+bool ShardReplica::make_offer(bool also_to_guest) {
   if (!raft_ || !raft_->leadership()) return false;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
+    if (follower.node == guest() && !also_to_guest) continue;
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
     if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
     std::map<PartitionId, Offset> ends;
@@ -178,11 +183,16 @@ bool ShardReplica::is_in_sync(raft::ReplicaId voter) const {
   if (const auto said = incarnations_.find(voter.node);
       said != incarnations_.end() && said->second != voter.incarnation)
     return false;
+  const bool is_too_soon = loan_.epoch.value != 0 && ticks_as_leader_ < first_ticks;
+  return is_too_soon && raft_->leadership()->followers().contains(voter) ? !offers_.contains(voter)
+                                                                         : has_caught_up(voter);
+}
+
+bool ShardReplica::has_caught_up(raft::ReplicaId member) const {
   const raft::Leadership& leadership = *raft_->leadership();
-  const auto progress = leadership.followers().find(voter);
-  if (progress == leadership.followers().end()) return voter == id();
-  if (loan_.epoch.value != 0 && ticks_as_leader_ < first_ticks) return !offers_.contains(voter);
-  return progress->second.is_alive(answers_soon) && !offers_.contains(voter) &&
+  const auto progress = leadership.followers().find(member);
+  if (progress == leadership.followers().end()) return member == id();
+  return progress->second.is_alive(answers_soon) && !offers_.contains(member) &&
          progress->second.match() >= std::max(leadership.first_index(), raft_->log().base().index);
 }
 
@@ -195,6 +205,7 @@ std::set<NodeId> ShardReplica::in_sync() const {
 
 void ShardReplica::add_status_to(LaneStatus& all) const {
   all.without_copy += lacks_copy();
+  all.has_copies |= has_copy();
   all.leads_all &= is_lent() || is_able();
   if (!leads() || (is_lent() && !is_wanted())) return;
   const auto& voters = mark_.members.voters;
@@ -204,8 +215,13 @@ void ShardReplica::add_status_to(LaneStatus& all) const {
     for (const auto voter : voters) led->voters.insert(voter.node);
     led->in_sync = led->voters;
   }
-  for (const auto* members : {&voters, &mark_.members.learners})
-    for (const auto member : *members) led->members.insert(member.node);
+  for (const auto voter : voters) led->members.insert(voter.node);
+  for (const auto learner : mark_.members.learners) {
+    if (learner.node != guest_)
+      led->members.insert(learner.node);
+    else if (has_caught_up(learner) && is_in_sync(learner))
+      all.guests_in_sync.emplace(shard(), learner.node);
+  }
   const auto voter_on = [&](NodeId node) { return std::ranges::find(voters, node, &raft::ReplicaId::node); };
   std::erase_if(led->voters, [&](NodeId node) { return voter_on(node) == voters.end(); });
   std::erase_if(led->in_sync, [&](NodeId node) { return !led->voters.contains(node) || !is_in_sync(*voter_on(node)); });

@@ -30,16 +30,26 @@ bool ShardReplica::is_wanted() const {
   return wanted_leader() == lane_.order().own.node && !lane_.has_ending();
 }
 
+std::optional<NodeId> ShardReplica::guest() const {
+  return guest_ && !lane_.order().keepers.contains(*guest_) ? guest_ : std::nullopt;
+}
+
+bool ShardReplica::may_lead(raft::ReplicaId replica) const {
+  return !raft_->log().members().is_learner(replica) || (replica.node == guest_ && replica.node == loan_.borrower);
+}
+
 bool ShardReplica::is_able() const {
   return leads() && !raft_->leadership()->is_handing_over();
 }
 
-void ShardReplica::follow_loan(const Loan& loan) {
-  if (loan == loan_) return;
-  loan_ = loan;
-  ticks_of_loan_ = 0;
-  has_stood_for_loan_ = false;
-  end_tenure();
+void ShardReplica::follow_loan(const Loan& loan, std::optional<NodeId> guest) {
+  if (loan == loan_ && guest == guest_) return;
+  guest_ = guest;
+  if (std::exchange(loan_, loan) != loan) {
+    ticks_of_loan_ = 0;
+    has_stood_for_loan_ = false;
+    end_tenure();
+  }
   is_steering_due_ = true;
   lane_.wake(*this);
   lane_.loans_changed();
@@ -54,7 +64,8 @@ std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
   const bool is_gone = leader && !lane_.options().is_in_reach(leader->node);
   const bool has_waited = has_stood_for_loan_ ? !leader && ticks_of_loan_ >= stand_again_ticks
                                               : !leader || ticks_of_loan_ >= patience_ticks;
-  if (raft_->role() == raft::Role::candidate || !is_standing() || !(is_gone || has_waited)) return std::nullopt;
+  if (raft_->role() == raft::Role::candidate || !is_standing() || !may_lead(id()) || !(is_gone || has_waited))
+    return std::nullopt;
   return Pursuit{loan_, std::nullopt};
 }
 

@@ -167,6 +167,8 @@ class Unpacker {
     if (const auto* it = message.body_as_CopyPiece())
       return CopyPiece{needed(it->wanted()), offset(it->log_start()), offset(it->lost_until()),
                        list(it->batches(), SIZE_MAX)};
+    if (const auto* it = message.body_as_LeaveGranted()) return LeaveGranted{needed(it->as_of())};
+    if (message.body_as_LeaveWanted()) return LeaveWanted{};
     if (message.body_as_CopyWanted()) return CopyWanted{};
     if (message.body_as_CopyEnded()) return CopyEnded{};
     require(message.body_as_Here() != nullptr);

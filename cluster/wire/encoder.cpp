@@ -210,6 +210,10 @@ class Packer {
                                  tables(it.batches));
   }
   Offset<wire::CopyEnded> pack(const CopyEnded&) { return wire::CreateCopyEnded(out_); }
+  Offset<wire::LeaveWanted> pack(const LeaveWanted&) { return wire::CreateLeaveWanted(out_); }
+  Offset<wire::LeaveGranted> pack(const LeaveGranted& it) {
+    return wire::CreateLeaveGranted(out_, address_of(flat(it.as_of)));
+  }
   Offset<wire::ShardMessage> pack(const ShardMessage& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {
       return wire::CreateShardMessage(out_, it.shard.value, it.from, it.to, wire::ShardBodyTraits<Table>::enum_value,

@@ -45,9 +45,16 @@ struct CopyPiece {
 };
 /// Whole or not.
 struct CopyEnded {};
+/// From a replica that the catalog does not want, to whichever is on the leader's node: Raft tells nobody of a removal.
+struct LeaveWanted {};
+/// It is no member as of that entry, which is committed.
+struct LeaveGranted {
+  raft::Position as_of;
+};
 
 struct ShardMessage {
-  using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded>;
+  using Body =
+      std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted, LeaveGranted>;
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;

@@ -139,7 +139,7 @@ set_tests_properties("clients: python http crowd" "clients: python idle" PROPERT
 # `./dev test long cuts` is ten runs of 300 s with kills, pauses, cuts and full disks, or BRAID_RUNS.
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
-    spread_test.Lending spread_test.ComingHome faults_test.Faults faults_test.Upgrades cuts_test
+    spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// AlterPartitionReassignments: the replicas that a partition has, in another order, are a wish for the leader of its
-// shard. But all shards have the same replicas, so a wish for other nodes moves all, and there can be only one such
-// wish at a time. To take it back leaves the replicas where they have got to.
+// AlterPartitionReassignments: the keepers in any order, and perhaps one more node, are a wish for the leader and the
+// guest of the partition's shard. But all shards have the same keepers, so a wish for others moves all, and there can
+// be only one such wish at a time. To take it back leaves the replicas where they have got to.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -16,14 +16,20 @@ struct Reassignment {
   AlterPartitionReassignmentsResponse response;
   std::optional<Wish> wish;  ///< of the partitions that exist
   bool has_other_wishes = false;
-  /// While leaders are spread, and all wishes are only other orders.
+  /// While leaders are spread, and all wishes name all keepers.
   std::optional<std::map<ShardId, std::vector<NodeId>>> orders;
   bool has_two_for_a_shard = false;
 
   void note_order(const Brokers& brokers, const PartitionPlacement* partition, const Wish& order) {
-    if (!order || !std::ranges::is_permutation(*order, brokers.replicas)) orders.reset();
+    // To take back the wish for a guest is to wish for the keepers.
+    std::vector<std::int32_t> ids = order.value_or(std::vector<std::int32_t>());
+    if (!order && partition && brokers.awaited_guest_of(partition->shard))
+      std::ranges::stable_partition(ids = brokers.replicas,
+                                    [&](std::int32_t id) { return id == brokers.leader_of(partition->shard); });
+    const std::vector<NodeId> nodes(ids.begin(), ids.end());
+    if (!cluster::is_order_of(std::set<NodeId>(brokers.replicas.begin(), brokers.replicas.end()), nodes))
+      orders.reset();
     if (!orders || !partition) return;
-    const std::vector<NodeId> nodes(order->begin(), order->end());
     has_two_for_a_shard |= orders->try_emplace(partition->shard, nodes).first->second != nodes;
   }
 };
@@ -50,7 +56,7 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   });
   if (work->orders && work->has_two_for_a_shard)
     return end(ErrorCode::invalid_replica_assignment,
-               "some of these partitions are in one shard, and cannot have different leaders");
+               "some of these partitions are in one shard, and cannot have different leaders or guests");
   if (work->orders) return session.access().direct({cluster::Direction::Kind::order, {}, *work->orders}, answer);
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,

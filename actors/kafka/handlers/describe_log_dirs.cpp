@@ -26,9 +26,8 @@ struct LogDirsWork {
 
   void want(const TopicRef& topic, const std::vector<std::int32_t>* indexes) {
     if (!topic) return;  // what is not in the directory is not in the answer
-    if (std::ranges::count(brokers.keeping(topic->settings, brokers.replicas), session.services().settings.node_id) ==
-        0)
-      return;
+    const NodeId own{session.services().settings.node_id};
+    const bool keeps = std::ranges::count(brokers.keeping(topic->settings, brokers.replicas), own.value) > 0;
     std::vector<std::int32_t> known;
     if (indexes) {
       std::unordered_set<std::int32_t> seen;
@@ -37,6 +36,11 @@ struct LogDirsWork {
     } else {
       for (std::size_t i = 0; i < topic->partitions.size(); ++i) known.push_back(static_cast<std::int32_t>(i));
     }
+    if (!keeps)
+      std::erase_if(known, [&](std::int32_t index) {
+        return topic->settings.durability == Durability::memory ||
+               cluster::guest_of(brokers.loans->guests, topic->partition(PartitionIndex{index})->shard) != own;
+      });
     if (!known.empty()) wanted.emplace_back(topic, std::move(known));
   }
 

@@ -78,7 +78,7 @@ bool is_any_on_its_way(const Brokers& brokers) {
   return std::ranges::any_of(brokers.status->wishes.orders, [&](const auto& wish) {
     const auto& [shard, order] = wish;
     return brokers.loans->of(shard).borrower && brokers.leader_of(shard) != order.front().value &&
-           std::ranges::count(brokers.in_sync, order.front().value) > 0;
+           std::ranges::count(brokers.in_sync_of(shard), order.front().value) > 0;
   });
 }
 

@@ -135,8 +135,7 @@ void node_remove(Call& call) {
 }
 
 void cluster_rebalance(Call& call) {
-  call.say(call.ask("DELETE", "/api/v1/cluster/replicas"),
-           "the cluster chooses where the copies are; one node leads them all, as before");
+  call.say(call.ask("DELETE", "/api/v1/cluster/replicas"), "the cluster chooses where the copies are, and who leads");
 }
 
 void partition_move(Call& call) {

@@ -17,7 +17,8 @@ from tls_case import PATIENCE_S
 
 class Places(ShardsCase):
     def shards(self, asked):
-        return {each["id"]: each["shards"] for each in asked.tells("node", "list")["nodes"] if each["shards"] != "none"}
+        return {each["id"]: each["shards"] for each in asked.tells("node", "list")["nodes"]
+                if each["shards"] not in ("none", "guest")}
 
     def are_on(self, asked, leader, *followers):
         wanted = {leader.id: "leader", **{node.id: "in sync" for node in followers}}

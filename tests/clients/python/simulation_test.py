@@ -16,7 +16,7 @@ BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
 # And their shares of the seeds.
-MIXTURES = {CHAOS.with_stem(name): share for name, share in {"chaos": 0.25, "dense": 0.45, "spread": 0.2, "seldom": 0.1}.items()}
+MIXTURES = {CHAOS.with_stem(name): share for name, share in {"chaos": 0.25, "dense": 0.4, "spread": 0.15, "seldom": 0.1, "guests": 0.1}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
@@ -78,6 +78,8 @@ class Simulation(unittest.TestCase):
                 print(total, dict(struck))
                 self.assertEqual((len(verdicts), total["failed"]), (seeds, []))
                 self.assertTrue(all(verdict["acknowledged"] > 0 and verdict["received"] > 0 for verdict in verdicts))
+                if scenario.stem == "guests":
+                    self.assertGreater(sum(verdict["led_by_guests"] > 0 for verdict in verdicts), seeds / 2)
 
     def test_faults_that_were_found_stay_mended(self):
         for scenario in set(CHAOS.parent.glob("*.yaml")) - set(MIXTURES):
@@ -146,6 +148,25 @@ clients:
                 events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: any, for: 16s}}]", f"--seed={seed}")
                 for client in "abcd":
                     self.assertLess(first_served(events, 19000, client), 23000, client)
+
+    def test_a_guests_partitions_are_served_while_its_fault_lasts(self):
+        topics = "abcdef"
+        scenario = f"""
+nodes: 4
+shards: 12
+duration: 22s
+disk_delay: [3ms, 30ms]
+delay: [2ms, 20ms]
+topics: {dict.fromkeys(topics, 1)}
+clients:
+""" + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
+        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "split")
+        for kind, seed in itertools.product(kinds, range(1, SEEDS // 200 + 2)):
+            with self.subTest(kind, seed=seed):
+                events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: 4, for: 14s}}]", f"--seed={seed}")
+                self.assertEqual(events[-1]["led_by_guests"], 1)
+                for client in topics:
+                    self.assertLess(first_served(events, 19000, client), 21000, client)
 
     def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
         for seed in range(1, 6):

@@ -52,6 +52,7 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(parcel);
   const Origin origin{"mqtt", {"10.0.0.1", 36}, {"10.0.0.2", 37}, TlsFacts{"host", "user"}};
   bodies.push_back(Bundle{38, 39, true, 40, 41, true, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
+  bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

@@ -57,6 +57,7 @@ void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {
   if (world.random() % 1'000'000 < loss_per_million) return;
   for (const ShardMessage& message : parcel.messages) {
     tally["offers"] += std::holds_alternative<CopyOffer>(message.body);
+    tally["leaves granted"] += std::holds_alternative<LeaveGranted>(message.body);
     if (const auto* piece = std::get_if<CopyPiece>(&message.body)) tally["batches copied"] += piece->batches.size();
   }
   auto& in_order = on_their_way_[{from.id, to}];

@@ -1,0 +1,37 @@
+// Braid, Apache-2.0.
+//
+// A replica that is wanted no more gives its room back. The catalog's word only makes it ask: that may be old, or ahead
+// of the shard. It goes when a leader vouches for an entry at which it is no member, and it has nothing behind that.
+#include "cluster/shards/lane.hpp"
+#include "cluster/shards/replica.hpp"
+
+namespace braid::cluster {
+
+bool ShardReplica::is_kept_here() const {
+  const LaneOrder& order = lane_.order();
+  return order.keepers.empty() || order.keepers.contains(order.own.node) || guest_ == order.own.node ||
+         wanted_leader() == order.own.node;
+}
+
+bool ShardReplica::ask_to_leave() {
+  if (!raft_ || !has_copy() || is_kept_here() || !wanted_leader()) return false;
+  send({*wanted_leader(), 0}, LeaveWanted{});
+  return true;
+}
+
+void ShardReplica::grant_leave(raft::ReplicaId to) {
+  if (leads() && !mark_.members.is_member(to) && !raft_->log().members().is_member(to))
+    send(to, LeaveGranted{applied_});
+}
+
+void ShardReplica::leave(raft::Position as_of) {
+  end_turn();
+  if (!raft_ || !has_copy() || is_kept_here() || raft_->leadership()) return;
+  if (as_of < std::max(raft_->log().last(), mark_.floor)) return;
+  take_back(applied_.index);
+  copy_.reset();
+  begin_empty(cuts_of_everything());
+  lane_.status_changed();
+}
+
+}  // namespace braid::cluster

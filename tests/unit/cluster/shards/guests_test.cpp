@@ -1,0 +1,109 @@
+// Braid, Apache-2.0.
+//
+// A fourth node that leads shards without a vote in them, and replicas that give their room back.
+#include <catch2/catch.hpp>
+
+#include "ledger.hpp"
+#include "support/seed.hpp"
+
+namespace braid::cluster::test {
+namespace {
+
+constexpr ShardId kLent{1};
+constexpr PartitionId kItsTopic{2};  // as the ledger numbers them
+
+struct WithGuest {
+  ShardWorld shards{{.seed = test_seed()}, 4, 2000};
+  Ledger ledger{shards};
+  Keeper &one = shards.keepers[0], &two = shards.keepers[1], &three = shards.keepers[2], &four = shards.keepers[3];
+  std::int32_t epoch = 0;
+
+  WithGuest() {
+    REQUIRE(shards.form());
+    for (int i = 0; i < 100; ++i) REQUIRE(is_acknowledged_at(one));  // more than the history has
+  }
+  void tell(Keeper& keeper, Keeper* borrower, Keeper* guest) {
+    Loans loans{.generation = shards.order.generation, .shards = std::vector<Loan>(world_shards)};
+    loans.shards[kLent.value] = {borrower ? std::optional(borrower->id) : std::nullopt, LeaderEpoch(epoch)};
+    if (guest) loans.guests[kLent] = guest->id;
+    shards.on(keeper, [&keeper, loans] { keeper.lane->follow(std::make_shared<const Loans>(loans)); });
+  }
+  bool lend(Keeper& borrower, Keeper* guest) {
+    ++epoch;
+    for (Keeper& keeper : shards.keepers) tell(keeper, &borrower, guest);
+    shards.run_for(1);
+    return shards.run_until([&] { return borrower.lane->replica_of(kLent).has_tenure(); }, 3000);
+  }
+  void lend_to_guest() {
+    REQUIRE(lend(two, &four));
+    REQUIRE(shards.run_until([&] { return two.status.guests_in_sync == Guests{{kLent, four.id}}; }));
+    CHECK(two.status.borrowed->members == shards.order.keepers);
+    REQUIRE(lend(four, &four));
+  }
+  bool is_acknowledged_at(Keeper& leader) {
+    const std::size_t before = ledger.acknowledged;
+    shards.on(leader, [&] { ledger.append(leader, kLent.value); });
+    return shards.run_until([&] { return ledger.acknowledged > before; }, 1000);
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(WithGuest, "a guest leads its shard, and counts in no majority", "[shards]") {
+  lend_to_guest();
+  CHECK(four.journal->partitions() == std::vector{kItsTopic});
+  shards.crash(three);
+  CHECK(is_acknowledged_at(four));
+  const auto promised = shards.read(four, kItsTopic);
+
+  SECTION("it and one keeper commit nothing") {
+    shards.crash(two);
+    CHECK_FALSE(is_acknowledged_at(four));
+  }
+  SECTION("two keepers go on without it, and have all") {
+    shards.wipe(four);
+    two.deaf_to = {four.id};
+    REQUIRE(lend(two, &four));
+    CHECK(shards.read(two, kItsTopic) == promised);
+    CHECK(is_acknowledged_at(two));
+  }
+}
+
+TEST_CASE_METHOD(WithGuest, "a guest that is dismissed while it leads hands over, and keeps nothing", "[shards]") {
+  lend_to_guest();
+  REQUIRE(is_acknowledged_at(four));
+  REQUIRE(lend(three, nullptr));
+  REQUIRE(shards.run_until([&] { return !four.status.has_copies; }, 3000));
+  shards.run_for(100);
+  shards.crash(four);
+  shards.start(four);
+  CHECK(four.journal->partitions().empty());
+
+  lend_to_guest();
+  CHECK(shards.read(four, kItsTopic) == shards.read(three, kItsTopic));
+}
+
+TEST_CASE_METHOD(WithGuest, "a guest that becomes a keeper gets its vote", "[shards]") {
+  lend_to_guest();
+  shards.order.keepers.insert(four.id);
+  shards.tell_order();
+  REQUIRE(lend(two, nullptr));
+  CHECK(shards.run_until([&] { return two.status.borrowed && two.status.borrowed->in_sync == shards.order.keepers; }));
+}
+
+TEST_CASE_METHOD(WithGuest, "a keeper gives up its copies only when the shards have done without it", "[shards]") {
+  LaneOrder without = shards.order;
+  without.keepers = {one.id, two.id, four.id};
+  without.own = {three.id, 1};
+  shards.on(three, [&] { three.lane->follow(without); });  // the others never hear of that
+  shards.run_for(10'000);
+  CHECK((three.status.has_copies && three.status.without_copy == 0 && three.journal->knows(kItsTopic)));
+
+  shards.order.keepers = without.keepers;
+  shards.tell_order();
+  REQUIRE(shards.run_until([&] { return !three.status.has_copies; }));
+  CHECK(three.journal->partitions().empty());
+  CHECK(shards.run_until([&] { return shards.is_whole(); }));
+}
+
+}  // namespace braid::cluster::test
