@@ -396,11 +396,16 @@ class Appender {
     const TransactionalProducer producer{
         {}, {header.producer_id, header.producer_epoch}, work_->call.version >= kFirstProduceThatEnrols};
     append.begins_at_zero |= producer.ends_epochs;
+    // The next one may leave before the coordinator's refusal is here, so until the answer it counts as put off.
+    const NumberedBatch* numbered = producer.ends_epochs ? nullptr : work_->numbered_at(place());
+    if (numbered) work_->session.put_off_batches().note(*numbered, work_->session.loop().now_ms(), kMostPutOff);
     work_->session.ask_coordinator<AppendedInTransaction>(
         *transaction_, AppendInTransaction{producer, known_.ref(), place().index, std::move(append)},
-        [work = work_, t = t_, p = p_, have](const AppendedInTransaction& answer) {
+        [work = work_, t = t_, p = p_, have, is_noted = numbered != nullptr](const AppendedInTransaction& answer) {
+          ProduceResponse::Partition& place = work->response.responses[t].partition_responses[p];
+          if (is_noted) work->would_overtake(work->numbered_at(place));  // it is awaited no more
           if (answer.error == ErrorCode::none) return have(answer.appended);
-          work->fail(work->response.responses[t].partition_responses[p], transaction_error(work->call, answer.error),
+          work->fail(place, transaction_error(work->call, answer.error),
                      "the transaction's coordinator says: " + std::string(to_string(answer.error)));
           work->one_done();
         });

@@ -137,6 +137,28 @@ TEST_CASE("in the second generation each end begins an epoch, and an end that co
   CHECK(unaware.produce("t", "overtakes") == ErrorCode::out_of_order_sequence_number);
 }
 
+TEST_CASE("no batch overtakes one whose refusal by the coordinator is still on its way") {
+  KafkaWorld world;
+  world.create_topic("t");
+  TransactionalClient producer(world, "id", GENERATE(false, true));
+  if (!producer.second_generation) REQUIRE(producer.add("t") == ErrorCode::none);
+  // In earnest the coordinator's loading ends between the two, which no seed has brought about.
+  ProduceRequest refused = producer.produce_request("t", 0, "k", "first");
+  refused.transactional_id = Text("another");
+  producer.produced("t", 0);
+  std::vector<Bytes> chunks = *encode_request(refused, producer.produce_version(), 100, Text("c"));
+  const auto next =
+      encode_request(producer.produce_request("t", 0, "k", "overtakes"), producer.produce_version(), 101, Text("c"));
+  chunks.insert(chunks.end(), next->begin(), next->end());
+  std::string both;
+  for (const Bytes& chunk : chunks) both += chunk.view();
+  producer.client->write(both);
+  REQUIRE(producer.client->wait(101));
+  CHECK(fetch_one(*producer.client, fetch_from("t", {{0, 0}}, 0)).high_watermark == 0);
+  producer.sequences.clear();
+  for (const char* value : {"first", "second"}) CHECK(producer.produce("t", value) == ErrorCode::none);
+}
+
 TEST_CASE("a transaction whose time is up is aborted, also when the broker has restarted meanwhile") {
   const bool second = GENERATE(false, true), restarts = GENERATE(false, true);
   KafkaWorld world;
