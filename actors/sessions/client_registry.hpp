@@ -128,7 +128,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
   void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in = nullptr);
   void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);
-  void forget_will(Entry& entry);
+  /// One that was not stored is due again later, as a delayed one is.
+  void end_will(Entry& entry, bool is_stored);
   /// Of a session that ended with its connection: what others may get.
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);

@@ -19,7 +19,7 @@ namespace {
 constexpr std::size_t kMostOpening = 50;
 /// Of the messages that wait for a session that is over. Several may end in one handler.
 constexpr std::size_t kDisposedAtOnce = 500;
-constexpr std::int64_t kTermEndsMs = 3000;
+constexpr std::int64_t kTermEndsMs = 3000, kWillAgainLeastS = 2, kWillAgainMostS = 300;
 }  // namespace
 
 ShardId client_shard(const SessionServices& services, std::string_view client_id) {
@@ -247,15 +247,26 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
     const WillUnderWay over = wills_.extract(receipt).mapped();
     // Another loop's term has ended, most likely. When this one's has too, the next data node finds the will.
     if (over.has_failed && services_.is_replicated())
-      loop().after(kTermEndsMs, guard([this, over] { forget_will(*over.entry); }));
+      loop().after(kTermEndsMs, guard([this, over] { end_will(*over.entry, false); }));
     else
-      forget_will(*over.entry);
+      end_will(*over.entry, !over.has_failed);
   }
 }
 
-void Registry::forget_will(Entry& entry) {
-  entry.second.presence->will_under_way.reset();
-  if (entry.second.session && entry.second.session->is_away) store(entry, [](bool) {});
+void Registry::end_will(Entry& entry, bool is_stored) {
+  const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
+  if (Lasting* session = entry.second.session.get(); session && session->is_away) {
+    if (!is_stored) {
+      // Ever more seldom: those who did get it get it each time.
+      const std::int64_t away_s = (loop().now_us() - session->away_since_us) / 1'000'000;
+      const auto later = std::make_shared<WillMessage>(*will);
+      later->delay_s = static_cast<std::uint32_t>(away_s + std::clamp(away_s, kWillAgainLeastS, kWillAgainMostS));
+      session->will = later;
+      count_kept(entry);
+      schedule(entry);
+    }
+    store(entry, [](bool) {});
+  }
   go_on(entry);
 }
 

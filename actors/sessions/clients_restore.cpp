@@ -48,7 +48,7 @@ StoredSession Registry::record_of(const Entry& entry) const {
 }
 
 bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
-  if (entry.second.has_will_under_way()) return false;  // `forget_will` comes to it
+  if (entry.second.has_will_under_way()) return false;  // `end_will` comes to it
   Lasting& session = *entry.second.session;
   Bytes record = encode_session(record_of(entry));
   const std::uint64_t hash = std::hash<std::string_view>{}(record.view());

@@ -213,6 +213,29 @@ TEST_CASE("a delayed will comes after a restart when it is due, once, unless its
   CHECK(watcher.received.size() == 3);
 }
 
+TEST_CASE("a session's will that its topic refuses is tried again, unless its client is back") {
+  const bool comes_back = GENERATE(false, true), restarts = GENERATE(false, true);
+  MqttWorld world(test_seed());
+  world.create_topic("will", 1);
+  auto options = kept("s");
+  options.will = SimWill{"will/s", "gone", 1, false, 0};
+  auto& client = world.client(options);
+  auto& watcher = world.client(kept("watcher"));
+  watcher.subscribe("will/#", 1);
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  client.drop();
+  world.run_for(20'000);
+  REQUIRE(watcher.received.empty());
+  world.machine().disk().heal();
+  if (comes_back) client.connect(kept("s"));
+  if (restarts) {
+    world.restart();
+    watcher.connect(kept("watcher"));
+  }
+  world.run_for(100'000);
+  CHECK(watcher.received.size() == (comes_back ? 0 : 1));
+}
+
 TEST_CASE("a QoS 2 publish that is sent again after a restart comes once, whatever was done with it before") {
   const auto first = test_seed();
   for (std::uint64_t seed = first; seed < first + 20; ++seed) {
