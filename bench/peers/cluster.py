@@ -97,25 +97,57 @@ def beside_kafka(options):
     print(f"\nJava's compilers had {compiling:.0%} of Kafka's CPU time behind the warm-up.")
 
 
+def tell(braid, *words):
+    return subprocess.run([BraidNode.binary, *words, "--broker", f"127.0.0.1:{braid.ports[0]}"], check=True, capture_output=True).stdout
+
+
+def shards_led(braid):
+    return [node["leads"] for node in json.loads(tell(braid, "node", "list", "-o", "json"))["nodes"]]
+
+
+def window_and_shares(braid, options, **load):
+    """And each node's part of the CPU."""
+    with laps.load(braid, **{**PRODUCER_ALONE, **load}) as running:
+        running.next(1)
+        before = [measure.usage([pid])[0] for pid in braid.pids()]
+        window = running.next(options.seconds)
+        used = [measure.usage([pid])[0] - then for pid, then in zip(braid.pids(), before)]
+    return window, [each / sum(used) for each in used]
+
+
 def spread(options):
     """The same three nodes with and without, in turns. On one core it can only cost; it is to take work off the busiest node."""
     found = collections.defaultdict(list)
     with three(BraidNode) as braid:
-        tell = lambda *words: subprocess.run([BraidNode.binary, *words, "--broker", f"127.0.0.1:{braid.ports[0]}"], check=True, capture_output=True).stdout
         for is_spread in (True, False) * (options.runs + 1):
-            tell("settings", "set", "cluster.spread_leaders", str(is_spread).lower())
-            clusters.wait_until(lambda: all(node["leads"] for node in json.loads(tell("node", "list", "-o", "json"))["nodes"]) == is_spread, "leaders have moved")
+            tell(braid, "settings", "set", "cluster.spread_leaders", str(is_spread).lower())
+            clusters.wait_until(lambda: all(shards_led(braid)) == is_spread, "leaders have moved")
             for consumers in (0, 1):
-                with laps.load(braid, **{**PRODUCER_ALONE, "consumers": consumers}, payload=100, window=50000) as running:
-                    running.next(1)
-                    before = [measure.usage([pid])[0] for pid in braid.pids()]
-                    window = running.next(options.seconds)
-                    used = [measure.usage([pid])[0] - then for pid, then in zip(braid.pids(), before)]
-                found[consumers, is_spread].append((window.rate, window.cpu_us, window.cpu_us * max(used) / sum(used)))
+                window, shares = window_and_shares(braid, options, consumers=consumers, payload=100, window=50000)
+                found[consumers, is_spread].append((window.rate, window.cpu_us, window.cpu_us * max(shares)))
     table("100 B, acks=all", "leaders", "messages a second", "CPU for each, us", "of that at the busiest node")
     for (consumers, is_spread), windows in sorted(found.items()):
         rate, cpu_us, busiest_us = map(statistics.median, zip(*windows[1:]))  # the first has warmed it up
         row("read too" if consumers else "written", "spread" if is_spread else "one", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
+
+
+def guests(options):
+    """As much as three nodes can do, and five, in turns: the further two are drained and taken back."""
+    found = collections.defaultdict(list)
+    with three(BraidNode) as braid:
+        braid.grow(), braid.grow()
+        for nodes in (5, 3) * (options.runs + 1):
+            for node in "45":
+                tell(braid, "node", *(("undrain", node) if nodes == 5 else ("drain", node, "-y")))
+            clusters.wait_until(lambda: sum(led >= 24 for led in shards_led(braid)) == nodes, "leaders have moved")
+            for groups in (0, 5):
+                window, shares = window_and_shares(braid, options, consumers=min(groups, 1), groups=max(groups, 1), partitions=30,
+                                                   payload=1024, window=20000)
+                found[groups, nodes].append((window.rate, window.cpu_us, window.cpu_us * max(shares)))
+    table("1 KiB, read by so many groups", "nodes", "written, or read, a second", "CPU for each, us", "of that at the busiest node")
+    for (groups, nodes), windows in sorted(found.items()):
+        rate, cpu_us, busiest_us = map(statistics.median, zip(*windows[1:]))
+        row(str(groups), str(nodes), f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
 
 
 def confirm(cluster, options, payload):
@@ -207,7 +239,7 @@ def catch_up(options):
         *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
 
 
-PARTS = {"kafka": beside_kafka, "spread": spread, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
+PARTS = {"kafka": beside_kafka, "spread": spread, "guests": guests, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
 
 
 def main():

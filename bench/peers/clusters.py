@@ -36,7 +36,7 @@ class BraidNode(brokers.Braid):
 
     def command(self, directory, port, protocol, durability):
         settings = {"storage.path": f"{directory}/data", "node.id": self.ports.index(port) + 1, "node.loops": 1,
-                    "cluster.seeds": ",".join(f"127.0.0.1:{each + self.offsets['cluster']}" for each in self.ports),
+                    "cluster.seeds": ",".join(f"127.0.0.1:{each + self.offsets['cluster']}" for each in self.ports[:3]),
                     **{f"listeners.{name}.port": port + offset for name, offset in self.offsets.items()}}
         return [self.binary, "serve", *(f"--set={name}={value}" for name, value in settings.items())], {}
 
@@ -124,6 +124,14 @@ class Cluster:
         own = self.directory / str(port)
         own.mkdir(exist_ok=True)
         self.nodes[port].start(own, port, "", "sync", cores)
+
+    def grow(self):
+        """Of Braid."""
+        self.ports.append(port := self.ports[-1] + 10)
+        self.nodes[port] = self.kind()
+        self.nodes[port].ports = self.ports
+        self.nodes[port].prepare()
+        self.start(port)
 
     def start_all(self, cores=CORE):
         # RabbitMQ's nodes join the one that is there; the others wait for each other.
