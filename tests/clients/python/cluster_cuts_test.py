@@ -6,6 +6,7 @@ import ctypes
 import errno
 import functools
 import itertools
+import json
 import os
 import pathlib
 import random
@@ -15,6 +16,7 @@ import subprocess
 import time
 import unittest
 
+import kafka_requests
 from broker import eventually
 from cluster_load import LoadCase
 from cluster_witnesses import LONG, Witnesses, programs
@@ -200,6 +202,45 @@ class Healing(CutsCase):
         heals[0]()
         self.whole(*nodes)
         load.check()
+
+    @unittest.skipUnless(LONG, "five minutes")
+    def test_all_clients_go_on_whatever_befalls_the_guest_that_leads_them(self):
+        keepers, guest = self.formed(*self.SETTINGS), self.joined(4, *self.SETTINGS)
+        topics, self.another = ("librdkafka", "plain", "kafkajs", "kafkajs-once", "franz-go"), lambda _: guest
+
+        def exchange(request, version, message):
+            with socket.create_connection((guest.host, guest.ports["kafka"]), PATIENCE_S) as connection:
+                return kafka_requests.exchange(connection, request, version, message)
+
+        def give_to_guest(_):
+            Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
+            Topic = Request.fields["topics"].data_class
+            first = Topic.fields["partitions"].data_class(partition_index=0, replicas=[4, 1, 2, 3])
+            answer = exchange("AlterPartitionReassignments", 0, Request(topics=[Topic(name=name, partitions=[first]) for name in topics]))
+            self.assertEqual(set(kafka_requests.found(answer, "error_code")), {0})
+            return lambda: None
+
+        def leads_them():
+            listed = json.loads(self.kcat(keepers[0], "-L", "-J"))["topics"]
+            return {each["partitions"][0]["leader"] for each in listed if each["topic"] in topics} == {guest.id}
+
+        def cut_from_keepers(nodes):
+            heal = self.cut([way for keeper in random.sample(keepers, 2) for way in [(guest, keeper), (keeper, guest)]])
+            time.sleep(4)
+            return heal
+
+        def kill_with_data_node(nodes):
+            heals = self.kill(nodes), self.kill_another(nodes)
+            return lambda: [heal() for heal in heals]
+
+        def harms():
+            yield give_to_guest
+            for harm in [self.kill_another, self.isolate_another, self.fill_another_disk, cut_from_keepers,
+                         kill_with_data_node, self.stop, self.isolate_leader]:
+                eventually(leads_them, "the guest leads")
+                yield harm
+
+        self.under_load(self.whole(*keepers, guest), harms())
 
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):
