@@ -60,9 +60,9 @@ Brokers::Brokers(const Session& session)
 std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   std::vector<std::int32_t> nodes = replicas;
   if (!status || !status->wishes.replicas.empty()) return nodes;
-  const auto guest =
-      awaited_guest_of(shard).value_or(cluster::guest_of(loans->guests, shard).value_or(NodeId{leader}).value);
-  if (std::ranges::count(nodes, guest) == 0) nodes.push_back(guest);
+  std::optional<std::int32_t> guest = awaited_guest_of(shard);
+  if (const auto present = cluster::guest_of(loans->guests, shard); present && !guest) guest = present->value;
+  if (guest && std::ranges::count(nodes, *guest) == 0) nodes.push_back(*guest);
   const auto put_first = [&](std::int32_t node) {
     if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
   };

@@ -23,8 +23,8 @@ Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may
   std::erase_if(guests, [&](const auto& it) { return !welcome.may_stay.contains(it.second); });
   if (!may_move || welcome.may_stay.empty()) return guests;
   for (const auto& [shard, node] : welcome.fixed) {
-    guests.erase(shard);
-    if (node && welcome.may_stay.contains(*node)) guests.emplace(shard, *node);
+    if (guest_of(guests, shard) != node) guests.erase(shard);
+    if (node && welcome.may_lead.contains(*node)) guests.emplace(shard, *node);
   }
 
   std::vector<ShardId> line;
@@ -48,6 +48,12 @@ Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may
     for (const ShardId shard : line)
       if (counts[node] < share && loans.of(shard).borrower) counts[node] += guests.try_emplace(shard, node).second;
   return guests;
+}
+
+cluster::Loans without_guest(cluster::Loans loans, NodeId guest) {
+  if (loans.count_of(guest) == 0)
+    loans.changes += std::erase_if(loans.guests, [&](const auto& it) { return it.second == guest; }) > 0;
+  return loans;
 }
 
 Guests guests_in_sync(const cluster::Loans& loans, const std::vector<cluster::Borrower>& borrowers, NodeId data_node) {

@@ -20,6 +20,9 @@ struct Welcome {
 /// Without `may_move` guests only go that may not stay.
 cluster::Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may_move);
 
+/// For a guest that goes of its own accord; the same while it has borrowed any.
+cluster::Loans without_guest(cluster::Loans loans, NodeId guest);
+
 /// As each shard's leader has said.
 cluster::Guests guests_in_sync(const cluster::Loans& loans, const std::vector<cluster::Borrower>& borrowers,
                                NodeId data_node);

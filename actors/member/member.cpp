@@ -30,6 +30,8 @@ constexpr std::int64_t kNoMajorityAfterMs = 5000;
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
 constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr std::int64_t kDistrustDiskMs = 30'000;
+/// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
+constexpr std::int64_t kGuestLacksRoomMs = 5000;
 constexpr int kRoundsToLeave = 100, kRoundsToMakeWay = 10;
 constexpr std::size_t kMostInvitations = 100;
 
@@ -279,6 +281,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       next = next_loans(*loans_, asked, fitness, epoch);
     } else if (served_ && served_->node == data_node() && !is_noted_for_data()) {
       next = with_recalls(*loans_, claims.take(*loans_, false).recalled, epoch);
+      if (next == *loans_ && declines_to_be_guest()) next = without_guest(next, options_.place.node);
     }
     return next.changes > loans_->changes ? facts_.note(next) : Bytes();
   }
@@ -290,6 +293,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
            2 * std::ranges::count_if(noted_->copies, is_reached) <= std::ssize(noted_->copies);
   }
 
+  bool declines_to_be_guest() const {
+    return loop().now_ms() < guest_again_from_ms_ && !noted_->copies.contains(options_.place.node);
+  }
+  void look_at_room() {
+    const auto own = cluster::shards_of(loans_->guests, options_.place.node) > 0 ? lanes() : std::nullopt;
+    if (!own || !own->is_disk_low) had_room_at_ms_ = loop().now_ms();
+    if (loop().now_ms() - had_room_at_ms_ >= kGuestLacksRoomMs && !declines_to_be_guest()) {
+      log::warning("cluster",
+                   "the disk is low: this node gives up its share of the shards, and takes none for an hour");
+      guest_again_from_ms_ = loop().now_ms() + GuestBook::kDismissedAfterMs;
+    }
+  }
+
   Bytes owed_word_as_borrower() const {
     const auto own = lanes();
     const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
@@ -297,7 +313,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
     cluster::Borrower word{options_.place.node,
                            is_sound && listens && !is_stopping_ && options_.place.traits.is_journal &&
-                               takes_part_in_loans(in_force_) && !is_guest_cut_off(),
+                               takes_part_in_loans(in_force_) && !is_guest_cut_off() && !declines_to_be_guest(),
                            own ? own->borrowed : std::nullopt};
     if (own && status_.roster.version() >= cluster::version_of_guests) {
       word.guests_in_sync = own->guests_in_sync;
@@ -363,6 +379,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();
     if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
     if (options_.duty != Duty::data) lender_ = {};  // what it has seen is of another time
+    look_at_room();
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
@@ -638,7 +655,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
   bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false, is_stopping_ = false;
   Lender lender_;
-  std::int64_t disk_trusted_from_ms_ = INT64_MIN;
+  std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN, had_room_at_ms_ = loop().now_ms();
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
   std::map<NodeId, std::int64_t> reached_at_ms_;

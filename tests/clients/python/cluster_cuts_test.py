@@ -51,7 +51,7 @@ def setUpModule():
 
 class CutsCase(LoadCase):
     def node(self, number, *settings):
-        node = super().node(number, *settings, "security.authentication=off", "limits.disk_free_bytes=8MiB",
+        node = super().node(number, "limits.disk_free_bytes=8MiB", *settings, "security.authentication=off",
                             *(f"listeners.{name}.bind=0.0.0.0" for name in ("mqtt", "kafka", "amqp", "http")))
         node.host, node.before_command = f"10.77.{number}.2", ["/sbin/ip", "netns", "exec", f"n{number}"]
         node.address = f"{node.host}:{node.ports['cluster']}"
@@ -203,7 +203,21 @@ class Healing(CutsCase):
         self.whole(*nodes)
         load.check()
 
-    @unittest.skipUnless(LONG, "five minutes")
+    def test_a_guest_whose_disk_is_too_small_gives_its_share_up_and_lives(self):
+        settings = ("storage.file_bytes=2MiB", "storage.checkpoint_interval=1s", "topic_defaults.max_message_bytes=1MiB",
+                    "cluster.copy_bytes_per_second=4MiB", "storage.retention_check_interval=200ms")
+        one, *_ = self.formed(*settings)
+        one.braid("topic", "create", "bulky", "--partitions", 6)
+        for partition in range(6):
+            self.fill(one, "bulky", ["x" * 100_000] * 200, "-p", partition)
+        guest = self.node(4, self.seed_list, *settings, "limits.disk_free_bytes=190MiB")  # of 200
+        self.start(guest)
+        guest.says("gives up its share of the shards")
+        eventually(lambda: one.braid("node", "status", guest.id)["shards"] == "none" and guest.figure("journal_bytes") < 6 << 20)
+        time.sleep(4)  # it has room again, and could be invited
+        self.assertEqual((one.braid("node", "status", guest.id)["shards"], len(self.records(guest, "bulky"))), ("none", 1200))
+
+    @unittest.skipUnless(LONG, "three minutes")
     def test_all_clients_go_on_whatever_befalls_the_guest_that_leads_them(self):
         keepers, guest = self.formed(*self.SETTINGS), self.joined(4, *self.SETTINGS)
         topics, self.another = ("librdkafka", "plain", "kafkajs", "kafkajs-once", "franz-go"), lambda _: guest

@@ -107,6 +107,11 @@ TEST_CASE("an operator's word on a shard's guest and leader holds", "[member]") 
     CHECK(guest_of(loans.guests, shard) == guest);
     CHECK(loans.of(shard).borrower == fitness.preferred.at(shard));
   }
+
+  // Nor is one that has gone brought back before it is willing.
+  CHECK(without_guest(loans, kFour) == loans);
+  fitness.guests.may_lead = {};
+  CHECK(at_rest(without_guest(at_rest(loans, fitness), kFour), fitness).guests.empty());
 }
 
 TEST_CASE("the guest book forgives a short absence, and no loan that is not served", "[member]") {
