@@ -38,13 +38,13 @@ class Guests(SpreadCase):
             self.assertEqual(four.stop(), 0)
         self.has_each_once(one, topic, sent)
 
-        listed = {each["id"]: (each["shards"], each["leads"]) for each in one.braid("node", "list")["nodes"]}
-        self.assertEqual((listed[4], listed[5]), (("guest", 0), ("guest", 25)))
+        listed = lambda: [(each["shards"], each["leads"]) for each in one.braid("node", "list")["nodes"] if each["id"] > 3]
+        eventually(lambda: listed() == [("guest", 0), ("guest", 25)], listed)
         one.braid("topic", "create", "wide", "--partitions", 128)
-        told = collections.Counter((each.leader == 5, *sorted(each.replicas), "in sync", *sorted(each.isrs))
-                                   for each in self.partitions([one], "wide").values())
-        self.assertEqual(told, {(False, 1, 2, 3, "in sync", 1, 2, 3): 77, (False, 1, 2, 3, 4, "in sync", 1, 2, 3): 26,
-                                (True, 1, 2, 3, 5, "in sync", 1, 2, 3, 5): 25})
+        told = lambda: collections.Counter((each.leader == 5, *sorted(each.replicas), "in sync", *sorted(each.isrs))
+                                           for each in self.partitions([one], "wide").values())
+        eventually(lambda: told() == {(False, 1, 2, 3, "in sync", 1, 2, 3): 77, (False, 1, 2, 3, 4, "in sync", 1, 2, 3): 26,
+                                      (True, 1, 2, 3, 5, "in sync", 1, 2, 3, 5): 25}, told, pause_s=0.2)
         eventually(lambda: len(self.ask(five, "DescribeLogDirs", 2, topic="wide", partitions=list(range(128))).results[0].topics[0].partitions) == 25)
 
     def test_a_guest_and_the_data_node_die_together(self):
