@@ -73,7 +73,9 @@ bool remove_dead_files(Store& store, const Checkpointer& checkpointer, const Sea
   }
   for (const std::uint32_t id : removed) {
     assert(store.shards.has_passed(id));
-    store.disk.remove_later(store.files.find(id)->path, [](Outcome<IoError>) {});
+    // Open until its name is gone, so that it is the close that frees its blocks, and those take turns.
+    const FileInfo& file = *store.files.find(id);
+    store.disk.remove_later(file.path, [open = file.handle](Outcome<IoError>) {});
     store.files.erase(id);
   }
   return more;

@@ -29,14 +29,20 @@ IoError io_error(const char* operation, const std::string& path, int error) {
   return {code, error, std::string(operation) + ' ' + path + ": " + std::strerror(error)};
 }
 
-/// A descriptor with its file's name; closed with the last user.
+/// A descriptor with its file's name; closed with the last user, which may be a read that has outlived its `File`.
 struct Descriptor {
+  UvLoop& loop;
   int number;
   std::string path;
-  Descriptor(int n, std::string p) : number(n), path(std::move(p)) {}
+  Descriptor(UvLoop& l, int n, std::string p) : loop(l), number(n), path(std::move(p)) {}
   Descriptor(const Descriptor&) = delete;
   Descriptor& operator=(const Descriptor&) = delete;
-  ~Descriptor() { ::close(number); }
+  ~Descriptor() {
+    if (loop.is_current() && !loop.stopped())
+      loop.file_closer().close(number);
+    else
+      ::close(number);
+  }
 
   Outcome<IoError> write(std::uint64_t position, const std::vector<Bytes>& chunks) const {
     constexpr std::size_t kMost = std::min<std::size_t>(IOV_MAX, 256);
@@ -108,22 +114,18 @@ Outcome<IoError> rename_now(const std::string& from, const std::string& to) {
   return ok;
 }
 
-IoResult<std::shared_ptr<Descriptor>> open_now(const std::string& path, Disk::Open mode) {
+IoResult<std::shared_ptr<Descriptor>> open_now(UvLoop& loop, const std::string& path, Disk::Open mode) {
   const int flags = O_RDWR | O_CLOEXEC | (mode == Disk::Open::create_new ? O_CREAT | O_EXCL : 0);
   int number;
   do number = ::open(path.c_str(), flags, 0600);
   while (number < 0 && errno == EINTR);
   if (number < 0) return Unexpected{io_error(mode == Disk::Open::existing ? "opening" : "creating", path, errno)};
-  return std::make_shared<Descriptor>(number, path);
+  return std::make_shared<Descriptor>(loop, number, path);
 }
 
 class UvFile final : public File {
  public:
   UvFile(UvLoop& loop, std::shared_ptr<Descriptor> descriptor) : loop_(loop), descriptor_(std::move(descriptor)) {}
-  ~UvFile() override {
-    // The last close of a removed file frees its blocks, which takes a file system its time.
-    if (loop_.is_current() && !loop_.stopped()) loop_.offload([last = std::move(descriptor_)] {}, nullptr);
-  }
 
   void write(std::uint64_t position, std::vector<Bytes> chunks, IoDone done) override {
     on_disk_thread(
@@ -205,7 +207,7 @@ class UvFile final : public File {
 }  // namespace
 
 IoResult<std::shared_ptr<File>> UvDisk::open(const std::string& path, Open mode) {
-  auto opened = open_now(path, mode);
+  auto opened = open_now(loop_, path, mode);
   if (!opened) return Unexpected{opened.error()};
   return std::shared_ptr<File>(std::make_shared<UvFile>(loop_, *opened));
 }
@@ -257,8 +259,8 @@ Outcome<IoError> UvDisk::sync_directory(const std::string& path) {
 void UvDisk::create(const std::string& path, std::function<void(IoResult<std::shared_ptr<File>>)> done) {
   auto answer = std::make_shared<std::optional<IoResult<std::shared_ptr<Descriptor>>>>();
   loop_.offload(
-      [path, answer] {
-        answer->emplace(open_now(path, Open::create_new));
+      [this, path, answer] {
+        answer->emplace(open_now(loop_, path, Open::create_new));
         if (!**answer) return;
         if (auto synced = sync_directory_now(parent_of(path)); !synced) answer->emplace(Unexpected{synced.error()});
       },
@@ -298,8 +300,8 @@ void UvDisk::measure_volume(const std::string& path, std::function<void(IoResult
 void UvDisk::allocate(const std::string& path, std::uint64_t bytes, IoDone done) {
   auto answer = std::make_shared<Outcome<IoError>>(ok);
   loop_.offload(
-      [path, bytes, answer] {
-        auto file = open_now(path, Open::create_new);
+      [this, path, bytes, answer] {
+        auto file = open_now(loop_, path, Open::create_new);
         if (!file) {
           *answer = Unexpected{file.error()};
           return;

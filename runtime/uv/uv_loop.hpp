@@ -17,6 +17,7 @@
 #include "runtime/remote_queue.hpp"
 #include "runtime/timer_wheel.hpp"
 #include "runtime/uv/disk_threads.hpp"
+#include "runtime/uv/file_closer.hpp"
 #include "runtime/uv/listen_table.hpp"
 #include "runtime/uv/side_writer.hpp"
 #include "runtime/uv/turn_clock.hpp"
@@ -53,6 +54,7 @@ class UvLoop final : public Loop {
   // For the bodies of network and disk.
   uv_loop_t* uv() { return &uv_; }
   DiskThreads& disk_threads() { return disk_threads_; }
+  FileCloser& file_closer() { return file_closer_; }
   SideWriter& side_writer() { return side_writer_; }
   /// From any thread.
   void push_remote(std::unique_ptr<RemoteQueue::Item> item);
@@ -105,6 +107,7 @@ class UvLoop final : public Loop {
   std::unique_ptr<UvNetwork> network_;
   std::unique_ptr<UvDisk> disk_;
   DiskThreads disk_threads_{*this};
+  FileCloser file_closer_{*this};
   SideWriter side_writer_{*this};
   std::thread thread_;
 };

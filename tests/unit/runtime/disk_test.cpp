@@ -3,6 +3,7 @@
 // The real disk: files of a temporary directory.
 #include "persistence/disk.hpp"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <future>
+#include <set>
 
 #include "unit/runtime/support.hpp"
 
@@ -55,6 +57,14 @@ struct DiskTest {
     return wait<Outcome<IoError>>([&](auto done) { file.write(position, chunks, done); });
   }
 };
+
+int times_open(const std::string& path) {
+  int times = 0;
+  std::error_code gone;
+  for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
+    times += std::filesystem::read_symlink(each, gone) == path;
+  return times;
+}
 
 mode_t mode_of(const std::string& path) {
   struct stat status {};
@@ -189,6 +199,54 @@ TEST_CASE_METHOD(DiskTest, "Writes and syncs do not wait behind other work that 
   });
   CHECK(write(**file, 0, {Bytes::copy("kept")}));
   CHECK(wait<Outcome<IoError>>([&](auto done) { (*file)->sync(done); }));
+}
+
+TEST_CASE_METHOD(DiskTest, "A file is closed beside the loop, whoever had it last") {
+  const bool is_read = GENERATE(false, true);
+  auto file = *disk().open(root + "/file", Disk::Open::create_new);
+  const auto is_open = [&] { return times_open(root + "/file") > 0; };
+  std::promise<void> may_work;
+  Inbox<bool> was_open;
+  const auto occupy_pool_and_look = [&, until = may_work.get_future().share()] {
+    for (int i = 0; i < 2000; ++i) runtime.loop(0).offload([until] { until.wait(); }, nullptr);
+    runtime.loop(0).post([&] {
+      was_open.put(is_open());
+      may_work.set_value();
+      for (int i = 0; i < 5000 && is_open(); ++i) ::usleep(1000);  // the loop does nothing meanwhile
+      was_open.put(is_open());
+    });
+  };
+  runtime.run_on(0, [&] {
+    is_read ? file->read(0, 0, [&](const auto&) { occupy_pool_and_look(); }) : occupy_pool_and_look();
+    file.reset();
+  });
+  CHECK(was_open.take() == true);
+  CHECK(was_open.take() == false);
+}
+
+TEST_CASE_METHOD(DiskTest, "A large file that was removed is freed in steps, unless somebody still has it") {
+  constexpr off_t whole = 400 << 20;
+  const std::string path = root + "/large", other = GENERATE("nobody", "a link", "a reader");
+  auto file = *disk().open(path, Disk::Open::create_new);
+  REQUIRE(file->truncate_now(whole));
+  if (other == "a link") REQUIRE(::link(path.c_str(), (root + "/link").c_str()) == 0);
+  const int watcher = ::open(path.c_str(), other == "a reader" ? O_RDONLY : O_PATH);  // which is no opening
+  REQUIRE(disk().remove(path));
+  std::set<off_t> sizes;
+  const auto look = [&] {
+    struct stat status {};
+    REQUIRE(::fstat(watcher, &status) == 0);
+    sizes.insert(status.st_size);
+  };
+  runtime.run_on(0, [&] { file.reset(); });
+  for (int i = 0; i < 20000 && times_open(path + " (deleted)") > 1; ++i, ::usleep(1000)) look();
+  look();
+  CHECK(times_open(path + " (deleted)") == 1);
+  ::close(watcher);
+  if (other == "nobody")
+    CHECK((sizes.contains(0) && sizes.size() > 3));
+  else
+    CHECK(sizes == std::set{whole});
 }
 
 TEST_CASE_METHOD(DiskTest, "More writes at once than a loop has threads for are all done") {
