@@ -75,6 +75,7 @@ Session::Session(caf::actor_config& config, Loop& loop, Access access, std::uniq
       access_(std::move(access)),
       fetch_sessions_(fetch_sessions),
       budget_(services_.budget),
+      put_off_batches_(services_.budget),
       kept_(services_.budget) {}
 
 Session::~Session() = default;

@@ -32,7 +32,8 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
       placement_(*topic_->partition(index)),
       epoch_(services.leader_epoch(placement_)),
       tenure_(services.tenure_of(placement_.shard)),
-      high_watermark_(log_.committed_end(placement_.id)) {
+      high_watermark_(log_.committed_end(placement_.id)),
+      put_off_(services.budget) {
   if (guest_of_)
     for (const ParkedReader& reader : guest_of_->take(placement_.id)) parked_.emplace(reader.target.id(), reader);
 }

@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "model/record_batch.hpp"
+#include "runtime/memory_budget.hpp"
 
 namespace braid {
 
@@ -37,20 +38,25 @@ class PutOffBatches {
   /// One that has not come again by then has gone to another node, or was given up.
   static constexpr std::int64_t kept_ms = 60'000;
 
+  explicit PutOffBatches(MemoryBudget& budget) : memory_(budget, true) {}
+
   /// Keeps the first of each series, and of no more than `most` series.
   void note(const NumberedBatch& batch, std::int64_t now_ms, std::size_t most) {
-    if (now_ms - noted_ms_ > kept_ms) firsts_.clear();
+    forget_if_old(now_ms);
     if (batch.sequence < 0 || would_overtake(batch, now_ms) || firsts_.size() >= most) return;
     firsts_.try_emplace(batch.series, First{batch, noted_ms_ = now_ms});
+    count_memory();
   }
 
   /// If not, and it is of no older epoch, nothing of its series is awaited any more.
   bool would_overtake(const NumberedBatch& batch, std::int64_t now_ms) {
     if (firsts_.empty()) return false;
+    forget_if_old(now_ms);
     const auto first = firsts_.find(batch.series);
     if (first == firsts_.end() || batch.epoch < first->second.batch.epoch) return false;
     if (batch.is_behind(first->second.batch) && now_ms - first->second.noted_ms <= kept_ms) return true;
     firsts_.erase(first);
+    count_memory();
     return false;
   }
 
@@ -59,7 +65,21 @@ class PutOffBatches {
     NumberedBatch batch;
     std::int64_t noted_ms;
   };
-  std::unordered_map<std::uint64_t, First> firsts_;
+  using Firsts = std::unordered_map<std::uint64_t, First>;
+
+  void forget_if_old(std::int64_t now_ms) {
+    if (now_ms - noted_ms_ <= kept_ms) return;
+    firsts_.clear();
+    count_memory();
+  }
+  void count_memory() {
+    constexpr std::size_t node_bytes = sizeof(Firsts::value_type) + 3 * sizeof(void*);
+    if (firsts_.empty()) firsts_ = Firsts();  // with its buckets
+    memory_.set(firsts_.empty() ? 0 : firsts_.size() * node_bytes + firsts_.bucket_count() * sizeof(void*));
+  }
+
+  Firsts firsts_;
+  BudgetShare memory_;
   std::int64_t noted_ms_ = 0;
 };
 
