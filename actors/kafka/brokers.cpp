@@ -12,8 +12,12 @@ namespace braid::kafka {
 
 namespace {
 /// As long as Kafka takes to fence a broker. librdkafka ends its thread for one that Metadata does not name, and then
-/// waits for ever in send_offsets_to_transaction if that was the group's coordinator.
-constexpr std::int64_t kNamedAfterLossMs = 9000;
+/// waits for ever in send_offsets_to_transaction if that was the group's coordinator. franz-go 1.16 needs the opposite:
+/// it looks for another coordinator only when Metadata has dropped the dead one. It says its name on its first
+/// connection to a broker only, librdkafka on each.
+std::int64_t named_after_loss_ms(const Session& session) {
+  return session.software_name().empty() || session.software_name() == "kgo" ? 0 : 9000;
+}
 }  // namespace
 
 Brokers::Brokers(const Session& session)
@@ -33,7 +37,8 @@ Brokers::Brokers(const Session& session)
   const auto is_named = [&](NodeId node) {
     const auto last = status->reached_at_ms.find(node);
     return node == status->replica.replica.node || status->replica.peers.contains(node) ||
-           (last != status->reached_at_ms.end() && session.services().loop.now_ms() < last->second + kNamedAfterLossMs);
+           (last != status->reached_at_ms.end() &&
+            session.services().loop.now_ms() < last->second + named_after_loss_ms(session));
   };
   std::set<NodeId> others;
   for (const auto each : status->replica.roster.enrolled())

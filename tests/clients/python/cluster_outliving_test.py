@@ -57,10 +57,14 @@ class Outliving(ShardsCase):
         dead, asked, _ = nodes
         yield
         eventually(lambda: asked.figure("cluster_nodes_unreachable") == 1)
-        told = ask(self.kafka(asked), "Metadata", 9, topics=[])
-        if time.monotonic() - self.killed_at < 2.4:  # behind a longer election it says what it has, or ends the connection
-            self.assertEqual({each.node_id: each.port for each in told.brokers}, {node.id: node.ports["kafka"] for node in nodes})
-            self.assertNotEqual(told.controller_id, dead.id)
+        for software, named in [("librdkafka", nodes), ("kgo", nodes[1:]), (None, nodes[1:])]:
+            connection = self.kafka(asked)
+            if software:
+                ask(connection, "ApiVersions", 3, client_software_name=software, client_software_version="1")
+            told = ask(connection, "Metadata", 9, topics=[])
+            if time.monotonic() - self.killed_at < 2.4:  # behind a longer election it says what it has, or ends the connection
+                self.assertEqual({each.node_id: each.port for each in told.brokers}, {node.id: node.ports["kafka"] for node in named})
+                self.assertNotEqual(told.controller_id, dead.id)
         self.serving(*nodes)
 
     def each_listener_has_its_addresses(self, nodes):
