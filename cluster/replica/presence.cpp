@@ -66,7 +66,7 @@ void Presence::end_turn() {
   if (!ending_ && !host_.end_turn())
     end({"the catalog's log has an entry of a newer version of Braid: upgrade this node", true});
   if (!ending_ && std::exchange(told_in_force_, context_.published.applied_index) != context_.published.applied_index)
-    for (const Hello* peer : mesh_.reached_peers()) mesh_.send(peer->card.replica, own_pulse());
+    mesh_.send_pulses();
 }
 
 void Presence::try_to_form() {
@@ -141,10 +141,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
 }
 
 void Presence::send(NodeId to, Cargo cargo) {
-  if (ending_) return;
-  for (const Hello* peer : mesh_.reached_peers())
-    if (peer->card.replica.node == to)
-      return std::visit([&](auto& body) { mesh_.send(peer->card.replica, std::move(body)); }, cargo);
+  if (!ending_) std::visit([&](auto& body) { mesh_.send(to, std::move(body)); }, cargo);
 }
 
 void Presence::note_sighting(Sighting seen) {

@@ -144,11 +144,29 @@ Link* Mesh::find_link(ReplicaId peer, Channel channel) const {
 }
 
 std::vector<const Hello*> Mesh::reached_peers() const {
+  std::vector<ReplicaId> with_bulk;
+  for (const auto& link : links_)
+    if (link->is_up() && link->channel() == Channel::bulk) with_bulk.push_back(link->peer()->card.replica);
+  std::sort(with_bulk.begin(), with_bulk.end());
   std::vector<const Hello*> peers;
   for (const auto& link : links_)
-    if (link->is_up() && link->channel() == Channel::control && reaches(link->peer()->card.replica))
+    if (link->is_up() && link->channel() == Channel::control &&
+        std::binary_search(with_bulk.begin(), with_bulk.end(), link->peer()->card.replica))
       peers.push_back(&*link->peer());
   return peers;
+}
+
+bool Mesh::send(NodeId to, FrameBody body) {
+  for (const auto& link : links_)
+    if (link->is_up() && link->peer()->card.replica.node == to)
+      return send(link->peer()->card.replica, std::move(body));
+  return false;
+}
+
+void Mesh::send_pulses() {
+  const Pulse pulse = handler_.own_pulse();
+  for (const auto& link : links_)
+    if (link->is_up() && link->channel() == Channel::control) send_on(*link, pulse);
 }
 
 bool Mesh::send(ReplicaId to, FrameBody body) {

@@ -41,6 +41,9 @@ class Mesh final : Link::Owner {
   std::vector<const Hello*> reached_peers() const;
   bool has_room_for(ReplicaId peer) const { return reaches(peer) && find_link(peer, Channel::bulk)->has_room(); }
   bool send(ReplicaId to, FrameBody body);
+  bool send(NodeId to, FrameBody body);
+  /// To all, before they are due.
+  void send_pulses();
 
   /// Why wanted addresses are not reached, as far as anybody has said.
   const std::map<std::string, std::string>& problems() const { return problems_; }
