@@ -3,6 +3,7 @@
 
 #include <ranges>
 
+#include "cluster/nodes/common_version.hpp"
 #include "config/json.hpp"
 #include "persistence/catalog/commands.hpp"
 
@@ -14,7 +15,7 @@ constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *author
                      *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes",
                      *loans_key = "loans", *borrowers_key = "borrowers";
 
-std::optional<Json> read_fact(const FactTexts& texts, const char* key) {
+std::optional<Json> read_fact(const FactTexts& texts, const std::string& key) {
   if (!texts.contains(key)) return std::nullopt;
   return parse_json(texts.at(key)).value_or({});
 }
@@ -65,7 +66,7 @@ Json::Object fact_of(const KafkaEndpoints& it) {
   return {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
 }
 
-DefinitionEdit known_fact(const FactTexts& texts, const char* key) {
+DefinitionEdit known_fact(const FactTexts& texts, const std::string& key) {
   DefinitionEdit known{DefinitionKind::cluster, Bytes::copy(key), {}};
   if (texts.contains(key)) known.value = Bytes::copy(texts.at(key));
   return known;
@@ -76,6 +77,42 @@ Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& 
   std::vector known{known_fact(texts, key)};
   if (rests_on) known.push_back(known_fact(texts, rests_on));
   return encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(to_json(value))}}, known});
+}
+
+/// Of a fact with a row for each node, those that are facts of their own: "brokers/7".
+auto own_rows(const FactTexts& texts, const std::string& key) {
+  return std::ranges::subrange(texts.lower_bound(key + '/'), texts.lower_bound(key + char{'/' + 1}));
+}
+std::string key_of_row(const std::string& key, const Json& row) {
+  return key + '/' + std::to_string(number_in<std::int32_t>(row, "node"));
+}
+
+Json::Array read_rows(const FactTexts& texts, const char* key) {
+  Json::Array rows;
+  for (const auto& [_, text] : own_rows(texts, key)) rows.push_back(parse_json(text).value_or({}));
+  if (const auto list = read_fact(texts, key))
+    for (const Json& row : list->items("all"))
+      if (!texts.contains(key_of_row(key, row))) rows.push_back(row);
+  return rows;
+}
+
+/// Only those that differ, so that nodes that write their own at once do not refuse each other. The list of older
+/// versions goes with the first such command.
+Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& rows, std::uint16_t version) {
+  if (version < version_of_rows) return replace_fact(texts, key, {{"all", rows}});
+  AlterDefinitions command{{}, {known_fact(texts, key)}};
+  const auto edit = [&](const std::string& name, std::optional<Bytes> value) {
+    command.edits.push_back({DefinitionKind::cluster, Bytes::copy(name), std::move(value)});
+    command.expected.push_back(known_fact(texts, name));
+  };
+  FactTexts wanted;
+  for (const Json& row : rows) wanted[key_of_row(key, row)] = to_json(row);
+  for (const auto& [name, text] : wanted)
+    if (!texts.contains(name) || texts.at(name) != text) edit(name, Bytes::copy(text));
+  for (const auto& [name, _] : own_rows(texts, key))
+    if (!wanted.contains(name)) edit(name, std::nullopt);
+  if (texts.contains(key)) edit(key, std::nullopt);
+  return encode(command);
 }
 
 }  // namespace
@@ -131,14 +168,13 @@ Bytes Facts::note(const KafkaEndpoints& it) const {
 
 std::vector<KafkaEndpoints> Facts::brokers() const {
   std::vector<KafkaEndpoints> all;
-  if (const auto list = read_fact(texts_, brokers_key))
-    for (const Json& it : list->items("all")) all.push_back(endpoints_in(it));
+  for (const Json& it : read_rows(texts_, brokers_key)) all.push_back(endpoints_in(it));
   return all;
 }
-Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers) const {
+Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const {
   Json::Array all;
   for (const KafkaEndpoints& it : brokers) all.push_back(fact_of(it));
-  return replace_fact(texts_, brokers_key, {{"all", std::move(all)}});
+  return replace_rows(texts_, brokers_key, all, common_version);
 }
 
 Wishes Facts::wishes() const {
@@ -193,19 +229,18 @@ Bytes Facts::note(const Loans& it) const {
 
 std::vector<Borrower> Facts::borrowers() const {
   std::vector<Borrower> all;
-  if (const auto list = read_fact(texts_, borrowers_key))
-    for (const Json& it : list->items("all")) {
-      all.push_back({NodeId{number_in<std::int32_t>(it, "node")},
-                     number_in<bool>(it, "willing"),
-                     {},
-                     guests_in(it),
-                     number_in<bool>(it, "has copies")});
-      if (it.find("voters"))
-        all.back().followers = {nodes_in(it, "voters"), nodes_in(it, "in sync"), nodes_in(it, "members")};
-    }
+  for (const Json& it : read_rows(texts_, borrowers_key)) {
+    all.push_back({NodeId{number_in<std::int32_t>(it, "node")},
+                   number_in<bool>(it, "willing"),
+                   {},
+                   guests_in(it),
+                   number_in<bool>(it, "has copies")});
+    if (it.find("voters"))
+      all.back().followers = {nodes_in(it, "voters"), nodes_in(it, "in sync"), nodes_in(it, "members")};
+  }
   return all;
 }
-Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
+Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const {
   Json::Array all;
   for (const Borrower& it : borrowers) {
     Json::Object fact{{"node", it.node.value}, {"willing", std::int32_t{it.is_willing}}};
@@ -217,7 +252,7 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
     if (it.has_copies) fact.emplace_back("has copies", 1);
     all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }
-  return replace_fact(texts_, borrowers_key, {{"all", std::move(all)}});
+  return replace_rows(texts_, borrowers_key, all, common_version);
 }
 
 std::optional<NodeAuthority> Facts::authority() const {

@@ -77,14 +77,16 @@ class Facts {
   /// Commands. Each is refused if another node has changed that fact meanwhile.
   Bytes note(const DataNode& node) const;
   Bytes note(const KafkaEndpoints& endpoints) const;
-  Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
   Bytes note(const Wishes& wishes) const;
   /// Also refused if the data node has changed.
   Bytes note(const Loans& loans) const;
-  Bytes note(const std::vector<Borrower>& borrowers) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
-  /// A command after which the catalog is that of a node alone.
+  /// Of these each node writes its own row. From `version_of_rows` on only a change of the same row is in the way.
+  Bytes note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const;
+  Bytes note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const;
+  /// A command after which the catalog is that of a node alone. Rows stay, as those of removed nodes do, until a node
+  /// of its next cluster writes one.
   static Bytes forget_all();
 
  private:

@@ -257,7 +257,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
     });
     all.push_back(own);
-    return facts_.note(all);
+    return facts_.note(all, status_.roster.version());
   }
 
   Bytes owed_for_loans() {
@@ -324,7 +324,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     auto all = borrowers_;
     std::erase_if(all, [&](const auto& each) { return each.node == word.node || !status_.roster.card_of(each.node); });
     all.push_back(word);
-    return facts_.note(all);
+    return facts_.note(all, status_.roster.version());
   }
 
   // -- what the node is to do -----------------------------------------------------------------------------------------

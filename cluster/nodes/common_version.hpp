@@ -23,6 +23,8 @@ inline constexpr std::uint16_t version_of_reservations = 7;
 inline constexpr std::uint16_t version_of_loans = 8;
 /// Guests, and so learners that lead; replicas that ask to leave.
 inline constexpr std::uint16_t version_of_guests = 9;
+/// What a node notes of itself is a fact of its own, and no longer in a list of all (cluster/facts.hpp).
+inline constexpr std::uint16_t version_of_rows = 10;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.
