@@ -281,7 +281,8 @@ Faults::Undo Faults::replace(Machine& machine) {
 }
 
 Faults::Undo Faults::join(Machine&) {
-  if (std::ssize(stage_.nodes) < stage_.scenario.nodes + kMostJoining) cluster_.add_machine().start();
+  if (std::ssize(stage_.nodes) < std::min(stage_.scenario.nodes + kMostJoining, kMostNodes))
+    cluster_.add_machine().start();
   return nullptr;
 }
 

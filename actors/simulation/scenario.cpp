@@ -252,7 +252,8 @@ std::string ClientPlan::value_of(std::int64_t number) const {
 
 Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   std::string seeds = host_of(1) + ":7400";
-  for (std::int32_t each = 2; each <= nodes; ++each) seeds += ',' + host_of(each) + ":7400";
+  for (std::int32_t each = 2; each <= std::min<std::int32_t>(nodes, cluster::max_seeds); ++each)
+    seeds += ',' + host_of(each) + ":7400";
   SettingsSources sources{SettingsFile{"the scenario", settings_file}, {}, settings_flags, {}};
   sources.read_file = [](const std::string&) -> Result<std::string, std::string> {
     return Unexpected{std::string("a simulation reads no files")};

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/nodes/identity.hpp"
 #include "model/result.hpp"
 
 namespace braid {
@@ -77,7 +78,7 @@ struct Scenario {
   Result<Settings, std::string> settings_of(std::int32_t node) const;
 };
 
-inline constexpr std::int32_t kMostNodes = 16;
+inline constexpr std::int32_t kMostNodes = cluster::max_nodes;
 inline std::string host_of(std::int32_t node) {
   return "n" + std::to_string(node);
 }

@@ -94,6 +94,9 @@ class Run {
 
   Json verdict() {
     const auto& violations = stage_.checker.violations();
+    Json::Array sent_bytes;
+    for (const Machine* each : cluster_.machines())
+      sent_bytes.emplace_back(static_cast<std::int64_t>(each->node.sent_bytes()));
     return Json::Object{{"event", "verdict"},
                         {"seed", static_cast<std::int64_t>(stage_.scenario.seed)},
                         {"passed", violations.empty()},
@@ -106,6 +109,7 @@ class Run {
                         {"received", stage_.count_of(Event::Kind::received)},
                         {"leaders", stage_.count_of(Event::Kind::leads)},
                         {"led_by_guests", most_led_by_guests_},
+                        {"sent_bytes", sent_bytes},
                         {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
                         {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
   }

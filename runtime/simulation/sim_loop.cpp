@@ -69,11 +69,14 @@ Timestamp SimLoop::wall_clock() const {
 TimerId SimLoop::after(std::int64_t delay_ms, std::function<void()> fire) {
   if (!alive_) return TimerId{};
   const std::int64_t delay = std::clamp<std::int64_t>(delay_ms, 0, std::int64_t{1} << 50);
-  return wheel_.insert((core_.now_us + 999) / 1000 + delay, std::move(fire));
+  const TimerId id = wheel_.insert((core_.now_us + 999) / 1000 + delay, std::move(fire));
+  find_next_timer();
+  return id;
 }
 
 void SimLoop::cancel(TimerId id) {
   if (alive_) wheel_.cancel(id);
+  find_next_timer();
 }
 
 void SimLoop::post(std::function<void()> work) {
@@ -116,9 +119,9 @@ void SimLoop::exec_later(caf::resumable* job) {
     discard_job(job);
 }
 
-std::int64_t SimLoop::next_timer_us() const {
+void SimLoop::find_next_timer() {
   const auto due = wheel_.next_due_ms();
-  return due ? *due * 1000 : INT64_MAX;
+  next_timer_us_ = due ? *due * 1000 : INT64_MAX;
 }
 
 void SimLoop::call(const std::function<void()>& work) {
@@ -168,6 +171,7 @@ void SimLoop::turn() {
 
 void SimLoop::fire_timers() {
   run_turn([this] { measure("timer", [&] { wheel_.advance(core_.now_us / 1000); }); });
+  find_next_timer();
 }
 
 void SimLoop::happen(const std::function<void()>& event) {
@@ -192,6 +196,7 @@ void SimLoop::kill() {
   posted_.clear();
   turn_end_.clear();
   wheel_.clear();
+  find_next_timer();
 }
 
 }  // namespace braid

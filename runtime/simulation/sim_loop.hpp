@@ -55,7 +55,7 @@ class SimLoop final : public Loop {
   bool alive() const { return alive_; }
   bool ready() const { return !jobs_.empty() || !posted_.empty() || !turn_end_.empty(); }
   /// INT64_MAX when there is none.
-  std::int64_t next_timer_us() const;
+  std::int64_t next_timer_us() const { return next_timer_us_; }
 
   void turn();
   void fire_timers();
@@ -72,6 +72,7 @@ class SimLoop final : public Loop {
  private:
   class Turn;
   void call(const std::function<void()>& work);
+  void find_next_timer();
   void complete_later(SimEvent kind, std::function<void()> task);
   /// Runs what is one handler.
   template <class Work>
@@ -83,6 +84,7 @@ class SimLoop final : public Loop {
   const std::uint64_t number_;
   Random random_;
   TimerWheel wheel_;
+  std::int64_t next_timer_us_ = INT64_MAX;  ///< each step of the world asks every loop
   std::vector<caf::resumable*> jobs_;
   std::vector<std::function<void()>> posted_, turn_end_;
   SimNetwork network_;

@@ -31,6 +31,7 @@ class SimSwitch {
   /// Nodes by name, in the order of the world.
   std::size_t add_node(std::string name) {
     nodes_.push_back(std::move(name));
+    sent_bytes_.push_back(0);
     return nodes_.size() - 1;
   }
   /// SIZE_MAX when there is none.
@@ -48,6 +49,8 @@ class SimSwitch {
   void unblock(std::size_t a, std::size_t b);
   /// Runs `run` on `to` when a packet from node `from` arrives, unless it is held up or lost on the way.
   void send(std::size_t from, SimLoop& to, SimEvent kind, std::uint64_t detail, std::function<void()> run);
+
+  std::uint64_t sent_bytes(std::size_t node) const { return sent_bytes_[node]; }
 
   void remove(SimListener& listener);
   void forget(const SimLoop& loop);
@@ -68,6 +71,7 @@ class SimSwitch {
 
   SimCore& core_;
   std::vector<std::string> nodes_;
+  std::vector<std::uint64_t> sent_bytes_;
   std::map<std::pair<std::size_t, std::uint16_t>, std::vector<SimListener*>> listeners_;
   std::map<Pair, Blocked> blocked_;
   std::set<Pair> held_ways_;  ///< from, to

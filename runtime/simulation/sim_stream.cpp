@@ -100,6 +100,7 @@ void SimConnection::check_marks(int end) {
 
 void SimConnection::send_piece(int end, Bytes piece) {
   const std::uint64_t number = ends_[end].next_sent++;
+  switch_.sent_bytes_[ends_[end].loop->host().node] += piece.size();
   switch_.send(ends_[end].loop->host().node, *ends_[other(end)].loop, SimEvent::packet, number_ << 24 ^ piece.size(),
                [self = shared_from_this(), to = other(end), number, piece = std::move(piece)]() mutable {
                  self->arrive(to, number, std::move(piece));

@@ -82,6 +82,7 @@ class Node final : public SimNode {
     host_.measures = true;
     return std::exchange(host_.longest, {});
   }
+  std::uint64_t sent_bytes() const override { return network_.sent_bytes(host_.node); }
   void jump_clock(std::int64_t ms) override {
     host_.clock_offset_ms += ms;
     core_.fold(SimEvent::fault, host_.node, static_cast<std::uint64_t>(ms));

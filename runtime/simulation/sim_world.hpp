@@ -74,6 +74,8 @@ class SimNode {
   /// The handler of the node's loops that took most time of the real processor since the call before. They are measured
   /// from the first call on. What is offloaded does not count.
   virtual SimHandler longest_handler() = 0;
+  /// Over all its connections and starts, without what TCP would add.
+  virtual std::uint64_t sent_bytes() const = 0;
   /// Moves the wall clock, not the monotonic one.
   virtual void jump_clock(std::int64_t ms) = 0;
 

@@ -16,7 +16,8 @@ BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
 # And their shares of the seeds.
-MIXTURES = {CHAOS.with_stem(name): share for name, share in {"chaos": 0.25, "dense": 0.4, "spread": 0.15, "seldom": 0.1, "guests": 0.1}.items()}
+MIXTURES = {CHAOS.with_stem(name): share for name, share in
+            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
@@ -194,6 +195,11 @@ faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
             self.assertEqual(answers, [201] * len(turns), seed)
             answered += len(answers)
         self.assertGreaterEqual(answered, 20)
+
+    def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
+        """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
+        few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
+        self.assertLess(many, 4 * few)
 
     def test_a_cluster_that_does_lose_is_found_out(self):
         wiped = "faults: [{at: 6s, do: wipe, node: 1, for: 0}]"
