@@ -278,12 +278,4 @@ Bytes Facts::note(const std::vector<Invitation>& invitations) const {
   return replace_fact(texts_, invitations_key, {{"all", std::move(all)}});
 }
 
-Bytes Facts::forget_all() {
-  AlterDefinitions command;
-  for (const char* key :
-       {data_node_key, kafka_key, authority_key, invitations_key, brokers_key, wishes_key, loans_key, borrowers_key})
-    command.edits.push_back({DefinitionKind::cluster, Bytes::copy(key), {}});
-  return encode(command);
-}
-
 }  // namespace braid::cluster

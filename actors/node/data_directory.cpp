@@ -5,7 +5,6 @@
 
 #include "actors/door/follower.hpp"
 #include "actors/node/broker.hpp"
-#include "cluster/facts.hpp"
 #include "cluster/storage/replica_files.hpp"
 #include "runtime/log.hpp"
 #include "runtime/node_runtime.hpp"
@@ -100,8 +99,7 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings) {
   const auto directory = lock_stopped(disk, settings);
   if (!directory) return Unexpected{directory.error()};
   if (!directory->address()) return Unexpected{settings.storage.path + " is in no cluster"};
-  if (const auto left = cluster::ReplicaFiles(disk, settings.storage.path, {}).secede(cluster::Facts::forget_all());
-      !left)
+  if (const auto left = cluster::ReplicaFiles(disk, settings.storage.path, {}).secede(); !left)
     return Unexpected{left.error().what};
   const auto reset = directory->noted_reset(disk);
   directory->forget_reset(disk);

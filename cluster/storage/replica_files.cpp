@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "cluster/nodes/steering.hpp"
+#include "persistence/catalog/commands.hpp"
 
 namespace braid::cluster {
 namespace {
@@ -20,6 +21,18 @@ bool is_founder(const Identity& own) {
 std::string cluster_id_problem(const std::string& directory, const std::string& found, const std::string& wanted) {
   if (wanted.empty() || wanted == found) return {};
   return fmt::format("{} belongs to cluster \"{}\", not to \"{}\"", directory, found, wanted);
+}
+
+/// All that the cluster has noted of itself (cluster/facts.hpp): a node alone does not start with any of it.
+Outcome<IoError> forget_facts(CatalogFile& catalog) {
+  const auto contents = catalog.load_published();
+  if (!contents) return Unexpected{contents.error()};
+  AlterDefinitions command;
+  for (const DefinitionChange& fact : contents->value().whole.facts)
+    command.edits.push_back({DefinitionKind::cluster, fact.key, {}});
+  if (const auto done = catalog.apply({encode(command)}, RaftIndex{catalog.state().applied_index + 1}); !done)
+    return Unexpected{done.error()};
+  return ok;
 }
 
 }  // namespace
@@ -125,7 +138,7 @@ IoResult<std::optional<std::string>> ReplicaFiles::find_address() const {
   return address;
 }
 
-Outcome<IoError> ReplicaFiles::secede(const Bytes& last_command) {
+Outcome<IoError> ReplicaFiles::secede() {
   const auto content = log_.place().read();
   if (!content) return Unexpected{content.error()};
   LogContent log = LogFile::parse(*content);
@@ -142,9 +155,10 @@ Outcome<IoError> ReplicaFiles::secede(const Bytes& last_command) {
     if (entry.position.index.value > applied) commands.push_back(command);
   }
   // With it the catalog is ahead of the log, so a replica that starts after a crash here makes it anew from that.
-  commands.push_back(last_command);
+  commands.emplace_back();
   if (const auto done = catalog_.apply(commands, RaftIndex{applied + commands.size()}); !done)
     return Unexpected{done.error()};
+  if (auto forgotten = forget_facts(catalog_); !forgotten) return forgotten;
   catalog_.close();
   const auto removed = log_.place().remove();
   return removed ? votes_.place().remove() : removed;
