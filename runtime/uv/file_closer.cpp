@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <utility>
 
 namespace braid {
@@ -16,10 +17,11 @@ constexpr off_t kStepBytes = 4 << 20;
 /// answers at once, and discards at its next commit.
 constexpr std::int64_t kPauseTimes = 3, kLeastPauseMs = 4;
 
-/// A backup may have linked it, or still be reading it. Only who has a file open alone gets a lease to write.
+/// A backup may have linked it, or still be reading it. Only who has a file open alone gets a lease to write. Were that
+/// broken, the usual signal would end the process; SIGURG is ignored.
 bool is_last_user(int descriptor, const struct stat& status) {
-  return status.st_nlink == 0 && ::fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0 &&
-         ::fcntl(descriptor, F_SETLEASE, F_UNLCK) == 0;
+  return status.st_nlink == 0 && ::fcntl(descriptor, F_SETSIG, SIGURG) == 0 &&
+         ::fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0 && ::fcntl(descriptor, F_SETLEASE, F_UNLCK) == 0;
 }
 
 }  // namespace
