@@ -42,6 +42,7 @@ void RaftHost::tick(std::uint64_t chance) {
   else
     replica_.disk_recovered();
   replica_.tick(chance);
+  leave_lost_peers_behind();
   // Before the term's first entry is applied the roster may be an old one.
   const auto* leadership = replica_.leadership();
   if (!leadership || replica_.log().applied().last.index < leadership->first_index()) return;
@@ -112,6 +113,17 @@ void RaftHost::append_proposals(const std::vector<Proposal>& proposals) {
     if (!replica_.propose(replica_.term(), encode_proposal(proposal))) return;
     appended = proposal.ticket;
   }
+}
+
+/// A node that is cut off from the leader alone turns its clients away, and the others still reach it. They know it by
+/// an entry that it lacks, so there has to be one, if only a card that is no news.
+void RaftHost::leave_lost_peers_behind() {
+  std::set<ReplicaId> reached;
+  for (const auto* peer : mesh_.reached_peers())
+    if (roster().is_enrolled(peer->card.replica)) reached.insert(peer->card.replica);
+  const auto before = std::exchange(reached_, std::move(reached));
+  if (replica_.leadership() && !std::includes(reached_.begin(), reached_.end(), before.begin(), before.end()))
+    (void)replica_.propose(replica_.term(), encode_proposal({{}, {}, context_.own.card()}));
 }
 
 void RaftHost::enrol_peers() {

@@ -35,6 +35,7 @@ class RaftHost {
 
   void forward_proposals();
   void append_proposals(const std::vector<Proposal>& proposals);
+  void leave_lost_peers_behind();
   void enrol_peers();
   void steer_members();
   void announce_commit();
@@ -49,6 +50,7 @@ class RaftHost {
 
   /// A leader's, to keep its log free of what it has appended already in this term.
   std::map<ReplicaId, Ticket> appended_;
+  std::set<ReplicaId> reached_;  ///< at the last tick
   RaftIndex last_enrolment_;
 };
 

@@ -162,7 +162,9 @@ topics: {dict.fromkeys(topics, 1)}
 clients:
 """ + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
         kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "split")
-        for kind, seed in itertools.product(kinds, range(1, SEEDS // 200 + 2)):
+        # One cut in five parts it from the catalog's leader alone, and no shard shows that.
+        cuts = itertools.product(["cut"], range(SEEDS // 200 + 2, SEEDS // 16))
+        for kind, seed in itertools.chain(itertools.product(kinds, range(1, SEEDS // 200 + 2)), cuts):
             with self.subTest(kind, seed=seed):
                 events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: 4, for: 14s}}]", f"--seed={seed}")
                 self.assertEqual(events[-1]["led_by_guests"], 1)
