@@ -97,6 +97,18 @@ def beside_kafka(options):
     print(f"\nJava's compilers had {compiling:.0%} of Kafka's CPU time behind the warm-up.")
 
 
+def freeing(options):
+    """Each load's topic is deleted, and its files go while the next one is timed."""
+    table("1 KiB, 20,000 a second, while 330 MB are freed on each node", "p99, ms", "of the worst second")
+    with three(BraidNode) as braid:
+        for run in range(options.runs + 1):
+            with laps.load(braid, **PRODUCER_ALONE, payload=1024, rate=20000) as running:
+                running.next(1)
+                seconds = [running.next(1) for _ in range(15)]
+                whole = running.window(len(running.all) - len(seconds), len(running.all))
+            row(str(run or "nothing to free yet"), f"{whole.p99_ms:.0f}", f"{max(each.p99_ms for each in seconds):.0f}")
+
+
 def tell(braid, *words):
     return subprocess.run([BraidNode.binary, *words, "--broker", f"127.0.0.1:{braid.ports[0]}"], check=True, capture_output=True).stdout
 
@@ -239,7 +251,8 @@ def catch_up(options):
         *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
 
 
-PARTS = {"kafka": beside_kafka, "spread": spread, "guests": guests, "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
+PARTS = {"kafka": beside_kafka, "freeing": freeing, "spread": spread, "guests": guests,
+         "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
 
 
 def main():
