@@ -130,7 +130,7 @@ class CutsCase(LoadCase):
 
 
 class Cuts(CutsCase):
-    LONGER_S = {"kafkajs reads": 30, "franz-go reads": 30}  # by their own timers: docs/cluster.md says which
+    LONGER_S = {"kafkajs reads": 30}  # by its own timers: docs/cluster.md says which
 
     def for_300_s(self):
         """Round after round of all harms, from when the first is asked for."""
