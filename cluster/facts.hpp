@@ -85,9 +85,6 @@ class Facts {
   /// Of these each node writes its own row. From `version_of_rows` on only a change of the same row is in the way.
   Bytes note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const;
   Bytes note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const;
-  /// A command after which the catalog is that of a node alone. Rows stay, as those of removed nodes do, until a node
-  /// of its next cluster writes one.
-  static Bytes forget_all();
 
  private:
   std::map<std::string, std::string> texts_;
