@@ -99,7 +99,7 @@ def beside_kafka(options):
 
 def freeing(options):
     """Each load's topic is deleted, and its files go while the next one is timed."""
-    table("1 KiB, 20,000 a second, while 330 MB are freed on each node", "p99, ms", "of the worst second")
+    table("1 KiB, 20,000 a second, behind the deletion of a topic", "p99, ms", "of the worst second")
     with three(BraidNode) as braid:
         for run in range(options.runs + 1):
             with laps.load(braid, **PRODUCER_ALONE, payload=1024, rate=20000) as running:

@@ -1,5 +1,5 @@
-# Many guests, who all tell the catalog of themselves at once whenever a keeper comes or goes. A seed costs ten times one
-# of guests.yaml; `--nodes 64` takes some minutes.
+# Many guests, who all tell the catalog of themselves at once whenever a keeper comes or goes. A seed takes some
+# seconds, and some minutes with `--nodes 64`.
 nodes: [9, 12, 17]
 shards: [256, 64]
 duration: 16s

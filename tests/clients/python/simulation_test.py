@@ -162,7 +162,7 @@ topics: {dict.fromkeys(topics, 1)}
 clients:
 """ + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
         kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "split")
-        # One cut in five parts it from the catalog's leader alone, and no shard shows that.
+        # Few cuts part it from the catalog's leader alone, and no shard shows that.
         cuts = itertools.product(["cut"], range(SEEDS // 200 + 2, SEEDS // 16))
         for kind, seed in itertools.chain(itertools.product(kinds, range(1, SEEDS // 200 + 2)), cuts):
             with self.subTest(kind, seed=seed):
