@@ -2,6 +2,7 @@
 #
 # The table of commands, walked: every example of `--help` is run as it stands. And what the commands write and read is
 # what other clients read and write.
+import contextlib
 import json
 import os
 import pathlib
@@ -70,6 +71,16 @@ PRINTS = {
 REFUSED = {"cluster recover": (1, "is in no cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "in no cluster"),
            "partition move": (1, "not founded|replicas"), "partition transfer": (1, "not founded|no node 2")}
+
+
+def shown_by_terminal(ours, theirs):
+    """All that a terminal has shown, which is closed for that. The kernel passes it on in pieces, also after the writer has ended."""
+    os.close(theirs)
+    shown = b""
+    with open(ours, "rb", buffering=0) as screen, contextlib.suppress(OSError):  # its end is EIO
+        while piece := screen.read(1000):
+            shown += piece
+    return shown
 
 
 class Table(CommandCase):
@@ -191,7 +202,7 @@ class Table(CommandCase):
             ours, theirs = pty.openpty()
             os.write(ours, answer.encode() + b"\n")
             asked = subprocess.run([BINARY, "topic", "delete", "a"], env=self.env, stdin=theirs, stdout=theirs, stderr=theirs)
-            self.assertIn(b"Delete the topic a", os.read(ours, 1000))
+            self.assertIn(b"Delete the topic a", shown_by_terminal(ours, theirs))
             self.assertEqual((asked.returncode, "a" in self.sh("braid topic list -o name").split()), (code, code == 1))
 
 
