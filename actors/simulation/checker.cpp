@@ -28,6 +28,7 @@ bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) {
 
 Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
   for (const ClientPlan& client : scenario.clients) {
+    clients_[client.name] = &client;
     if (client.publishes) continue;
     Reader& reader = reader_of(client);
     if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
@@ -57,10 +58,10 @@ void Checker::violate(std::string_view rule, const std::string& text) {
 
 void Checker::see(const Event& event) {
   using enum Event::Kind;
-  const auto client = std::ranges::find(scenario_.clients, event.client, &ClientPlan::name);
-  if (client == scenario_.clients.end()) return;
+  if (!clients_.contains(event.client)) return;
+  const ClientPlan* client = clients_.at(event.client);
   if (event.kind == sent)
-    messages_.try_emplace(event.value, Message{&*client, messages_.size() + 1, event.partition, event.transaction})
+    messages_.try_emplace(event.value, Message{client, messages_.size() + 1, event.partition, event.transaction})
         .first->second.was_sent_again |= event.is_again;
   if (event.kind == acknowledged) see_acknowledged(event);
   if (event.kind == aborted) messages_.at(event.value).is_aborted = true;

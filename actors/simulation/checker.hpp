@@ -68,7 +68,8 @@ class Checker {
   void check_transactions(const Reader& reader);
 
   const Scenario& scenario_;
-  std::map<std::string, Message> messages_;  ///< by value
+  std::map<std::string_view, const ClientPlan*> clients_;  ///< by name
+  std::map<std::string, Message> messages_;                ///< by value
   std::map<Place, std::string> values_;
   std::map<std::string, Reader> readers_;
   std::vector<std::string> violations_;

@@ -16,7 +16,7 @@ namespace braid::simulation {
 namespace {
 
 using Names = std::vector<std::string_view>;
-constexpr std::int64_t kDayMs = 24 * 3600 * 1000;
+constexpr std::int64_t kDayMs = 24 * 3600 * 1000, kMostTimes = 100'000;
 
 /// Thrown, and caught by `read_scenario`.
 struct ScenarioMistake {
@@ -86,8 +86,13 @@ void add_settings(const YamlNode& node, const std::string& prefix, std::map<std:
       settings[prefix + name] = as_json(*value);
 }
 
+void replace_each(std::string& text, std::string_view word, const std::string& by) {
+  for (std::size_t at = 0; (at = text.find(word, at)) != std::string::npos; at += by.size())
+    text.replace(at, word.size(), by);
+}
+
 Names names_for_client(Protocol protocol, bool publishes) {
-  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "node", "away"};
+  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away"};
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
   if (protocol == Protocol::mqtt && publishes) names.emplace_back("will");
@@ -98,7 +103,8 @@ Names names_for_client(Protocol protocol, bool publishes) {
   return names;
 }
 
-ClientPlan read_client(const YamlNode& node, const Scenario& scenario, Random& chance) {
+/// `number` counts from 1 to its `times`.
+ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario& scenario, Random& chance) {
   const Members given = members_in(node);
   ClientPlan plan;
   plan.publishes = given.contains("publish");
@@ -124,6 +130,7 @@ ClientPlan read_client(const YamlNode& node, const Scenario& scenario, Random& c
     if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "away") plan.away_ms = duration_in(*value, 1);
   }
+  for (std::string* each : {&plan.name, &plan.address, &plan.group}) replace_each(*each, "$i", std::to_string(number));
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");
   expect(!plan.will || plan.qos > 0, node, "a will of QoS 1 or 2");
   expect(plan.exchange.size() <= 120, node, "names of 1 to 120 bytes");
@@ -140,21 +147,27 @@ ClientPlan read_client(const YamlNode& node, const Scenario& scenario, Random& c
                                : mqtt::check_topic_filter(plan.filter(), mqtt::default_max_topic_levels)) ==
                    mqtt::TopicFault::none,
            node, plan.publishes ? "a name of MQTT" : "a filter of MQTT, and no shared one with retain");
-  for (const ClientPlan& other : scenario.clients) {
-    expect(other.name != plan.name, node, "each client under a name of its own");
-    expect(!other.publishes || !plan.publishes || other.value_of(1) != plan.value_of(1), node,
-           "values that no other client has: put $client into them");
-  }
   return plan;
 }
 
 /// A list among them is a team. All are read, so that no mistake waits for its seed; so many teams stay.
 void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario, Random& chance) {
   std::vector<std::set<std::string>> teams;
+  std::set<std::string> all_names, first_values;
   for (const YamlNode& item : items_in(node)) {
     std::set<std::string> names;
-    for (const YamlNode& each : items_in(item))
-      names.insert(scenario.clients.emplace_back(read_client(each, scenario, chance)).name);
+    for (const YamlNode& each : items_in(item)) {
+      const Members given = members_in(each);
+      const std::int64_t times =
+          given.contains("times") ? number_in(drawn_from(*given.at("times"), chance), 1, kMostTimes) : 1;
+      for (std::int64_t number = 1; number <= times; ++number) {
+        const ClientPlan& plan = scenario.clients.emplace_back(read_client(each, number, scenario, chance));
+        expect(all_names.insert(plan.name).second, each, "each client under a name of its own");
+        expect(!plan.publishes || first_values.insert(plan.value_of(1)).second, each,
+               "values that no other client has: put $client into them");
+        names.insert(plan.name);
+      }
+    }
     if (item.kind == YamlNode::Kind::sequence) teams.push_back(std::move(names));
   }
   while (std::ssize(teams) > wanted) {
@@ -234,11 +247,6 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
     for (const YamlNode& item : items_in(*given.at("faults")))
       scenario.faults.push_back(read_fault(item, scenario, chance));
   return scenario;
-}
-
-void replace_each(std::string& text, std::string_view word, const std::string& by) {
-  for (std::size_t at = 0; (at = text.find(word, at)) != std::string::npos; at += by.size())
-    text.replace(at, word.size(), by);
 }
 
 }  // namespace

@@ -153,7 +153,7 @@ set_tests_properties("clients: python cluster cuts" "clients: python cluster tra
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
-# Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds of three mixtures, or BRAID_SEEDS.
+# Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000
