@@ -2,6 +2,7 @@
 #include "actors/log/publish_names.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstring>
 #include <utility>
 
@@ -9,7 +10,6 @@
 #include "model/batch_walker.hpp"
 #include "model/byte_io.hpp"
 #include "model/record_batch.hpp"
-#include "persistence/queue/types.hpp"
 
 namespace braid {
 namespace {
@@ -20,9 +20,13 @@ constexpr int kReadTries = 10;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
-/// Beside the queues of the shard's sessions, whose numbers begin at 1.
-PartitionId names_partition(ShardId shard) {
-  return queue_partition(session_queue(shard, 0), 0);
+std::vector<std::uint64_t> at_each_queue(const std::vector<std::uint64_t>& names, ByteReader& queues) {
+  std::vector<std::uint64_t> all;
+  while (queues.remaining() >= sizeof(std::uint64_t)) {
+    const std::uint64_t queue = queues.u64();
+    for (const std::uint64_t name : names) all.push_back(PublishNames::at(name, queue));
+  }
+  return all;
 }
 
 void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const std::function<void(ReadResult)>& done) {
@@ -34,19 +38,23 @@ void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const 
 
 }  // namespace
 
+/// The key is the place of the message, and behind it the queues of a partial note.
 void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
-                        std::optional<Place> message) {
+                        std::optional<Place> message, std::span<const QueueId> queues) {
   if (names.empty()) return;
-  ByteWriter place(16);
+  assert(message || queues.empty());
+  ByteWriter place(16 + queues.size_bytes());
   if (message) {
     place.u64(message->partition.value);
     place.i64(message->offset.value);
+    for (const QueueId queue : queues) place.u64(queue.value);
   }
   const Bytes key = place.finish();
   BatchBuilder builder;
   builder.add(now, message ? std::optional(key.view()) : std::nullopt,
               std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()));
-  const PartitionId partition = names_partition(log.shard());
+  Logs& logs = queues.empty() ? whole_ : partial_;
+  const PartitionId partition = logs.of(log);
   const Offset end = log.state(partition).end;
   Bytes batch = builder.finish();
   stamp_batch(batch, end, LeaderEpoch(0));
@@ -60,84 +68,87 @@ void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
                                  .durability = Durability::os},
                                 [](Errc) {});
   if (taken != Errc::none) return;
-  Noted& noted = noted_[log.shard()];
+  Noted& noted = logs.shards[log.shard()];
   noted.log = &log;
-  noted.names += names.size();
-  mark(noted, now);
+  noted.names += names.size() * std::max<std::size_t>(queues.size(), 1);
+  if (noted.marks.empty() || now.value - noted.marks.back().at.value >= kMarkMs ||
+      noted.names - noted.marks.back().names >= kMarkNames)
+    noted.marks.push_back({now, log.state(partition).end, noted.names});
 }
 
-void PublishNames::revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now) {
-  note(log, names, now, Place{names_partition(log.shard()), kNowhere});
-}
-
-void PublishNames::mark(Noted& noted, Timestamp now) {
-  if (!noted.marks.empty() && now.value - noted.marks.back().at.value < kMarkMs &&
-      noted.names - noted.marks.back().names < kMarkNames)
-    return;
-  noted.marks.push_back({now, noted.log->state(names_partition(noted.log->shard())).end, noted.names});
+void PublishNames::revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
+                          std::span<const QueueId> queues) {
+  note(log, names, now, Place{whole_.of(log), kNowhere}, queues);
 }
 
 void PublishNames::trim(Timestamp now) {
-  for (auto& [shard, noted] : noted_) {
-    Offset start{0};
-    while (!noted.marks.empty() && (now.value - noted.marks.front().at.value > kKeptMs ||
-                                    noted.names - noted.marks.front().names > kMostNames)) {
-      start = noted.marks.front().end;
-      noted.marks.pop_front();
+  for (Logs* logs : {&whole_, &partial_})
+    for (auto& [shard, noted] : logs->shards) {
+      Offset start{0};
+      while (!noted.marks.empty() && (now.value - noted.marks.front().at.value > logs->kept_ms ||
+                                      noted.names - noted.marks.front().names > logs->most_names)) {
+        start = noted.marks.front().end;
+        noted.marks.pop_front();
+      }
+      if (start.value > 0) noted.log->set_log_start(logs->of(*noted.log), start, [](Errc) {});
     }
-    if (start.value > 0) noted.log->set_log_start(names_partition(shard), start, [](Errc) {});
-  }
-  if (now.value - known_since_.value > kKeptMs) known_ = std::vector<std::uint64_t>();
+  if (now.value - known_since_.value > whole_.kept_ms) known_ = std::vector<std::uint64_t>();
 }
 
 void PublishNames::load(ShardLog& log, Timestamp now, std::function<void(std::vector<std::uint64_t>)> finished) {
-  const LogState state = log.state(names_partition(log.shard()));
-  if (state.log_start == state.end) return finished({});
-  read_on(std::make_shared<Reading>(Reading{log, now, std::move(finished)}), state.log_start);
+  read_on(std::make_shared<Reading>(Reading{log, now, std::move(finished)}), whole_,
+          log.state(whole_.of(log)).log_start);
 }
 
-void PublishNames::read_on(const std::shared_ptr<Reading>& reading, Offset from) {
+void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from) {
   ShardLog& log = reading->log;
-  const PartitionId partition = names_partition(log.shard());
+  const PartitionId partition = logs.of(log);
   const Offset end = log.state(partition).end;
-  if (from >= end) {
-    // Written anew without places: other messages will lie there.
-    if (reading->names.size() > kMostNames)
-      reading->names.erase(reading->names.begin(), reading->names.end() - kMostNames);
-    note(log, reading->names, reading->now);
-    log.set_log_start(partition, end, [](Errc) {});
-    return reading->finished(std::move(reading->names));
-  }
+  if (from >= end)
+    return &logs == &whole_ ? read_on(reading, partial_, log.state(partial_.of(log)).log_start) : finish(*reading);
   read_patiently(log, {.partition = partition, .from = from, .limit = end, .with_base_offsets = true}, kReadTries,
-                 [this, reading, from](ReadResult read) {
+                 [this, reading, &logs, partition, from](ReadResult read) {
                    Offset next = from;
                    for (std::size_t i = 0; i < read.batches.size(); ++i) {
-                     take(*reading, read.batches[i]);
+                     take(*reading, read.batches[i], reading->log.state(partition).log_start);
                      // Notes that the journal has moved are several in one batch.
                      const auto header = read_batch_header(read.batches[i]);
                      next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
                    }
                    // What cannot be read any more is passed over: these messages may come twice.
                    if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
-                   read_on(reading, next);
+                   read_on(reading, logs, next);
                  });
 }
 
-void PublishNames::take(Reading& reading, const Bytes& batch) {
+/// All is written anew as one note without a place: other messages will lie there.
+void PublishNames::finish(Reading& reading) {
+  ShardLog& log = reading.log;
+  std::vector<std::uint64_t>& names = reading.names;
+  if (names.size() > whole_.most_names) names.erase(names.begin(), names.end() - std::ptrdiff_t(whole_.most_names));
+  const LogState whole = log.state(whole_.of(log)), partial = log.state(partial_.of(log));
+  note(log, names, reading.now);
+  if (whole.log_start < whole.end) log.set_log_start(whole_.of(log), whole.end, [](Errc) {});
+  if (partial.log_start < partial.end) log.set_log_start(partial_.of(log), partial.end, [](Errc) {});
+  reading.finished(std::move(names));
+}
+
+void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) {
   auto walker = BatchWalker::open(batch, batch.size());
   RecordView record;
-  const Offset start = reading.log.state(names_partition(reading.log.shard())).log_start;
   while (walker && walker->next(record)) {
-    if (!record.value || record.offset < start) continue;
+    if (!record.value || record.offset < log_start) continue;
     std::vector<std::uint64_t> names(record.value->size() / sizeof(std::uint64_t));
     std::memcpy(names.data(), record.value->data(), names.size() * sizeof(std::uint64_t));
     if (record.key) {
       ByteReader in(walker->share(*record.key));
       const PartitionId partition(in.u64());
       const Offset offset(in.i64());
-      if (offset == kNowhere)
-        std::erase_if(reading.names,
-                      [&](std::uint64_t name) { return std::find(names.begin(), names.end(), name) != names.end(); });
+      if (in.remaining() > 0) names = at_each_queue(names, in);
+      if (offset == kNowhere) {
+        std::ranges::sort(names);
+        std::erase_if(reading.names, [&](std::uint64_t name) { return std::ranges::binary_search(names, name); });
+      }
       if (reading.log.state(partition).end <= offset) continue;
     }
     reading.names.insert(reading.names.end(), names.begin(), names.end());

@@ -10,6 +10,10 @@
 // several shards, one of them has the names of all. Names are of use after a restart only, to senders who come back
 // within the hour; older ones go.
 //
+// Sessions of one shard may get a message in several entries, and the log may end between them. The shard's name goes
+// with the last; each of the others has a *partial* note, for its own queues. These are many, and of use only if that
+// last one never comes: so they have a log of their own, which is kept for seconds.
+//
 // What a loop has of it is its own; after the start every loop knows the names of all shards.
 #pragma once
 
@@ -23,6 +27,7 @@
 #include <vector>
 
 #include "persistence/journal/shard_log.hpp"
+#include "persistence/queue/types.hpp"
 
 namespace braid {
 
@@ -39,16 +44,17 @@ class PublishNames {
     Offset offset;
   };
   /// In front of what is appended next, which is the message (the last of its parts); or behind it, without a place.
+  /// With `queues` the note is partial, and stands for each name at each of them.
   void note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
-            std::optional<Place> message = std::nullopt);
+            std::optional<Place> message = std::nullopt, std::span<const QueueId> queues = {});
   /// The message was not stored after all; another one will have its place.
-  void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now);
+  void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, std::span<const QueueId> queues = {});
   /// Forgets what is too old.
   void trim(Timestamp now);
   /// By this loop, and not too old yet.
   bool are_noted_in(ShardId shard) const {
-    const auto at = noted_.find(shard);
-    return at != noted_.end() && !at->second.marks.empty();
+    const auto at = whole_.shards.find(shard);
+    return at != whole_.shards.end() && !at->second.marks.empty();
   }
 
   /// Reads what was noted in a shard before this start. `finished` runs on the loop, at once when all is in memory.
@@ -59,9 +65,6 @@ class PublishNames {
   bool has(std::uint64_t name) const;
 
  private:
-  static constexpr std::int64_t kKeptMs = 3'600'000;
-  /// Names of a shard; more than clients may have unfinished.
-  static constexpr std::uint64_t kMostNames = 1u << 18;
   struct Mark {
     Timestamp at;
     Offset end;
@@ -72,18 +75,28 @@ class PublishNames {
     std::uint64_t names = 0;  ///< ever
     std::deque<Mark> marks;   ///< where the log stood, now and then
   };
+  /// The notes of one kind. Each shard has a log of them, beside the queues of its sessions, whose numbers begin at 1.
+  struct Logs {
+    std::uint8_t priority;
+    std::int64_t kept_ms;
+    std::uint64_t most_names;  ///< of a shard
+    std::unordered_map<ShardId, Noted> shards = {};
+
+    PartitionId of(const ShardLog& log) const { return queue_partition(session_queue(log.shard(), 0), priority); }
+  };
   struct Reading {
     ShardLog& log;
     Timestamp now;
     std::function<void(std::vector<std::uint64_t>)> finished;
     std::vector<std::uint64_t> names = {};
   };
-  void read_on(const std::shared_ptr<Reading>& reading, Offset from);
-  static void take(Reading& reading, const Bytes& batch);
-  static void mark(Noted& noted, Timestamp now);
+  void read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from);
+  void finish(Reading& reading);
+  static void take(Reading& reading, const Bytes& batch, Offset log_start);
 
-  std::unordered_map<ShardId, Noted> noted_;
-  std::vector<std::uint64_t> known_;  ///< ascending
+  Logs whole_{0, 3'600'000, 1u << 18};  ///< more than clients may have unfinished
+  Logs partial_{3, 10'000, 1u << 16};   ///< 1 and 2 are `spent_numbers_partition`
+  std::vector<std::uint64_t> known_;    ///< ascending
   Timestamp known_since_{-1};
 };
 

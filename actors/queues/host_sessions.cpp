@@ -17,6 +17,7 @@ namespace braid {
 namespace {
 /// To drop the log of a session (RequestGate).
 constexpr std::size_t kStepsPerDrop = 10;
+constexpr std::size_t kMostNamesTold = 4096;
 }  // namespace
 
 /// An entry of the journal: a batch for up to 256 sessions, whatever their shards.
@@ -26,7 +27,8 @@ struct QueueHostActor::SessionBatch {
   Bytes batch = {};
   std::uint32_t count = 0;
   std::uint64_t bytes = 0;
-  std::vector<std::uint64_t> names = {};  ///< noted in front of it
+  /// Noted in front of it: those of whole places if it is the last, else its own.
+  std::vector<std::uint64_t> names = {}, own_names = {};
 };
 
 /// A message may be for a hundred thousand sessions: it is given to some each turn.
@@ -45,6 +47,11 @@ struct QueueHostActor::StoreJob {
     return std::find_if(last.begin(), last.end(), [&](const SessionBatch& batch) {
       return is_by_shard ? shard_of(batch.queues.front()) == shard.id : batch.journal == shard.journal;
     });
+  }
+  void tell_stored(std::span<const std::uint64_t> names, std::span<const QueueId> into) {
+    for (const std::uint64_t name : names)
+      for (const QueueId one : into)
+        if (reply.names.size() < kMostNamesTold) reply.names.push_back(PublishNames::at(name, one.value));
   }
   void finish_one(Errc error = Errc::none) {
     if (error != Errc::none)
@@ -73,7 +80,8 @@ void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSes
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request) {
   for (; job->part < request.parts.size(); ++job->part)
     if (!store_some(job, request, request.parts[job->part])) return false;
-  if (!std::exchange(job->is_named, true)) name_last(*job, request.names);
+  // Behind a refusal they would say that sessions have what they have not.
+  if (!std::exchange(job->is_named, true) && job->reply.error == QueueErrc::none) name_last(*job, request.names);
   for (; !job->last.empty(); job->last.pop_back()) {
     if (job->is_by_shard && gate_.steps_left() == 0) return false;
     if (job->is_by_shard) gate_.spend(job->last.back().queues.size());
@@ -115,6 +123,7 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   Shard* shard = nullptr;
   const auto append_to = [&](std::vector<QueueId> queues, const Bytes& batch, std::uint32_t messages) {
     SessionBatch entry{shard->journal, std::move(queues), batch, messages};
+    entry.own_names = part.names;
     for (std::uint32_t i = 0; i < messages; ++i) entry.bytes += sizes_[i];
     if (!request.names.empty()) {
       const auto last = job->last_of(*shard);
@@ -170,34 +179,38 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   for (const QueueId queue : entry.queues) targets.push_back({queue_partition(queue, 0)});
   const PartitionId first = targets.front().partition;
   ShardLog& log = services_.log_of(shard_of(entry.queues.front()));
-  services_.publish_names.note(log, entry.names, services_.expiry_clock.now(),
-                               PublishNames::Place{first, log.state(first).end});
+  const bool is_partial = entry.names.empty() && !entry.own_names.empty();
+  auto noted = is_partial ? entry.own_names : std::move(entry.names);
+  auto noted_for = is_partial ? entry.queues : std::vector<QueueId>();
+  services_.publish_names.note(log, noted, services_.expiry_clock.now(),
+                               PublishNames::Place{first, log.state(first).end}, noted_for);
   const auto arriving = arriving_.emplace(arriving_.end());
-  const auto refused = [this, &log, names = std::move(entry.names)] {
-    services_.publish_names.revoke(log, names, services_.expiry_clock.now());
+  const auto refused = [this, &log, noted = std::move(noted), noted_for = std::move(noted_for)] {
+    services_.publish_names.revoke(log, noted, services_.expiry_clock.now(), noted_for);
   };
-  const Errc taken = services_.append_shared(
-      *entry.journal,
-      {.shard = log.shard(),
-       .batch = entry.batch,
-       .targets = targets,
-       .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
-       .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
-       .arrived = services_.expiry_clock.now(),
-       .durability = durability},
-      guard([this, job, arriving, refused, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
-        const Arriving arrived = std::move(*arriving);
-        arriving_.erase(arriving);
-        if (error != Errc::none) refused();
-        for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
-          Row* row = find(arrived.queues[i]);
-          if (!row || !row->active) continue;
-          row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
-          used(*row);
-          schedule_pump(*row);
-        }
-        job->finish_one(error);
-      }));
+  const Errc taken =
+      services_.append_shared(*entry.journal,
+                              {.shard = log.shard(),
+                               .batch = entry.batch,
+                               .targets = targets,
+                               .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
+                               .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
+                               .arrived = services_.expiry_clock.now(),
+                               .durability = durability},
+                              guard([this, job, arriving, refused, batch = entry.batch, count = entry.count,
+                                     bytes = entry.bytes, names = std::move(entry.own_names)](Errc error) {
+                                const Arriving arrived = std::move(*arriving);
+                                arriving_.erase(arriving);
+                                error == Errc::none ? job->tell_stored(names, arrived.queues) : refused();
+                                for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
+                                  Row* row = find(arrived.queues[i]);
+                                  if (!row || !row->active) continue;
+                                  row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
+                                  used(*row);
+                                  schedule_pump(*row);
+                                }
+                                job->finish_one(error);
+                              }));
   ++job->left;
   if (taken != Errc::none) {
     arriving_.erase(arriving);

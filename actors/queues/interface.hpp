@@ -173,6 +173,7 @@ struct StoreForSessions {
   struct Part {
     Bytes batch;
     std::vector<QueueId> queues;
+    std::vector<std::uint64_t> names = {};  ///< of its messages that may come only once, for a partial note
   };
   std::vector<Part> parts;
   Durability durability = Durability::sync;
@@ -182,6 +183,8 @@ struct StoreForSessions {
 struct StoredForSessions {
   QueueErrc error = QueueErrc::none;
   std::uint64_t refused = 0;  ///< messages that found a queue at its limit, all together
+  /// The first thousands of the parts' names, each at the queues that have it. With an error that is not all.
+  std::vector<std::uint64_t> names = {};
 };
 /// At the start, from who knows the sessions of a shard, in as many parts as it likes: with the last of them the queues
 /// of all others go.

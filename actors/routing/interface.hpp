@@ -27,6 +27,7 @@ struct Publication {
   std::uint8_t qos = 0;                            ///< the publisher's
   bool retain = false;                             ///< the publisher's flag (for Retain As Published)
   std::uint64_t publisher = 0;                     ///< client that published (client_number), for No Local
+  std::uint64_t name = 0;                          ///< if it may come only once (actors/log/publish_names.hpp)
 };
 /// What a session gets of one published batch.
 struct Delivery {

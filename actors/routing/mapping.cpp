@@ -50,7 +50,8 @@ std::optional<std::uint32_t> expiry_of(std::string_view text) {
 }  // namespace
 
 std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker& walker, const RecordView& record,
-                                                  std::uint8_t publish_flags, std::uint64_t publisher) {
+                                                  std::uint8_t publish_flags, std::uint64_t publisher,
+                                                  std::uint64_t name) {
   auto publication = std::make_shared<Publication>();
   publication->topic = std::move(topic);
   if (record.value) publication->payload = walker.share(*record.value);
@@ -58,6 +59,7 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
   publication->qos = publish_flags & PublishFlags::qos_mask;
   publication->retain = (publish_flags & PublishFlags::retain) != 0;
   publication->publisher = publisher;
+  publication->name = name;
   if (record.headers.left() == 0) return publication;
 
   PropertyWriter writer;

@@ -160,6 +160,9 @@ class Router : public Pinned<RouterActor::base> {
   void finish_one(const StoringRef& storing, Errc error = Errc::none);
   /// False when a message that may come only once was stored at `place` before the last start.
   bool is_wanted_once(const Routing& routing, std::uint64_t place, ShardId shard);
+  /// That place has not all of it, and this session has: by a shared subscription, or with 0 by its own.
+  bool has_already(const Routing& routing, std::uint64_t share, std::uint64_t session) const;
+  bool was_stored(std::uint64_t name) const;
 
   // router_subscriptions.cpp
   /// Subscriptions on their way into force, and what came behind them: changes take effect in the order in which they

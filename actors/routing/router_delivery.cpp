@@ -181,7 +181,8 @@ bool Router::match(Routing& routing) {
     if (!shared && posting.no_local() && publisher != 0 && subscribers_[posting.subscriber()].client == publisher)
       continue;
     if (!publication)
-      publication = mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher);
+      publication =
+          mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher, routing.name);
     if (shared) {
       matched_groups_.push_back(posting.subscriber() & ~routing::SharedGroups::group_bit);
       continue;
@@ -190,7 +191,7 @@ bool Router::match(Routing& routing) {
     if (subscriber.is_foreign(routing.topic)) continue;
     if (routing.name != 0 && is_lasting(subscriber.session)) {
       const ShardId shard = shard_of(queue_of_session(subscriber.session));
-      if (!is_wanted_once(routing, shard.value, shard)) continue;
+      if (!is_wanted_once(routing, shard.value, shard) || has_already(routing, 0, subscriber.session)) continue;
     }
     const std::uint8_t qos = std::min(posting.qos(), publication->qos);
     if (subscriber.last_record != record_number_) {
@@ -263,6 +264,10 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
                        std::uint32_t besides, const Routing* routing) {
+  const auto has_it = [&](const routing::Posting& member) {
+    return has_already(*routing, groups_.number(group), subscribers_[member.subscriber()].session);
+  };
+  if (routing && routing->batch->once.again && groups_.any(group, has_it)) return true;
   const MqttSettings& settings = services_.settings.mqtt_protocol;
   SharedStrategy strategy = settings.shared_groups.empty() ? settings.shared_strategy : strategy_of(group);
   routing::Turn turn = strategy == SharedStrategy::round_robin ? routing::Turn{} : turn_for(strategy, *publication);

@@ -32,13 +32,20 @@ std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveri
                                            Timestamp now) {
   std::vector<StoreForSessions::Part> parts;
   BatchBuilder builder;
+  std::vector<std::uint64_t> names;
+  const auto end_part = [&] {
+    if (!builder.empty()) parts.push_back({builder.finish(), queues, std::exchange(names, {})});
+  };
   for (const Delivery& delivery : deliveries) {
-    if (builder.bytes() > kGoodBatchBytes) parts.push_back({builder.finish(), queues});
-    if (mqtt::add_delivery(builder, now, delivery)) continue;
-    if (!builder.empty()) parts.push_back({builder.finish(), queues});
-    mqtt::add_delivery(builder, now, delivery);
+    if (builder.bytes() > kGoodBatchBytes) end_part();
+    if (!mqtt::add_delivery(builder, now, delivery)) {
+      end_part();
+      mqtt::add_delivery(builder, now, delivery);
+    }
+    if (const std::uint64_t name = delivery.publication->name; name != 0 && delivery.qos == 2)
+      names.push_back(PublishNames::at(name, delivery.share));
   }
-  if (!builder.empty()) parts.push_back({builder.finish(), queues});
+  end_part();
   return parts;
 }
 }  // namespace
@@ -102,6 +109,8 @@ void Router::store_gathered(bool all) {
           if (stored_names_.size() >= kNamesOfGeneration) older_stored_names_ = std::exchange(stored_names_, {});
           if (reply.error == QueueErrc::none)
             for (const auto& [_, name] : names) stored_names_.insert(name);
+          else
+            stored_names_.insert(reply.names.begin(), reply.names.end());
           services_.metrics.mqtt_dropped += reply.refused;
           if (reply.refused != 0 && tells)
             services_.publish_event(
@@ -126,11 +135,18 @@ void Router::finish_one(const StoringRef& storing, Errc error) {
   storing->given_on.deliver({storing->error == Errc::none});
 }
 
+bool Router::was_stored(std::uint64_t name) const {
+  return services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name);
+}
+
+bool Router::has_already(const Routing& routing, std::uint64_t share, std::uint64_t session) const {
+  return routing.batch->once.again && is_lasting(session) &&
+         was_stored(PublishNames::at(PublishNames::at(routing.name, share), queue_of_session(session).value));
+}
+
 bool Router::is_wanted_once(const Routing& routing, std::uint64_t place, ShardId shard) {
   const std::uint64_t name = PublishNames::at(routing.name, place);
-  if (routing.batch->once.again &&
-      (services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name)))
-    return false;
+  if (routing.batch->once.again && was_stored(name)) return false;
   if (named_.size() <= shard.value) named_.resize(shard.value + 1);
   if (place == shard.value && std::exchange(named_[shard.value], record_number_) == record_number_) return true;
   names_.emplace_back(shard, name);

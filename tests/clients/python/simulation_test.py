@@ -15,9 +15,9 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds.
+# And their shares of the seeds; the last two come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
-            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01}.items()}
+            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))

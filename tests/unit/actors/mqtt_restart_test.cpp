@@ -307,6 +307,55 @@ TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored onc
   }
 }
 
+TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between them the log ends") {
+  const int restarts = GENERATE(0, 1, 2);
+  const bool has_one_loop = GENERATE(false, true);  // whose request then fails in one journal, and not in another
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.limits.disk_free_bytes = 0; });  // nobody is to wait
+  // No two of the groups' sessions get it alike, nor those of QoS 1 as the others.
+  std::map<std::string, std::pair<std::string, std::uint8_t>> subscriptions;
+  for (const std::string number : {"1", "2", "3"}) {
+    subscriptions["once" + number] = {"x", 2};
+    subscriptions["often" + number] = {"x", 1};
+    subscriptions["member" + number] = {"$share/" + number + "/x", 2};
+  }
+  for (const auto& [name, subscription] : subscriptions) {
+    auto& subscriber = world.client(kept(name));
+    subscriber.subscribe(subscription.first, subscription.second);
+    subscriber.drop();
+  }
+  if (has_one_loop) world.restart_with_one_loop();
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  SimDisk& disk = world.machine().disk();
+  std::uint16_t sent = 0;
+  for (std::uint64_t room = 100;; room += 90) {
+    world.run_for(3000);
+    disk.limit_bytes(disk.used_bytes() + room);
+    ++sent;
+    publisher.publish("x", std::to_string(sent), 2, false, {}, sent);
+    REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == 1; }));
+    if (!publisher.closed()) break;
+    disk.heal();
+    for (int i = 0; i < restarts; ++i) world.restart();
+    world.run_for(3000);
+    publisher.connect(kept("p"));
+    publisher.publish("x", std::to_string(sent), 2, false, {}, sent, true);
+    REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) == 1; }));
+    publisher.acks.clear();
+  }
+  disk.heal();
+  CHECK(sent > 10);
+  for (const auto& [name, subscription] : subscriptions) {
+    INFO(name << " behind " << restarts << " restarts, with one loop " << has_one_loop);
+    auto& subscriber = world.client(kept(name));
+    world.run_for(1000);
+    auto payloads = subscriber.payloads();
+    if (subscription.second == 1) payloads.erase(std::unique(payloads.begin(), payloads.end()), payloads.end());
+    CHECK(payloads == count_up(1, sent + 1));
+  }
+}
+
 TEST_CASE("retained messages of a new subscription come although the broker ends in between") {
   MqttWorld world(test_seed());
   auto& publisher = world.client({.client_id = "p"});

@@ -414,6 +414,12 @@ class MqttWorld {
     start();
   }
 
+  /// It keeps its journals, so a loop has several.
+  void restart_with_one_loop() {
+    settings_.loops = 1;
+    restart();
+  }
+
   MqttSim& client() {
     clients_.push_back(std::make_unique<MqttSim>(world_, field_.loop()));
     return *clients_.back();
