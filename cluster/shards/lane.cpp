@@ -2,6 +2,7 @@
 #include "cluster/shards/lane.hpp"
 
 #include "persistence/queue/types.hpp"
+#include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::cluster {
@@ -18,7 +19,9 @@ constexpr std::size_t parcel_bytes = 1 << 20;
 constexpr std::size_t most_open_offers = 8;
 /// At a tick. To clear a shard takes a look at all of its journal's partitions, as an offer does.
 constexpr std::size_t most_leaving = 16;
-constexpr std::size_t answers_at_once = 2000, few_messages = 8;
+/// History is for followers that are behind. When none has been for so long, what is as old goes.
+constexpr std::int64_t history_ms = 60'000;
+constexpr std::size_t answers_at_once = 2000, forgotten_at_once = 2000, few_messages = 8;
 
 std::size_t weight_of(const ShardMessage& message) {
   std::size_t bytes = 100;
@@ -64,6 +67,9 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
     journals_.insert(&log.journal());
     if (!serves_) log.replicate(replica);
   }
+  for (const Journal* journal : journals_)
+    for (const PartitionId partition : journal->partitions())
+      if (const ShardId shard = journal->state(partition).shard; has(shard)) by_shard_[shard.value]->note_found_log();
 }
 
 // -- from outside -----------------------------------------------------------------------------------------------------
@@ -254,7 +260,7 @@ void Lane::answer(AppendDone done, Errc error) {
 }
 
 void Lane::remember(ShardReplica& replica, RaftIndex index, std::size_t bytes) {
-  history_.push_back({&replica, index, bytes});
+  history_.push_back({&replica, index, bytes, loop_.now_ms()});
   history_bytes_ += bytes;
 }
 
@@ -314,6 +320,7 @@ void Lane::tick() {
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
+  age_history();
   repair();
   ask_to_leave();
   loans_changed();
@@ -328,6 +335,20 @@ void Lane::stir() {
   if (std::exchange(quiet_ticks_, 0) < ticks_until_rest || is_stopped_) return;
   loop_.cancel(next_tick_);
   tick_after(lane_tick_ms);
+}
+
+void Lane::age_history() {
+  if (history_.empty()) return;
+  const std::int64_t now_ms = loop_.now_ms();
+  if (std::ranges::any_of(replicas_, &ShardReplica::needs_history)) history_needed_at_ms_ = now_ms;
+  if (history_needed_at_ms_ < now_ms - history_ms) outdated_before_ms_ = now_ms - history_ms;
+}
+
+std::size_t Lane::forget_oldest() {
+  const Remembered oldest = history_.pop_front();
+  history_bytes_ -= oldest.bytes;
+  oldest.replica->forget_through(oldest.index);
+  return oldest.bytes;
 }
 
 void Lane::count_copied(std::size_t bytes) {
@@ -366,11 +387,9 @@ void Lane::end_turn() {
       replica->is_awake = false;
       replica->end_turn();
     }
-  while (history_bytes_ > options_.history_bytes) {
-    const Remembered oldest = history_.pop_front();
-    history_bytes_ -= oldest.bytes;
-    oldest.replica->forget_through(oldest.index);
-  }
+  while (history_bytes_ > options_.history_bytes) forget_oldest();
+  for (std::size_t left = forgotten_at_once; left > 0 && has_outdated_history(); --left)
+    return_freed_memory(forget_oldest());
   if (std::exchange(are_offers_due_, false)) make_offers();
   if (are_loans_due_) pursue_loans();
   for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);
@@ -380,7 +399,8 @@ void Lane::end_turn() {
     done(error);
   }
   is_scheduled_ = false;
-  if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty()) loop_.post([this] { schedule(); });
+  if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty() || has_outdated_history())
+    loop_.post([this] { schedule(); });
 }
 
 void Lane::make_offers() {

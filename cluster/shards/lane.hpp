@@ -116,6 +116,7 @@ class Lane {
     ShardReplica* replica;
     RaftIndex index;
     std::size_t bytes;
+    std::int64_t at_ms;
   };
   struct SharedAppend {
     std::size_t missing;
@@ -133,6 +134,10 @@ class Lane {
   void tick_after(std::int64_t delay_ms);
   /// Something happens that ticks may have to see through: the lane does not rest, or no longer.
   void stir();
+  void age_history();
+  bool has_outdated_history() const { return !history_.empty() && history_.front().at_ms < outdated_before_ms_; }
+  /// Returns its bytes.
+  std::size_t forget_oldest();
   void schedule();
   void end_turn();
   void send_parcel(NodeId to, Outbox& outbox);
@@ -167,6 +172,7 @@ class Lane {
   std::deque<SharedAppend> shared_;
   Fifo<Remembered> history_;
   std::size_t history_bytes_ = 0;
+  std::int64_t history_needed_at_ms_ = 0, outdated_before_ms_ = INT64_MIN;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;
   std::size_t next_to_leave_ = 0;

@@ -82,6 +82,8 @@ class ShardReplica final : public Quorum {
   /// Its residents wait for nothing but this node's disk: a majority of others has what they have written.
   bool is_outrun() const { return serves() && leads() && raft_->log().commit() > raft_->log().synced(); }
   bool lacks_copy() const;
+  /// A follower is behind; or no leader is known, so that this one may soon have such a follower.
+  bool needs_history() const;
   /// Nobody, unless it leads.
   std::set<NodeId> in_sync() const;
   /// Mostly without making a set: it is done for every shard at every tick.
@@ -96,6 +98,8 @@ class ShardReplica final : public Quorum {
   void repair(const std::vector<DamagedRange>& ranges);
 
   // replica_leaving.cpp
+  /// At the start. It may be of a replica that is no more, and is given up like a copy.
+  void note_found_log() { has_found_logs_ = true; }
   /// False if it is wanted here, or has nothing to give up.
   bool ask_to_leave();
 
@@ -177,6 +181,7 @@ class ShardReplica final : public Quorum {
 
   bool has_copy() const { return mark_.is_copying || !mark_.members.voters.empty(); }
   bool is_kept_here() const;
+  bool is_to_leave() const { return raft_ && (has_copy() || has_found_logs_) && !is_kept_here(); }
   void grant_leave(raft::ReplicaId to);
   void leave(raft::Position as_of);
 
@@ -184,6 +189,7 @@ class ShardReplica final : public Quorum {
   ShardLog& log_;
   Journal& journal_;
   const bool is_whole_;
+  bool has_found_logs_ = false;  ///< and has not left since
   ReplicaMark mark_;
   /// Null before the first order, while a mark that begins or ends a copy is on its way to the disk, and at the end.
   std::unique_ptr<raft::Replica> raft_;

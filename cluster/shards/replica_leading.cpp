@@ -179,6 +179,13 @@ bool ShardReplica::lacks_copy() const {
   return mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
 }
 
+bool ShardReplica::needs_history() const {
+  if (history_.empty() || !raft_) return false;
+  if (!raft_->leadership()) return !raft_->leader();
+  return !std::ranges::all_of(raft_->leadership()->followers(),
+                              [this](const auto& follower) { return has_caught_up(follower.first); });
+}
+
 bool ShardReplica::is_in_sync(raft::ReplicaId voter) const {
   if (const auto said = incarnations_.find(voter.node);
       said != incarnations_.end() && said->second != voter.incarnation)

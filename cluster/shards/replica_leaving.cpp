@@ -14,7 +14,7 @@ bool ShardReplica::is_kept_here() const {
 }
 
 bool ShardReplica::ask_to_leave() {
-  if (!raft_ || !has_copy() || is_kept_here() || !wanted_leader()) return false;
+  if (!is_to_leave() || !wanted_leader()) return false;
   send({*wanted_leader(), 0}, LeaveWanted{});
   return true;
 }
@@ -26,10 +26,11 @@ void ShardReplica::grant_leave(raft::ReplicaId to) {
 
 void ShardReplica::leave(raft::Position as_of) {
   end_turn();
-  if (!raft_ || !has_copy() || is_kept_here() || raft_->leadership()) return;
+  if (!is_to_leave() || raft_->leadership()) return;
   if (as_of < std::max(raft_->log().last(), mark_.floor)) return;
   take_back(applied_.index);
   copy_.reset();
+  has_found_logs_ = false;
   begin_empty(cuts_of_everything());
   lane_.status_changed();
 }

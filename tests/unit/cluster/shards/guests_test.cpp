@@ -83,6 +83,25 @@ TEST_CASE_METHOD(WithGuest, "a guest that is dismissed while it leads hands over
   CHECK(shards.read(four, kItsTopic) == shards.read(three, kItsTopic));
 }
 
+TEST_CASE_METHOD(WithGuest, "logs of an earlier generation go from a node that is given nothing any more", "[shards]") {
+  lend_to_guest();
+  shards.run_for(100);
+  for (Keeper& keeper : shards.keepers) shards.crash(keeper, false);
+  shards.order = {.generation = shards.order.generation + 1, .leader = one.id, .founds = true};
+  shards.start(four);
+  shards.run_for(1000);
+  shards.crash(four, false);  // its new replica is on the disk, and says nothing of the logs
+  shards.order.keepers = {one.id};
+  shards.start(four);
+  shards.run_for(10'000);
+  CHECK(four.journal->knows(kItsTopic));  // no leader has said so
+
+  shards.start(one);
+  CHECK(shards.run_until([&] { return four.journal->partitions().empty(); }, 3000));
+  shards.run_for(10'000);
+  CHECK(shards.tally["leaves granted"] == 1);
+}
+
 TEST_CASE_METHOD(WithGuest, "a guest that becomes a keeper gets its vote", "[shards]") {
   lend_to_guest();
   shards.order.keepers.insert(four.id);

@@ -50,6 +50,27 @@ TEST_CASE_METHOD(Resting, "an append ends the rest, so one that is lost is sent 
   }
 }
 
+TEST_CASE_METHOD(Resting, "history goes after a minute, but not while a follower is away", "[shards]") {
+  const auto have_history = [this] {
+    return std::ranges::count_if(shards.keepers, [](const Keeper& it) { return it.lane->memory_bytes() > 0; });
+  };
+  append();
+  shards.run_for(50'000);
+  CHECK(have_history() == 3);
+  shards.run_for(20'000);
+  CHECK(have_history() == 0);
+
+  const std::size_t offers = shards.tally["offers"];
+  shards.crash(shards.keepers.back());
+  append();
+  shards.run_for(180'000);
+  shards.start(shards.keepers.back());
+  REQUIRE(shards.run_until([&] { return shards.is_whole(); }));
+  shards.run_for(70'000);
+  CHECK(shards.tally["offers"] == offers);
+  CHECK(have_history() == 0);
+}
+
 TEST_CASE_METHOD(Resting, "a follower that falls silent during the rest is missed", "[shards]") {
   Keeper& follower = shards.keepers.back();
   REQUIRE(is_in_sync(follower));
