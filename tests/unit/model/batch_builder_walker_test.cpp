@@ -57,7 +57,7 @@ TEST_CASE("random messages come back the same under every codec") {
 TEST_CASE("what goes a batch's way lies beside it, and is no part of it") {
   for (const std::size_t payload_bytes : {10, 5000}) {  // the second block has no room to spare
     BatchBuilder builder;
-    const Message message{.timestamp = Timestamp(5), .value = Bytes::copy(std::string(payload_bytes, 'x'))};
+    const Message message{Timestamp(5), std::nullopt, Bytes::copy(std::string(payload_bytes, 'x')), {}};
     REQUIRE(builder.add(message));
     const auto [batch, beside] = builder.finish_with("flags");
     CHECK(builder.empty());
