@@ -12,6 +12,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <utility>
 
 #include "runtime/rounds.hpp"
 
@@ -25,6 +26,9 @@ constexpr int kLargeBlockBytes = 2 << 20;
 constexpr int kKeptBytes = 4 << 20;
 
 constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
+/// Less is, once nothing more has been given up for a while.
+constexpr std::uint64_t kWorthReturningAtLastBytes = 1 << 20;
+constexpr std::chrono::seconds kWhile{3};
 /// Between two looks: while more than half of the budget is resident, and else.
 constexpr std::chrono::milliseconds kOften{20}, kSeldom{kRoundEveryMs};
 
@@ -47,11 +51,15 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
   std::condition_variable_any never;
   std::unique_lock lock(mutex);
   const auto until_round = [] { return kSeldom - Clock::now().time_since_epoch() % kSeldom; };
+  std::uint64_t given_up = 0;
+  Clock::time_point given_up_at;
   for (Clock::duration rest = until_round();
        !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
     const Clock::time_point began = Clock::now();
     const std::uint64_t resident = resident_heap_bytes(statm);
-    if (given_up_bytes >= kWorthReturningBytes || resident > budget_bytes - budget_bytes / 8) {
+    if (const std::uint64_t before = std::exchange(given_up, given_up_bytes); before != given_up) given_up_at = began;
+    const std::uint64_t worth = began - given_up_at < kWhile ? kWorthReturningBytes : kWorthReturningAtLastBytes;
+    if (given_up >= worth || resident > budget_bytes - budget_bytes / 8) {
       given_up_bytes = 0;
       ::malloc_trim(0);
     }

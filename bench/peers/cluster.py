@@ -211,17 +211,21 @@ def idle(options):
             row(title, ", ".join(f"{(now[node][0] - began[node][0]) / 30:.2%}" for node in order),
                 ", ".join(f"{(now[node][1] - empty[1]) / count:.2f}" for node, empty in zip(order, without)))
 
+        def write_to_each(topic, partitions):
+            producer = Producer({"bootstrap.servers": cluster.addresses("kafka")})
+            for partition in range(partitions):
+                producer.produce(topic, bytes(100), partition=partition)
+            if producer.flush(300):
+                raise measure.Failed("not every partition has its message")
+
+        # The program's pages for writing are 3 MB, whatever the number of partitions.
+        tell(cluster, "topic", "create", "first", "--partitions", "6")
         time.sleep(5)
+        write_to_each("first", 6)
         without = usage()  # the first is the data node
-        subprocess.run([BraidNode.binary, "topic", "create", "wide", "--partitions", str(count), "--broker",
-                        f"127.0.0.1:{cluster.ports[0]}"], check=True, stdout=subprocess.DEVNULL)
+        tell(cluster, "topic", "create", "wide", "--partitions", str(count))
         report("empty", 5)
-        producer = Producer({"bootstrap.servers": cluster.addresses("kafka")})
-        for partition in range(count):
-            producer.produce("wide", bytes(100), partition=partition)
-        if producer.flush(300):
-            raise measure.Failed("not every partition has its message")
-        del producer
+        write_to_each("wide", count)
         report("a message in each", 140)  # a partition rests after two minutes at the latest
 
 

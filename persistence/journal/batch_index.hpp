@@ -13,6 +13,7 @@
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
 #include "persistence/journal/format.hpp"
+#include "persistence/journal/pooled.hpp"
 
 namespace braid::journal {
 
@@ -28,7 +29,7 @@ struct IndexEntry {
   bool is_lost() const { return length == 0; }
 };
 /// Ascending, without overlaps; gaps are possible.
-using BatchIndex = std::vector<IndexEntry>;
+using BatchIndex = std::vector<IndexEntry, Pooled<IndexEntry>>;
 
 /// First batch whose last offset is `offset` or behind it; size() if there is none.
 std::size_t find_batch(const BatchIndex&, Offset offset);

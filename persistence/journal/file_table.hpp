@@ -27,6 +27,7 @@ struct IndexList {
   bool gap_before = false;  ///< what comes before the first of them was never on disk
   bool moved = false;       ///< they were in the log before, in another file
 };
+using IndexLists = std::deque<IndexList, Pooled<IndexList>>;
 /// An entry that is no batch, for the directory.
 struct ControlEntry {
   PartitionId partition;
@@ -59,7 +60,7 @@ struct FileInfo {
   std::uint64_t disk_bytes = 0;  ///< footer included
   Arrivals arrivals;             ///< of its entries; in a file of version 1 when it was changed last
   /// Hundreds of thousands: a vector that grows would move them all in one turn.
-  std::deque<IndexList> lists;
+  IndexLists lists;
   std::deque<ControlEntry> controls;
   ShardPositions shards_at_end;  ///< from when it is rolled until it is sealed
 

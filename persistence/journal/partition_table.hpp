@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "model/ids.hpp"
+#include "persistence/journal/pooled.hpp"
 #include "persistence/journal/producer_state.hpp"
 
 namespace braid::journal {
@@ -51,7 +52,7 @@ struct Row {
   std::uint64_t bytes = 0;
   Timestamp max_timestamp{-1};
   Offset max_timestamp_offset{-1};
-  std::vector<Segment> segments;  ///< ascending
+  std::vector<Segment, Pooled<Segment>> segments;  ///< ascending
   std::unique_ptr<ProducerStates> producers;
   /// Number of the next append that goes through the writer. It goes on when another partition gets the row, so that an
   /// answer is never taken for that of another append.
@@ -104,7 +105,7 @@ class PartitionTable {
   void insert(Slots&, std::uint32_t row);
   void grow(Slots&);
 
-  std::deque<Row> rows_;  // a row never moves
+  std::deque<Row, Pooled<Row>> rows_;  // a row never moves
   std::vector<std::uint32_t> free_;
   std::array<Slots, kParts> slots_;
   std::array<std::uint32_t, kParts> used_slots_{};

@@ -16,11 +16,12 @@ constexpr std::size_t kSliceLists = 2000;
 
 /// The allocator puts what was freed in order when it is next asked for a large block, and 200,000 small ones took it
 /// 20 ms. So each slice goes by way of such a block.
-template <class Element>
-void free_in_slices(Store& store, std::shared_ptr<std::deque<Element>> spent) {
+template <class Items>
+void free_in_slices(Store& store, std::shared_ptr<Items> spent) {
   if (spent->size() <= kSliceLists) return;
   const auto from = spent->end() - kSliceLists;
-  const std::vector<Element> slice(std::make_move_iterator(from), std::make_move_iterator(spent->end()));
+  const std::vector<typename Items::value_type> slice(std::make_move_iterator(from),
+                                                      std::make_move_iterator(spent->end()));
   spent->erase(from, spent->end());
   store.disk.in_next_turn(while_alive(store, [&store, spent] { free_in_slices(store, spent); }));
 }
@@ -114,7 +115,7 @@ void Sealer::adopt_places() {
   }
   if (adopted_ < footer_.sections.size())
     return store_.disk.in_next_turn(while_alive(store_, [this] { adopt_places(); }));
-  free_in_slices(store_, std::make_shared<std::deque<IndexList>>(std::exchange(sealed.lists, {})));
+  free_in_slices(store_, std::make_shared<IndexLists>(std::exchange(sealed.lists, {})));
   free_in_slices(store_, std::make_shared<std::deque<ControlEntry>>(std::exchange(sealed.controls, {})));
   sealed.shards_at_end = ShardPositions();
   sealed.index_size = 0;

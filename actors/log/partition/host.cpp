@@ -8,6 +8,7 @@
 #include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
+#include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
 
@@ -138,7 +139,10 @@ void PartitionHostActor::ended(const caf::down_msg& down) {
   // One that was told to rest is forgotten everywhere.
   if (!at->second.resting || down.reason != caf::exit_reason::normal)
     for (auto& host : services_.hosts) tell_from_outside(host, ForgetPartition{partition});
-  guests_ -= at->second.guest ? 1 : 0;
+  if (at->second.guest)
+    --guests_;  // the next one takes its memory
+  else
+    return_freed_memory(kActorBytes);
   active_.erase(at);
   wake_old_readers();
   for (const OpeningRef& opening : waiting) open(opening);
