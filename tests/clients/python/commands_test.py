@@ -12,7 +12,6 @@ import resource
 import signal
 import subprocess
 import tarfile
-import unittest
 
 import confluent_kafka
 import pika
@@ -22,7 +21,6 @@ from authority import Authority
 from broker import HOST, eventually
 from command_case import BINARY, CommandCase
 from secured import PASSWORD
-from tls_case import OPTIMIZED
 
 DOCS = pathlib.Path(__file__).parents[3] / "docs"
 
@@ -160,14 +158,6 @@ class Table(CommandCase):
             for part in command["examples"] + ["--" + option for option in command["options"]]:
                 self.assertIn(part, said)
                 self.assertIn(part, warned.stdout)
-
-    @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
-    def test_help_takes_less_than_20_ms(self):
-        def cpu_s():
-            usage = os.wait4(subprocess.Popen([BINARY, "--help"], stdout=subprocess.DEVNULL).pid, 0)[2]
-            return usage.ru_utime + usage.ru_stime
-
-        self.assertLess(min(cpu_s() for _ in range(10)), 0.020)
 
     def test_shells_complete_commands_options_and_names(self):
         self.start()

@@ -30,6 +30,14 @@ class Idle(CommandCase):
         return process, time.monotonic() - began
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
+    def test_help_takes_less_than_20_ms(self):
+        def cpu_s():
+            usage = os.wait4(subprocess.Popen([BINARY, "--help"], stdout=subprocess.DEVNULL).pid, 0)[2]
+            return usage.ru_utime + usage.ru_stime
+
+        self.assertLess(min(cpu_s() for _ in range(10)), 0.020)
+
+    @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
     def test_it_starts_in_under_60_ms(self):
         times = []
         while len(times) < 30 and min(times, default=1) >= 0.06:  # other tests may have the cores
