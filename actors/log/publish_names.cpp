@@ -148,8 +148,11 @@ void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) 
       if (offset == kNowhere) {
         std::ranges::sort(names);
         std::erase_if(reading.names, [&](std::uint64_t name) { return std::ranges::binary_search(names, name); });
+        continue;
       }
-      if (reading.log.state(partition).end <= offset) continue;
+      // A log that had records and is gone was dropped behind the message, and other queues of its entry have that.
+      const bool is_dropped = offset.value > 0 && !reading.log.knows(partition);
+      if (!is_dropped && reading.log.state(partition).end <= offset) continue;
     }
     reading.names.insert(reading.names.end(), names.begin(), names.end());
   }

@@ -202,8 +202,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void loaded(Shard& shard);
   void adopt_some(Shard& shard);
   void adopt(Shard& shard, Loading loading);
-  /// Of QoS 2 messages; the shard is read then.
-  void load_names(ShardId shard);
+  /// Of QoS 2 messages.
+  void load_names(ShardId shard, std::function<void()> then);
   void read_one();
   /// Puts the subscriptions of some more sessions in force.
   void subscribe_some();

@@ -141,7 +141,7 @@ void Registry::adopt_shards() {
   for (ShardId of_topics{services_.state_shards}; of_topics.value < services_.shard_homes.size(); ++of_topics.value) {
     if (!services_.has(of_topics)) continue;
     ++reading_;
-    load_names(of_topics);
+    load_names(of_topics, [this] { read_one(); });
   }
   read_one();
 }
@@ -224,7 +224,8 @@ void Registry::loaded(Shard& shard) {
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
   if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
-  adopt_some(shard);
+  // Before any queue is dropped: that would seem to have had all that was noted for it.
+  load_names(shard.id, [this, &shard] { adopt_some(shard); });
 }
 
 void Registry::adopt_some(Shard& shard) {
@@ -242,16 +243,16 @@ void Registry::adopt_some(Shard& shard) {
       [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
-        load_names(shard.id);
+        read_one();
       },
       [this](caf::error reason) { quit(std::move(reason)); });
 }
 
-void Registry::load_names(ShardId shard) {
+void Registry::load_names(ShardId shard, std::function<void()> then) {
   services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(),
-                               guard([this](const std::vector<std::uint64_t>& names) {
+                               guard([this, then = std::move(then)](const std::vector<std::uint64_t>& names) {
                                  names_.insert(names_.end(), names.begin(), names.end());
-                                 read_one();
+                                 then();
                                }));
 }
 

@@ -356,6 +356,35 @@ TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between 
   }
 }
 
+TEST_CASE("a QoS 2 publish comes once to a session, though others that had it have ended before it is sent again") {
+  const std::string survivor = GENERATE("a", "b", "c");
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });  // so it is one entry for all
+  for (const std::string name : {"a", "b", "c"}) {
+    auto& subscriber = world.client(kept(name));
+    subscriber.subscribe("x", 2);
+    subscriber.drop();
+  }
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  const auto publish = [&](std::uint16_t id, bool again) {
+    publisher.acks.clear();
+    publisher.publish("x", std::to_string(id), 2, false, {}, id, again);
+    REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) == 1; }));
+  };
+  publish(1, false);
+  publish(2, false);
+  for (const std::string name : {"a", "b", "c"})
+    if (name != survivor) world.client(kept(name, 0, true)).drop();
+  world.run_for(3000);
+  world.restart();
+  publisher.connect(kept("p"));
+  publish(2, true);
+  auto& subscriber = world.client(kept(survivor));
+  world.run_for(1000);
+  CHECK(subscriber.payloads() == count_up(1, 3));
+}
+
 TEST_CASE("retained messages of a new subscription come although the broker ends in between") {
   MqttWorld world(test_seed());
   auto& publisher = world.client({.client_id = "p"});
