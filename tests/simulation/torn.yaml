@@ -22,11 +22,11 @@ clients:
     - {name: audit, protocol: kafka, subscribe: ledger}
     - {name: wall, protocol: mqtt, subscribe: 'ledger/#'}
   # A QoS 2 message is several entries for the sessions of a shard, which get it differently or with other messages.
-  - - {name: pump$i, times: 2, protocol: mqtt, publish: plant/pump$i, qos: 2, retain: true, every: 50ms, burst: 2}
+  # None is retained: when only that fails it is twice in its topic, as docs/mqtt.md says.
+  - - {name: pump$i, times: 2, protocol: mqtt, publish: plant/pump$i, qos: 2, every: 50ms, burst: 2}
     - {name: panel$i, times: 2, protocol: mqtt, subscribe: 'plant/#', qos: 2, away: 2s}
     - {name: pager, protocol: mqtt, subscribe: 'plant/#'}
     - {name: crew$i, times: 2, protocol: mqtt, subscribe: '$share/crew/plant/#', qos: 2}
-    - {name: visitor, protocol: mqtt, subscribe: plant/pump1, retain: true}
     - {name: archive, protocol: kafka, subscribe: plant}
   - - {name: bell$i, times: 2, protocol: mqtt, publish: house/bell$i, qos: 2, every: 50ms, burst: 2}
     - {name: phone$i, times: 2, protocol: mqtt, subscribe: 'house/+', qos: 2}
@@ -34,6 +34,7 @@ clients:
     - {name: nurse$i, times: 2, protocol: mqtt, subscribe: '$share/nurses/house/+', qos: 2, away: 2s}
   - - {name: alarm$i, times: 8, protocol: mqtt, publish: gate/alarm$i, will: true, every: 100ms}
     - {name: door, protocol: mqtt, publish: gate/door, retain: true, every: 30ms}
+    - {name: visitor, protocol: mqtt, subscribe: gate/door, retain: true}
     - {name: guard$i, times: 3, protocol: mqtt, subscribe: '$share/guards/gate/+', away: 500ms}
   - - {name: boss, protocol: amqp, publish: jobs, every: 20ms, burst: 2}
     - {name: worker$i, times: 2, protocol: amqp, subscribe: jobs, away: 1s}
