@@ -135,6 +135,7 @@ foreach(part table data changes rabbitmq crowd)
     MODULES http_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 set_tests_properties("clients: python http crowd" "clients: python idle" PROPERTIES RUN_SERIAL ON)
+set_tests_properties("clients: python idle" PROPERTIES LABELS "clients;long")
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load;
 # `./dev test long cuts` is ten runs of 300 s with kills, pauses, cuts and full disks, or BRAID_RUNS.
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test

@@ -30,12 +30,23 @@ class Idle(CommandCase):
         return process, time.monotonic() - began
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
+    def test_help_loads_little(self):
+        """Nearly all of its time goes into these two, which are the same on a slow machine."""
+        process = self.enterContext(subprocess.Popen([BINARY, "--help"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env={**os.environ, "LD_DEBUG": "statistics"}))
+        symbols = int(re.search(r"number of relocations: (\d+)", process.stderr.read())[1])
+        self.assertLess(symbols, 19_000, "a library that few need is loaded by its first use: model/shared_library.hpp")
+        self.assertLess(os.wait4(process.pid, 0)[2].ru_minflt, 1200)
+
+    @unittest.skipUnless(OPTIMIZED and os.environ.get("BRAID_LONG"), "it depends on the machine: ./dev test long idle")
     def test_help_takes_less_than_20_ms(self):
         def cpu_s():
             usage = os.wait4(subprocess.Popen([BINARY, "--help"], stdout=subprocess.DEVNULL).pid, 0)[2]
             return usage.ru_utime + usage.ru_stime
 
-        self.assertLess(min(cpu_s() for _ in range(10)), 0.020)
+        # A virtual core has two thirds of its speed for seconds on end, while its host's other guests work.
+        times = sorted(cpu_s() for _ in range(2000))
+        print(f"--help: {times[0] * 1000:.1f} ms at best, {times[1000] * 1000:.1f} in the median")
+        self.assertLess(times[0], 0.020)
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
     def test_it_starts_in_under_60_ms(self):
