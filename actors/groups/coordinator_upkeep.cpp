@@ -142,7 +142,7 @@ std::vector<StateChange> GroupCoordinatorActor::note_consumers(Shard& shard, con
   generation.protocol_type = to_string(request.kind);
   generation.since = loop().wall_clock();
   const Bytes record = encode_group(generation);
-  shard.table.keep_group(request.group, generation, record);
+  shard.table.keep_group(request.group, outline_of(generation), record);
   std::vector<StateChange> changes{group_record(request.group, record)};
   const auto add = [&](const std::string& member, const std::optional<Bytes>& encoded) {
     shard.table.keep_consumer(request.group, member, encoded);
@@ -176,7 +176,7 @@ std::vector<StateChange> GroupCoordinatorActor::note_generation(Shard& shard, co
     shard.table.forget_group(group);
   }
   changes.push_back(group_record(group, record));
-  shard.table.keep_group(group, generation, std::move(record));
+  shard.table.keep_group(group, outline_of(generation), std::move(record));
   return changes;
 }
 

@@ -30,8 +30,8 @@ bool OffsetTable::apply(const Bytes& key, const std::optional<Bytes>& value) {
     return true;
   }
   if (const auto* group = std::get_if<GroupRecord>(&record)) {
-    if (group->generation)
-      keep_group(group->group, *group->generation, *value);
+    if (group->outline)
+      keep_group(group->group, *group->outline, *value);
     else
       forget_group(group->group);
     return true;
@@ -109,15 +109,15 @@ bool OffsetTable::is_share_group(std::string_view group) const {
   return found && found->kind() == GroupKind::share;
 }
 
-void OffsetTable::keep_group(const std::string& name, const Generation& generation, Bytes record) {
+void OffsetTable::keep_group(const std::string& name, const GroupOutline& outline, Bytes record) {
   Group& group = add(name);
   record = record.compact();
   bytes_ += record.pinned() - group.record.pinned();
   group.record = std::move(record);
-  if (!generation.members.empty()) forget_consumers(group);
-  group.has_members = !generation.members.empty() || has_consumers(group);
-  group.protocol_type = generation.protocol_type;
-  group.since = generation.since;
+  if (outline.has_members) forget_consumers(group);
+  group.has_members = outline.has_members || has_consumers(group);
+  group.protocol_type = outline.protocol_type;
+  group.since = outline.since;
 }
 
 void OffsetTable::keep_consumer(const std::string& name, const std::string& member,

@@ -67,7 +67,7 @@ class OffsetTable {
   /// Somebody joins it: it is known from now on, whatever becomes of it.
   void add_group(const std::string& group) { add(group); }
   /// The group has begun this generation, or is empty. `record` is the same, encoded.
-  void keep_group(const std::string& group, const Generation& generation, Bytes record);
+  void keep_group(const std::string& group, const GroupOutline& outline, Bytes record);
   /// Without a record the member has gone.
   void keep_consumer(const std::string& group, const std::string& member, const std::optional<Bytes>& record);
   /// Its offsets stay.

@@ -39,15 +39,15 @@ std::string_view take_string(ByteReader& reader) {
   if (length < 0) return reader.fail(), std::string_view();
   return reader.take_view(static_cast<std::size_t>(length));
 }
-std::optional<std::string> take_nullable_string(ByteReader& reader) {
+std::optional<std::string_view> take_nullable_string(ByteReader& reader) {
   const std::int16_t length = reader.i16();
   if (length < 0) return std::nullopt;
-  return std::string(reader.take_view(static_cast<std::size_t>(length)));
+  return reader.take_view(static_cast<std::size_t>(length));
 }
-Bytes take_bytes(ByteReader& reader) {
+std::string_view take_bytes(ByteReader& reader) {
   const std::int32_t length = reader.i32();
-  if (length < 0) return reader.fail(), Bytes();
-  return Bytes::copy(reader.take_view(static_cast<std::size_t>(length)));
+  if (length < 0) return reader.fail(), std::string_view();
+  return reader.take_view(static_cast<std::size_t>(length));
 }
 
 /// For the protocol that was chosen, the only one that a generation has.
@@ -121,6 +121,57 @@ std::optional<CommittedOffset> decode_offset(const Bytes& value) {
   return committed;
 }
 
+/// A Generation that lies in its record.
+struct GroupView {
+  struct Member {
+    std::string_view id;
+    std::optional<std::string_view> instance;
+    std::string_view client_id, client_host;
+    std::int32_t rebalance_timeout_ms, session_timeout_ms;
+    std::string_view subscription, assignment;
+  };
+  std::string_view protocol_type;
+  std::int32_t generation;
+  std::string_view protocol, leader;
+  Timestamp since;
+  std::vector<Member> members = {};
+};
+
+template <class SnapshotOrView>
+bool is_coherent(const SnapshotOrView& group) {
+  if (group.members.empty()) return group.generation >= 0;
+  std::vector<std::string_view> ids, instances;
+  bool leads = false;
+  for (const auto& member : group.members) {
+    ids.push_back(member.id);
+    if (member.instance) instances.push_back(*member.instance);
+    if (member.session_timeout_ms <= 0 || member.rebalance_timeout_ms < 0) return false;
+    leads = leads || member.id == group.leader;
+  }
+  // As groups write them they are in order, and there may be ten thousand.
+  const auto repeats = [](std::vector<std::string_view>& names) {
+    if (!std::is_sorted(names.begin(), names.end())) std::sort(names.begin(), names.end());
+    return std::adjacent_find(names.begin(), names.end()) != names.end();
+  };
+  return group.generation > 0 && leads && !repeats(ids) && !repeats(instances);
+}
+
+/// What stands in braces is evaluated in its order, which is that of the record.
+std::optional<GroupView> view_group(const Bytes& value) {
+  ByteReader in(value);
+  if (in.i16() != kGroupValueVersion) return std::nullopt;
+  GroupView group{take_string(in), in.i32(), take_nullable_string(in).value_or(""),
+                  take_nullable_string(in).value_or(""), Timestamp{in.i64()}};
+  const std::int32_t count = in.i32();
+  if (count < 0 || static_cast<std::size_t>(count) > in.remaining() / kLeastMemberBytes) return std::nullopt;
+  group.members.reserve(static_cast<std::size_t>(count));
+  for (std::int32_t left = count; left > 0 && !in.failed(); --left)
+    group.members.push_back({take_string(in), take_nullable_string(in), take_string(in), take_string(in), in.i32(),
+                             in.i32(), take_bytes(in), take_bytes(in)});
+  if (in.failed() || in.remaining() != 0 || !is_coherent(group)) return std::nullopt;
+  return group;
+}
+
 }  // namespace
 
 StateChange offset_record(std::string_view group, std::string_view topic, std::int32_t partition,
@@ -163,9 +214,10 @@ OffsetsRecord read_offsets_record(const Bytes& key, const std::optional<Bytes>& 
   } else if (kind == kGroupKey) {
     GroupRecord record;
     record.group = take_string(reader);
-    if (value) record.generation = decode_group(*value);
+    if (const auto view = value ? view_group(*value) : std::nullopt)
+      record.outline = {std::string(view->protocol_type), view->since, !view->members.empty()};
     const bool sound = !reader.failed() && reader.remaining() == 0;
-    if (sound && value.has_value() == record.generation.has_value()) return OffsetsRecord(std::move(record));
+    if (sound && value.has_value() == record.outline.has_value()) return OffsetsRecord(std::move(record));
   } else if (kind == kMemberKey) {
     MemberRecord record;
     record.group = take_string(reader);
@@ -204,48 +256,31 @@ Bytes encode_group(const Generation& generation) {
 }
 
 std::optional<Generation> decode_group(const Bytes& value) {
-  ByteReader reader(value);
-  if (reader.i16() != kGroupValueVersion) return std::nullopt;
+  const auto view = view_group(value);
+  if (!view) return std::nullopt;
   Generation generation;
-  generation.protocol_type = take_string(reader);
-  generation.generation = reader.i32();
-  generation.protocol = take_nullable_string(reader).value_or("");
-  generation.leader = take_nullable_string(reader).value_or("");
-  generation.since = Timestamp{reader.i64()};
-  const std::int32_t count = reader.i32();
-  if (count < 0 || static_cast<std::size_t>(count) > reader.remaining() / kLeastMemberBytes) return std::nullopt;
-  generation.members.reserve(static_cast<std::size_t>(count));
-  for (std::int32_t left = count; left > 0 && !reader.failed(); --left) {
+  generation.protocol_type = view->protocol_type;
+  generation.generation = view->generation;
+  generation.protocol = view->protocol;
+  generation.leader = view->leader;
+  generation.since = view->since;
+  generation.members.reserve(view->members.size());
+  for (const GroupView::Member& seen : view->members) {
     GroupSnapshot::Member& member = generation.members.emplace_back();
-    member.id = take_string(reader);
-    member.instance = take_nullable_string(reader);
-    member.client_id = take_string(reader);
-    member.client_host = take_string(reader);
-    member.rebalance_timeout_ms = reader.i32();
-    member.session_timeout_ms = reader.i32();
-    member.protocols.push_back({generation.protocol, take_bytes(reader)});
-    member.assignment = take_bytes(reader);
+    member.id = seen.id;
+    member.instance = seen.instance;
+    member.client_id = seen.client_id;
+    member.client_host = seen.client_host;
+    member.rebalance_timeout_ms = seen.rebalance_timeout_ms;
+    member.session_timeout_ms = seen.session_timeout_ms;
+    member.protocols.push_back({generation.protocol, Bytes::copy(seen.subscription)});
+    member.assignment = Bytes::copy(seen.assignment);
   }
-  if (reader.failed() || reader.remaining() != 0 || !hangs_together(generation)) return std::nullopt;
   return generation;
 }
 
 bool hangs_together(const GroupSnapshot& snapshot) {
-  if (snapshot.members.empty()) return snapshot.generation >= 0;
-  std::vector<std::string_view> ids, instances;
-  bool leads = false;
-  for (const GroupSnapshot::Member& member : snapshot.members) {
-    ids.push_back(member.id);
-    if (member.instance) instances.push_back(*member.instance);
-    if (member.session_timeout_ms <= 0 || member.rebalance_timeout_ms < 0) return false;
-    leads = leads || member.id == snapshot.leader;
-  }
-  // As groups write them they are in order, and there may be ten thousand.
-  const auto repeats = [](std::vector<std::string_view>& names) {
-    if (!std::is_sorted(names.begin(), names.end())) std::sort(names.begin(), names.end());
-    return std::adjacent_find(names.begin(), names.end()) != names.end();
-  };
-  return snapshot.generation > 0 && leads && !repeats(ids) && !repeats(instances);
+  return is_coherent(snapshot);
 }
 
 }  // namespace braid

@@ -42,6 +42,17 @@ struct Generation : GroupSnapshot {
   Timestamp since{-1};
 };
 
+/// What is looked at while the group is not running. A start reads every generation that the log still has, and each
+/// may have ten thousand members.
+struct GroupOutline {
+  std::string protocol_type;
+  Timestamp since{-1};
+  bool has_members = false;
+};
+inline GroupOutline outline_of(const Generation& generation) {
+  return {generation.protocol_type, generation.since, !generation.members.empty()};
+}
+
 struct OffsetRecord {
   std::string group, topic;
   std::int32_t partition = 0;
@@ -53,7 +64,7 @@ struct MemberRecord {
 };
 struct GroupRecord {
   std::string group;
-  std::optional<Generation> generation;
+  std::optional<GroupOutline> outline;  ///< of a value that `decode_group` takes
 };
 /// Nothing when the record is none of these, or damaged, or of a version that Kafka 4 does not write.
 using OffsetsRecord = std::variant<std::monostate, OffsetRecord, GroupRecord, MemberRecord>;

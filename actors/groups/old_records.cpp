@@ -82,7 +82,7 @@ bool take_over_occupation(const std::string& group, const Bytes& value, Timestam
   if (reader.failed() || reader.remaining() != 0 || occupied > 1) return false;
   if (occupied == 1 && table.has_members(group)) return true;
   if (occupied == 1) empty.since = now;
-  table.keep_group(group, empty, encode_group(empty));
+  table.keep_group(group, outline_of(empty), encode_group(empty));
   return true;
 }
 
@@ -114,7 +114,7 @@ bool take_over_old_record(const Bytes& key, const std::optional<Bytes>& value, T
     return true;
   }
   const auto generation = read_old_group(*value, now);
-  if (generation) table.keep_group(group, *generation, encode_group(*generation));
+  if (generation) table.keep_group(group, outline_of(*generation), encode_group(*generation));
   return generation.has_value();
 }
 

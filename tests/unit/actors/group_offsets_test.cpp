@@ -45,7 +45,7 @@ void keep(OffsetTable& table, const std::string& group, Timestamp since, int mem
     snapshot.members.back().session_timeout_ms = 1000;
     snapshot.members.back().protocols = {{"range", Bytes()}};
   }
-  table.keep_group(group, snapshot, encode_group(snapshot));
+  table.keep_group(group, outline_of(snapshot), encode_group(snapshot));
 }
 
 /// Everything, in slices, as a snapshot has it.

@@ -98,9 +98,12 @@ TEST_CASE("a generation is recorded as Kafka does, and read again") {
   CHECK(record.value->view() == kGroupBytes);
   const auto read = std::get<GroupRecord>(read_offsets_record(record.key, record.value));
   CHECK(read.group == "g");
-  REQUIRE(read.generation);
-  CHECK(encode_group(*read.generation).view() == kGroupBytes);
-  CHECK_FALSE(std::get<GroupRecord>(read_offsets_record(record.key, std::nullopt)).generation);
+  REQUIRE(read.outline);
+  CHECK(read.outline->protocol_type == "consumer");
+  CHECK(read.outline->since == snapshot.since);
+  CHECK(read.outline->has_members);
+  CHECK(encode_group(decode_group(*record.value).value()).view() == kGroupBytes);
+  CHECK_FALSE(std::get<GroupRecord>(read_offsets_record(record.key, std::nullopt)).outline);
 
   Generation empty;
   empty.generation = 8;
