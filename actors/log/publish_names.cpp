@@ -2,7 +2,6 @@
 #include "actors/log/publish_names.hpp"
 
 #include <algorithm>
-#include <cassert>
 #include <cstring>
 #include <utility>
 
@@ -20,13 +19,10 @@ constexpr int kReadTries = 10;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
-std::vector<std::uint64_t> at_each_queue(const std::vector<std::uint64_t>& names, ByteReader& queues) {
-  std::vector<std::uint64_t> all;
-  while (queues.remaining() >= sizeof(std::uint64_t)) {
-    const std::uint64_t queue = queues.u64();
-    for (const std::uint64_t name : names) all.push_back(PublishNames::at(name, queue));
-  }
-  return all;
+std::vector<QueueId> take_queues(ByteReader& in) {
+  std::vector<QueueId> queues;
+  while (in.remaining() >= sizeof(std::uint64_t)) queues.emplace_back(in.u64());
+  return queues;
 }
 
 void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const std::function<void(ReadResult)>& done) {
@@ -38,22 +34,51 @@ void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const 
 
 }  // namespace
 
-/// The key is the place of the message, and behind it the queues of a partial note.
-void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
-                        std::optional<Place> message, std::span<const QueueId> queues) {
-  if (names.empty()) return;
-  assert(message || queues.empty());
-  ByteWriter place(16 + queues.size_bytes());
-  if (message) {
-    place.u64(message->partition.value);
-    place.i64(message->offset.value);
-    for (const QueueId queue : queues) place.u64(queue.value);
+std::vector<std::uint64_t> PublishNames::spread(std::span<const std::uint64_t> names, std::span<const QueueId> queues,
+                                                std::size_t most) {
+  std::vector<std::uint64_t> all;
+  for (const std::uint64_t name : names) {
+    if (all.size() + 1 + queues.size() > most) break;
+    all.push_back(name);
+    for (const QueueId queue : queues) all.push_back(at(name, queue.value));
   }
-  const Bytes key = place.finish();
+  return all;
+}
+
+/// The key is the place of the message, and behind it the queues of a partial note.
+void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+                        std::span<const QueueId> queues) {
+  if (names.empty()) return;
+  ByteWriter key(16 + queues.size_bytes());
+  key.u64(message.partition.value);
+  key.i64(message.offset.value);
+  for (const QueueId queue : queues) key.u64(queue.value);
+  write(queues.empty() ? whole_ : partial_, log, key.view(), names, names.size() * (1 + queues.size()), now,
+        [](Errc) {});
+}
+
+void PublishNames::note_later(ShardLog& log, std::uint64_t name) {
+  auto& owed = owed_[log.shard()];
+  if (!owed) owed = std::make_shared<Owed>(Owed{&log});
+  if (owed->names.size() < whole_.most_names) owed->names.push_back(name);
+}
+
+void PublishNames::write_owed(const std::shared_ptr<Owed>& owed, Timestamp now) {
+  const std::vector<std::uint64_t> all = std::exchange(owed->names, {});
+  for (std::size_t from = 0; from < all.size(); from += kMarkNames) {
+    const auto some = std::span(all).subspan(from, std::min<std::size_t>(kMarkNames, all.size() - from));
+    write(whole_, *owed->log, std::nullopt, some, some.size(), now,
+          [owed, again = std::vector(some.begin(), some.end())](Errc error) {
+            if (error != Errc::none) owed->names.insert(owed->names.end(), again.begin(), again.end());
+          });
+  }
+}
+
+void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_view> key,
+                         std::span<const std::uint64_t> names, std::uint64_t counted, Timestamp now,
+                         const std::function<void(Errc)>& done) {
   BatchBuilder builder;
-  builder.add(now, message ? std::optional(key.view()) : std::nullopt,
-              std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()));
-  Logs& logs = queues.empty() ? whole_ : partial_;
+  builder.add(now, key, std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()));
   const PartitionId partition = logs.of(log);
   const Offset end = log.state(partition).end;
   Bytes batch = builder.finish();
@@ -66,11 +91,11 @@ void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
                                  .max_timestamp = now,
                                  .arrived = now,
                                  .durability = Durability::os},
-                                [](Errc) {});
-  if (taken != Errc::none) return;
+                                done);
+  if (taken != Errc::none) return done(taken);
   Noted& noted = logs.shards[log.shard()];
   noted.log = &log;
-  noted.names += names.size() * std::max<std::size_t>(queues.size(), 1);
+  noted.names += counted;
   if (noted.marks.empty() || now.value - noted.marks.back().at.value >= kMarkMs ||
       noted.names - noted.marks.back().names >= kMarkNames)
     noted.marks.push_back({now, log.state(partition).end, noted.names});
@@ -82,6 +107,7 @@ void PublishNames::revoke(ShardLog& log, std::span<const std::uint64_t> names, T
 }
 
 void PublishNames::trim(Timestamp now) {
+  for (const auto& [shard, owed] : owed_) write_owed(owed, now);
   for (Logs* logs : {&whole_, &partial_})
     for (auto& [shard, noted] : logs->shards) {
       Offset start{0};
@@ -127,7 +153,7 @@ void PublishNames::finish(Reading& reading) {
   std::vector<std::uint64_t>& names = reading.names;
   if (names.size() > whole_.most_names) names.erase(names.begin(), names.end() - std::ptrdiff_t(whole_.most_names));
   const LogState whole = log.state(whole_.of(log)), partial = log.state(partial_.of(log));
-  note(log, names, reading.now);
+  if (!names.empty()) write(whole_, log, std::nullopt, names, names.size(), reading.now, [](Errc) {});
   if (whole.log_start < whole.end) log.set_log_start(whole_.of(log), whole.end, [](Errc) {});
   if (partial.log_start < partial.end) log.set_log_start(partial_.of(log), partial.end, [](Errc) {});
   reading.finished(std::move(names));
@@ -144,7 +170,7 @@ void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) 
       ByteReader in(walker->share(*record.key));
       const PartitionId partition(in.u64());
       const Offset offset(in.i64());
-      if (in.remaining() > 0) names = at_each_queue(names, in);
+      if (in.remaining() > 0) names = spread(names, take_queues(in));
       if (offset == kNowhere) {
         std::ranges::sort(names);
         std::erase_if(reading.names, [&](std::uint64_t name) { return std::ranges::binary_search(names, name); });

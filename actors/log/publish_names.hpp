@@ -6,13 +6,12 @@
 // name there, right in front of the message, with the offset that the message gets: after a restart the name counts if
 // the log goes that far. So both are there or neither, wherever the end cut the journal off.
 //
-// A name is noted for a place: a shard's sessions, a partition, a shared subscription. Where a message is one entry for
-// several shards, one of them has the names of all. Names are of use after a restart only, to senders who come back
-// within the hour; older ones go.
+// A name is noted for a place: a partition, a shard's sessions, a shared subscription. Names are of use after a restart
+// only, to senders who come back within the hour; older ones go.
 //
-// Sessions of one shard may get a message in several entries, and the log may end between them. The shard's name goes
-// with the last; each of the others has a *partial* note, for its own queues. These are many, and of use only if that
-// last one never comes: so they have a log of their own, which is kept for seconds.
+// Sessions may get a message in many entries, of which any may fail or be the last of its log. So each has a *partial*
+// note, for its own queues. These are many: they have a log of their own, which is kept for seconds. What is to be
+// known for longer is noted *later*, when all entries are answered: the places' names if none has failed.
 //
 // What a loop has of it is its own; after the start every loop knows the names of all shards.
 #pragma once
@@ -23,6 +22,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -38,15 +38,22 @@ class PublishNames {
     return (name ^ (place + 0x9e3779b97f4a7c15ull)) * 0xff51afd7ed558ccdull;
   }
 
+  /// For a partial note: of a message that a session gets by that shared subscription, or with 0 by its own.
+  static std::uint64_t by(std::uint64_t name, std::uint64_t share) { return share == 0 ? ~name : at(name, share); }
+  /// What a partial note stands for: each name, and that at each of the queues. At most `most` of these.
+  static std::vector<std::uint64_t> spread(std::span<const std::uint64_t> names, std::span<const QueueId> queues,
+                                           std::size_t most = SIZE_MAX);
+
   /// Where a message comes to lie.
   struct Place {
     PartitionId partition;
     Offset offset;
   };
-  /// In front of what is appended next, which is the message (the last of its parts); or behind it, without a place.
-  /// With `queues` the note is partial, and stands for each name at each of them.
-  void note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
-            std::optional<Place> message = std::nullopt, std::span<const QueueId> queues = {});
+  /// In front of what is appended next, which is the message. With `queues` the note is partial.
+  void note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+            std::span<const QueueId> queues = {});
+  /// Of what is stored. It is written by the next `trim` at which the disk takes it.
+  void note_later(ShardLog& log, std::uint64_t name);
   /// The message was not stored after all; another one will have its place.
   void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, std::span<const QueueId> queues = {});
   /// Forgets what is too old.
@@ -84,6 +91,14 @@ class PublishNames {
 
     PartitionId of(const ShardLog& log) const { return queue_partition(session_queue(log.shard(), 0), priority); }
   };
+  struct Owed {
+    ShardLog* log;
+    std::vector<std::uint64_t> names = {};
+  };
+  /// Without a key the names count whatever becomes of the log behind them. `done` may be called at once.
+  void write(Logs& logs, ShardLog& log, std::optional<std::string_view> key, std::span<const std::uint64_t> names,
+             std::uint64_t counted, Timestamp now, const std::function<void(Errc)>& done);
+  void write_owed(const std::shared_ptr<Owed>& owed, Timestamp now);
   struct Reading {
     ShardLog& log;
     Timestamp now;
@@ -98,6 +113,7 @@ class PublishNames {
   Logs partial_{3, 10'000, 1u << 16};   ///< 1 and 2 are `spent_numbers_partition`
   std::vector<std::uint64_t> known_;    ///< ascending
   Timestamp known_since_{-1};
+  std::unordered_map<ShardId, std::shared_ptr<Owed>> owed_;
 };
 
 }  // namespace braid

@@ -192,7 +192,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   bool store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request);
   bool store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request,
                   const StoreForSessions::Part& part);
-  void name_last(StoreJob& job, std::vector<std::pair<ShardId, std::uint64_t>> names);
+  void note_stored(const NoteStored& message);
   void append_for_sessions(const std::shared_ptr<StoreJob>& job, SessionBatch entry, Durability durability);
   std::uint32_t room_for_session(QueueId queue, const Shard& shard, std::uint32_t count);
   void keep_sessions(const KeepSessionQueues& request, Promise<SessionQueuesKept> promise);

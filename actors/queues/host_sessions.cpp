@@ -27,8 +27,7 @@ struct QueueHostActor::SessionBatch {
   Bytes batch = {};
   std::uint32_t count = 0;
   std::uint64_t bytes = 0;
-  /// Noted in front of it: those of whole places if it is the last, else its own.
-  std::vector<std::uint64_t> names = {}, own_names = {};
+  std::vector<std::uint64_t> names = {};  ///< noted in front of it
 };
 
 /// A message may be for a hundred thousand sessions: it is given to some each turn.
@@ -38,20 +37,10 @@ struct QueueHostActor::StoreJob {
   std::size_t left = 1;
   std::size_t part = 0, queue = 0;  ///< the next
   std::vector<QueueId> queues;      ///< of that part, by shard
-  /// Names are noted with the last entry of a journal, so that waits for the others. Replicated shards commit each by
-  /// itself: a name in one says nothing of the message in another, so there each has a last one.
-  std::vector<SessionBatch> last;
-  bool is_by_shard = false, is_named = false;
 
-  std::vector<SessionBatch>::iterator last_of(const Shard& shard) {
-    return std::find_if(last.begin(), last.end(), [&](const SessionBatch& batch) {
-      return is_by_shard ? shard_of(batch.queues.front()) == shard.id : batch.journal == shard.journal;
-    });
-  }
-  void tell_stored(std::span<const std::uint64_t> names, std::span<const QueueId> into) {
-    for (const std::uint64_t name : names)
-      for (const QueueId one : into)
-        if (reply.names.size() < kMostNamesTold) reply.names.push_back(PublishNames::at(name, one.value));
+  void tell_stored(ShardId shard, std::span<const std::uint64_t> names, std::span<const QueueId> into) {
+    for (const std::uint64_t name : PublishNames::spread(names, into, kMostNamesTold - reply.names.size()))
+      reply.names.emplace_back(shard, name);
   }
   void finish_one(Errc error = Errc::none) {
     if (error != Errc::none)
@@ -70,7 +59,6 @@ QueueHostActor::Shard* QueueHostActor::find_shard(ShardId id) {
 void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSessions> promise) {
   auto job = std::make_shared<StoreJob>();
   job->promise = std::move(promise);
-  job->is_by_shard = services_.is_replicated() && !request.names.empty();
   if (request.durability == Durability::sync) flush_along();
   if (store_some(job, request)) return;
   gate_.go_on(this,
@@ -80,31 +68,13 @@ void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSes
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request) {
   for (; job->part < request.parts.size(); ++job->part)
     if (!store_some(job, request, request.parts[job->part])) return false;
-  // Behind a refusal they would say that sessions have what they have not.
-  if (!std::exchange(job->is_named, true) && job->reply.error == QueueErrc::none) name_last(*job, request.names);
-  for (; !job->last.empty(); job->last.pop_back()) {
-    if (job->is_by_shard && gate_.steps_left() == 0) return false;
-    if (job->is_by_shard) gate_.spend(job->last.back().queues.size());
-    append_for_sessions(job, std::move(job->last.back()), request.durability);
-  }
   job->finish_one();
   return true;
 }
 
-void QueueHostActor::name_last(StoreJob& job, std::vector<std::pair<ShardId, std::uint64_t>> names) {
-  std::sort(names.begin(), names.end());
-  for (auto at = names.begin(); at != names.end();) {
-    Shard* shard = find_shard(at->first);
-    std::vector<std::uint64_t> together;
-    for (const ShardId id = at->first; at != names.end() && at->first == id; ++at) together.push_back(at->second);
-    if (!shard) continue;
-    const auto last = job.last_of(*shard);
-    // What is noted may have gone to the queues with the request before this.
-    if (last == job.last.end())
-      services_.publish_names.note(*shard->logs, together, services_.expiry_clock.now());
-    else
-      last->names.insert(last->names.end(), together.begin(), together.end());
-  }
+void QueueHostActor::note_stored(const NoteStored& message) {
+  for (const auto& [id, name] : message.names)
+    if (Shard* shard = find_shard(id)) services_.publish_names.note_later(*shard->logs, name);
 }
 
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request,
@@ -119,17 +89,14 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     std::sort(job->queues.begin(), job->queues.end());
   }
   const auto count = static_cast<std::uint32_t>(sizes_.size());
+  // Replicated shards commit each by itself: a note in one says nothing of the message in another.
+  const bool is_by_shard = services_.is_replicated() && !part.names.empty();
   std::vector<QueueId> together;
   Shard* shard = nullptr;
   const auto append_to = [&](std::vector<QueueId> queues, const Bytes& batch, std::uint32_t messages) {
     SessionBatch entry{shard->journal, std::move(queues), batch, messages};
-    entry.own_names = part.names;
+    entry.names = part.names;
     for (std::uint32_t i = 0; i < messages; ++i) entry.bytes += sizes_[i];
-    if (!request.names.empty()) {
-      const auto last = job->last_of(*shard);
-      if (last == job->last.end()) return job->last.push_back(std::move(entry));
-      std::swap(*last, entry);
-    }
     append_for_sessions(job, std::move(entry), request.durability);
   };
   const auto append = [&] {
@@ -139,7 +106,7 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     const QueueId queue = job->queues[job->queue];
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
     if (!its) continue;  // not of this loop: nobody would ever find it there
-    if (!shard || (job->is_by_shard ? its != shard : its->journal != shard->journal) ||
+    if (!shard || (is_by_shard ? its != shard : its->journal != shard->journal) ||
         together.size() == SharedAppendRequest::max_targets) {
       append();
       if (gate_.steps_left() == 0) return false;
@@ -179,42 +146,39 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   for (const QueueId queue : entry.queues) targets.push_back({queue_partition(queue, 0)});
   const PartitionId first = targets.front().partition;
   ShardLog& log = services_.log_of(shard_of(entry.queues.front()));
-  const bool is_partial = entry.names.empty() && !entry.own_names.empty();
-  auto noted = is_partial ? entry.own_names : std::move(entry.names);
-  auto noted_for = is_partial ? entry.queues : std::vector<QueueId>();
-  services_.publish_names.note(log, noted, services_.expiry_clock.now(),
-                               PublishNames::Place{first, log.state(first).end}, noted_for);
+  services_.publish_names.note(log, entry.names, services_.expiry_clock.now(), {first, log.state(first).end},
+                               entry.queues);
   const auto arriving = arriving_.emplace(arriving_.end());
-  const auto refused = [this, &log, noted = std::move(noted), noted_for = std::move(noted_for)] {
-    services_.publish_names.revoke(log, noted, services_.expiry_clock.now(), noted_for);
+  const auto ended = [this, job, &log, names = std::move(entry.names)](Errc error, std::span<const QueueId> queues) {
+    if (error == Errc::none) return job->tell_stored(log.shard(), names, queues);
+    services_.publish_names.revoke(log, names, services_.expiry_clock.now(), queues);
   };
-  const Errc taken =
-      services_.append_shared(*entry.journal,
-                              {.shard = log.shard(),
-                               .batch = entry.batch,
-                               .targets = targets,
-                               .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
-                               .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
-                               .arrived = services_.expiry_clock.now(),
-                               .durability = durability},
-                              guard([this, job, arriving, refused, batch = entry.batch, count = entry.count,
-                                     bytes = entry.bytes, names = std::move(entry.own_names)](Errc error) {
-                                const Arriving arrived = std::move(*arriving);
-                                arriving_.erase(arriving);
-                                error == Errc::none ? job->tell_stored(names, arrived.queues) : refused();
-                                for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
-                                  Row* row = find(arrived.queues[i]);
-                                  if (!row || !row->active) continue;
-                                  row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
-                                  used(*row);
-                                  schedule_pump(*row);
-                                }
-                                job->finish_one(error);
-                              }));
+  const Errc taken = services_.append_shared(
+      *entry.journal,
+      {.shard = log.shard(),
+       .batch = entry.batch,
+       .targets = targets,
+       .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
+       .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
+       .arrived = services_.expiry_clock.now(),
+       .durability = durability},
+      guard([this, job, arriving, ended, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
+        const Arriving arrived = std::move(*arriving);
+        arriving_.erase(arriving);
+        ended(error, arrived.queues);
+        for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
+          Row* row = find(arrived.queues[i]);
+          if (!row || !row->active) continue;
+          row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
+          used(*row);
+          schedule_pump(*row);
+        }
+        job->finish_one(error);
+      }));
   ++job->left;
   if (taken != Errc::none) {
     arriving_.erase(arriving);
-    refused();
+    ended(taken, entry.queues);
     return job->finish_one(taken);
   }
   arriving->queues = std::move(entry.queues);

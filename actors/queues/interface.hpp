@@ -177,14 +177,17 @@ struct StoreForSessions {
   };
   std::vector<Part> parts;
   Durability durability = Durability::sync;
-  std::vector<std::pair<ShardId, std::uint64_t>> names =
-      {};  ///< noted with the last of the messages (publish_names.hpp)
 };
+/// Of messages that may come only once (actors/log/publish_names.hpp), each with the shard that has the message.
+using StoredNames = std::vector<std::pair<ShardId, std::uint64_t>>;
 struct StoredForSessions {
   QueueErrc error = QueueErrc::none;
   std::uint64_t refused = 0;  ///< messages that found a queue at its limit, all together
-  /// The first thousands of the parts' names, each at the queues that have it. With an error that is not all.
-  std::vector<std::uint64_t> names = {};
+  StoredNames names = {};     ///< the first thousands of those that the partial notes of what is stored stand for
+};
+/// These are to be known for longer than partial notes.
+struct NoteStored {
+  StoredNames names;
 };
 /// At the start, from who knows the sessions of a shard, in as many parts as it likes: with the last of them the queues
 /// of all others go.
@@ -336,15 +339,14 @@ struct ListenToQueues {
   QueueListener listener;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost =
-    Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
-              Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
-              Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-              Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-              Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-              Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>>;
+using QueueHost = Interface<
+    Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>, Answers<DeleteQueue, QueueEmptied>,
+    Answers<PurgeQueue, QueueEmptied>, Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+    Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+    Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+    Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+    Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+    Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<NoteStored>>;
 
 }  // namespace braid
 
@@ -363,6 +365,7 @@ BRAID_MESSAGE(braid::PublishToQueues)
 BRAID_MESSAGE(braid::Published)
 BRAID_MESSAGE(braid::StoreForSessions)
 BRAID_MESSAGE(braid::StoredForSessions)
+BRAID_MESSAGE(braid::NoteStored)
 BRAID_MESSAGE(braid::KeepSessionQueues)
 BRAID_MESSAGE(braid::SessionQueuesKept)
 BRAID_MESSAGE(braid::DropSessionQueue)

@@ -153,15 +153,26 @@ class Router : public Pinned<RouterActor::base> {
     std::vector<Delivery> deliveries;
     std::vector<QueueId> queues;
   };
+  /// The requests from one whole flush to the next, which may be turns apart. They have one outcome.
+  struct Storage {
+    std::size_t left = 1;  ///< answers, and the end of the flush
+    Errc error = Errc::none;
+    std::vector<StoringRef> waiting = {};
+    StoredNames whole = {}, parts = {};  ///< what is stored without an error, and with one
+  };
   /// What a session that outlives its connection gets is stored.
   void gather(Subscriber& subscriber);
   /// `all`: nothing of what was matched is left.
   void store_gathered(bool all);
+  void count_refused(std::uint64_t messages, bool tells);
+  void finish_one(Storage& storage);
   void finish_one(const StoringRef& storing, Errc error = Errc::none);
+  /// For when the publish comes again, in this run or the next.
+  void remember(const StoredNames& names);
   /// False when a message that may come only once was stored at `place` before the last start.
   bool is_wanted_once(const Routing& routing, std::uint64_t place, ShardId shard);
-  /// That place has not all of it, and this session has: by a shared subscription, or with 0 by its own.
-  bool has_already(const Routing& routing, std::uint64_t share, std::uint64_t session) const;
+  /// Its shard has not all of it, and this session has.
+  bool has_already(const Routing& routing, std::uint64_t session) const;
   bool was_stored(std::uint64_t name) const;
 
   // router_subscriptions.cpp
@@ -222,8 +233,9 @@ class Router : public Pinned<RouterActor::base> {
   std::size_t pending_ = 0;             ///< these, all together
   std::vector<StoringRef> storing_;     ///< of batches with some of these
   std::vector<Gathered> gathered_;
-  std::vector<std::pair<ShardId, std::uint64_t>> names_;  ///< to be noted behind what is pending and gathered
-  std::vector<std::uint64_t> named_;                      ///< by shard: the record that was named there last
+  std::shared_ptr<Storage> storage_;  ///< of the flush that is under way, once it has a request
+  StoredNames names_;                 ///< to be noted behind what is pending and gathered
+  std::vector<std::uint64_t> named_;  ///< by shard: the record that was named there last
   /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
   std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
   std::uint64_t record_number_ = 0;

@@ -76,8 +76,10 @@ bool Router::route(Routing& routing) {
   if (routing.state == State::unopened) open(routing);
   if (routing.state == State::none) return true;
   if (routing.state != State::open) return false;
-  if (routing.storing && (storing_.empty() || storing_.back() != routing.storing)) storing_.push_back(routing.storing);
   while (true) {
+    // Anew behind each flush, which takes along who waits for it.
+    if (routing.storing && (storing_.empty() || storing_.back() != routing.storing))
+      storing_.push_back(routing.storing);
     if (steps_ == 0 || (yields_ && !routing.matching)) return false;
     if (!routing.matching && !next_record(routing)) break;
     if (!match(routing)) return false;
@@ -191,7 +193,7 @@ bool Router::match(Routing& routing) {
     if (subscriber.is_foreign(routing.topic)) continue;
     if (routing.name != 0 && is_lasting(subscriber.session)) {
       const ShardId shard = shard_of(queue_of_session(subscriber.session));
-      if (!is_wanted_once(routing, shard.value, shard) || has_already(routing, 0, subscriber.session)) continue;
+      if (!is_wanted_once(routing, shard.value, shard) || has_already(routing, subscriber.session)) continue;
     }
     const std::uint8_t qos = std::min(posting.qos(), publication->qos);
     if (subscriber.last_record != record_number_) {
@@ -264,10 +266,8 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
                        std::uint32_t besides, const Routing* routing) {
-  const auto has_it = [&](const routing::Posting& member) {
-    return has_already(*routing, groups_.number(group), subscribers_[member.subscriber()].session);
-  };
-  if (routing && routing->batch->once.again && groups_.any(group, has_it)) return true;
+  if (routing && routing->batch->once.again && was_stored(PublishNames::by(routing->name, groups_.number(group))))
+    return true;
   const MqttSettings& settings = services_.settings.mqtt_protocol;
   SharedStrategy strategy = settings.shared_groups.empty() ? settings.shared_strategy : strategy_of(group);
   routing::Turn turn = strategy == SharedStrategy::round_robin ? routing::Turn{} : turn_for(strategy, *publication);

@@ -4,6 +4,7 @@
 // clients from there. What several sessions get alike is one batch for all of them: a message to a hundred thousand is
 // a few hundred entries in the journal.
 #include <algorithm>
+#include <map>
 
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/delivery_record.hpp"
@@ -17,7 +18,7 @@ namespace {
 /// Sessions with the same subscriptions mostly lie side by side.
 constexpr std::size_t kLookedAt = 8;
 constexpr std::size_t kGoodBatchBytes = 1u << 20;
-constexpr std::size_t kNamesOfGeneration = 4096;
+constexpr std::size_t kNamesOfGeneration = 4096, kMostPartNames = 16384;
 
 bool is_event(const Delivery& delivery) {
   return delivery.publication->topic.view().starts_with(mqtt::kEventsPrefix);
@@ -43,7 +44,7 @@ std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveri
       mqtt::add_delivery(builder, now, delivery);
     }
     if (const std::uint64_t name = delivery.publication->name; name != 0 && delivery.qos == 2)
-      names.push_back(PublishNames::at(name, delivery.share));
+      names.push_back(PublishNames::by(name, delivery.share));
   }
   end_part();
   return parts;
@@ -77,54 +78,72 @@ void Router::gather(Subscriber& subscriber) {
 }
 
 void Router::store_gathered(bool all) {
-  if (gathered_.empty() && (!all || names_.empty())) return;
-  std::vector<std::pair<std::size_t, StoreForSessions>> requests;
-  const auto request_to = [&](std::size_t loop) -> StoreForSessions& {
-    for (auto& [to, request] : requests)
-      if (to == loop) return request;
-    auto& request = requests.emplace_back(loop, StoreForSessions()).second;
-    request.durability = std::max(services_.settings.mqtt_protocol.session_durability, Durability::os);
-    return request;
-  };
+  if (!storage_ && gathered_.empty()) {
+    // Every session had it already, or gets nothing of it that is stored.
+    if (all && !names_.empty()) remember(std::exchange(names_, {}));
+    return;
+  }
+  if (!storage_) storage_ = std::make_shared<Storage>();
+  std::map<std::size_t, StoreForSessions> requests;  // by loop
   const Timestamp now = loop().wall_clock();
   for (const Gathered& one : gathered_)
-    for (auto& part : encode(one.deliveries, one.queues, now)) request_to(one.loop).parts.push_back(std::move(part));
+    for (auto& part : encode(one.deliveries, one.queues, now)) requests[one.loop].parts.push_back(std::move(part));
   // An event about an event that was dropped would be dropped in its turn, for ever.
   const bool tells = services_.settings.mqtt_protocol.message_events &&
                      !std::ranges::all_of(
                          gathered_, [](const Gathered& one) { return std::ranges::all_of(one.deliveries, is_event); });
   gathered_.clear();
-  // What is noted was stored: so not before the last part of it is on its way.
-  if (all)
-    for (const auto& name : std::exchange(names_, {})) request_to(services_.loop_of(name.first)).names.push_back(name);
   for (auto& [loop, request] : requests) {
-    for (const auto& storing : storing_) ++storing->left;
-    const auto stored = [this, storing = storing_](Errc error) {
-      for (const auto& one : storing) finish_one(one, error);
-    };
-    auto names = request.names;
+    request.durability = std::max(services_.settings.mqtt_protocol.session_durability, Durability::os);
+    ++storage_->left;
     ask(
         this, services_.queues[loop], std::move(request),
-        [this, stored, tells, names = std::move(names)](const StoredForSessions& reply) {
-          if (stored_names_.size() >= kNamesOfGeneration) older_stored_names_ = std::exchange(stored_names_, {});
-          if (reply.error == QueueErrc::none)
-            for (const auto& [_, name] : names) stored_names_.insert(name);
-          else
-            stored_names_.insert(reply.names.begin(), reply.names.end());
-          services_.metrics.mqtt_dropped += reply.refused;
-          if (reply.refused != 0 && tells)
-            services_.publish_event(
-                "message/dropped",
-                Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(reply.refused)}});
-          if (reply.refused != 0)
-            BRAID_LOG_LIMITED(warning, "mqtt", {},
-                              "{} messages are dropped for sessions that have as much waiting as mqtt.max_queued_bytes "
-                              "or mqtt.max_queued_messages allows",
-                              reply.refused);
-          stored(reply.error == QueueErrc::none ? Errc::none : Errc::storage_failed);
+        [this, storage = storage_, tells](const StoredForSessions& reply) {
+          count_refused(reply.refused, tells);
+          if (reply.error != QueueErrc::none) storage->error = Errc::storage_failed;
+          if (storage->parts.size() < kMostPartNames)
+            storage->parts.insert(storage->parts.end(), reply.names.begin(), reply.names.end());
+          finish_one(*storage);
         },
-        [stored](caf::error) { stored(Errc::unknown_outcome); });
+        [this, storage = storage_](caf::error) {
+          storage->error = Errc::unknown_outcome;
+          finish_one(*storage);
+        });
   }
+  if (!all) return;
+  const auto storage = std::exchange(storage_, nullptr);
+  storage->whole = std::exchange(names_, {});
+  storage->waiting = std::exchange(storing_, {});
+  for (const auto& storing : storage->waiting) ++storing->left;
+  finish_one(*storage);
+}
+
+void Router::count_refused(std::uint64_t messages, bool tells) {
+  if (messages == 0) return;
+  services_.metrics.mqtt_dropped += messages;
+  if (tells)
+    services_.publish_event("message/dropped",
+                            Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(messages)}});
+  BRAID_LOG_LIMITED(warning, "mqtt", {},
+                    "{} messages are dropped for sessions that have as much waiting as mqtt.max_queued_bytes "
+                    "or mqtt.max_queued_messages allows",
+                    messages);
+}
+
+void Router::finish_one(Storage& storage) {
+  if (--storage.left != 0) return;
+  remember(storage.error == Errc::none ? storage.whole : storage.parts);
+  for (const auto& storing : storage.waiting) finish_one(storing, storage.error);
+}
+
+void Router::remember(const StoredNames& names) {
+  if (stored_names_.size() >= kNamesOfGeneration) older_stored_names_ = std::exchange(stored_names_, {});
+  std::map<std::size_t, NoteStored> notes;  // by loop
+  for (const auto& [shard, name] : names) {
+    stored_names_.insert(name);
+    notes[services_.loop_of(shard)].names.emplace_back(shard, name);
+  }
+  for (auto& [loop, note] : notes) send(services_.queues[loop], std::move(note));
 }
 
 void Router::finish_one(const StoringRef& storing, Errc error) {
@@ -139,9 +158,9 @@ bool Router::was_stored(std::uint64_t name) const {
   return services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name);
 }
 
-bool Router::has_already(const Routing& routing, std::uint64_t share, std::uint64_t session) const {
-  return routing.batch->once.again && is_lasting(session) &&
-         was_stored(PublishNames::at(PublishNames::at(routing.name, share), queue_of_session(session).value));
+bool Router::has_already(const Routing& routing, std::uint64_t session) const {
+  return routing.batch->once.again &&
+         was_stored(PublishNames::at(PublishNames::by(routing.name, 0), queue_of_session(session).value));
 }
 
 bool Router::is_wanted_once(const Routing& routing, std::uint64_t place, ShardId shard) {

@@ -22,8 +22,7 @@ clients:
     - {name: audit, protocol: kafka, subscribe: ledger}
     - {name: wall, protocol: mqtt, subscribe: 'ledger/#'}
   # A QoS 2 message is several entries for the sessions of a shard, which get it differently or with other messages.
-  # None is retained: when only that fails it is twice in its topic, as docs/mqtt.md says.
-  - - {name: pump$i, times: 2, protocol: mqtt, publish: plant/pump$i, qos: 2, every: 50ms, burst: 2}
+  - - {name: pump$i, times: 2, protocol: mqtt, publish: plant/pump$i, qos: 2, retain: true, every: 50ms, burst: 2}
     - {name: panel$i, times: 2, protocol: mqtt, subscribe: 'plant/#', qos: 2, away: 2s}
     - {name: pager, protocol: mqtt, subscribe: 'plant/#'}
     - {name: crew$i, times: 2, protocol: mqtt, subscribe: '$share/crew/plant/#', qos: 2}

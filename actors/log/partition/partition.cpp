@@ -338,6 +338,10 @@ void Partition::answer_retry(const AppendBatch& retry, bool is_transactional, Pr
 /// done, so that nothing overtakes them.
 void Partition::route_through_keeper(Retain request) {
   ++at_keeper_;
+  if (request.receipt.waiter && !request.published.once.names.empty()) {
+    retaining_.emplace(next_token_, Retaining{request.receipt, request.published.once});
+    request.receipt = {next_token_++, this};
+  }
   const StoreReceipt receipt = request.receipt;
   const std::uint64_t token = request.published.stored.token;
   ask(
@@ -361,7 +365,15 @@ void Partition::routed(std::uint64_t token, std::size_t routers) {
   answer_stored(token);
 }
 
+void Partition::retained(const Retaining& retaining, Errc error) {
+  // Who is refused for a limit does not come again under that name.
+  if (error != Errc::none && error != Errc::batch_too_large && error != Errc::overloaded)
+    services_.publish_names.know(names_here(retaining.once), services_.expiry_clock.now());
+  send(retaining.receipt.waiter, MessagesStored{retaining.receipt.token, error});
+}
+
 void Partition::stored(const MessagesStored& message) {
+  if (const auto kept = retaining_.extract(message.token)) return retained(kept.mapped(), message.error);
   const auto at = storing_.find(message.token);
   if (at == storing_.end()) return;
   // The record is in the log, and some session has not got it: who publishes it again does no harm.
@@ -426,7 +438,8 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty()) {
+  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty() ||
+      !retaining_.empty()) {
     idle_timer_ = after(5, [this] { rest(); });
     return;
   }
@@ -438,7 +451,7 @@ void Partition::watch_idleness() {
   uses_at_last_look_ = uses_;
   idle_timer_ = after(guest_of_ ? kGuestIdleMs : services_.settings.storage.idle_partition_timeout_ms, [this] {
     const bool idle = uses_ == uses_at_last_look_ && pending_.empty() && (parked_.empty() || guest_of_) &&
-                      reading_ == 0 && storing_.empty() && staged_.empty();
+                      reading_ == 0 && storing_.empty() && retaining_.empty() && staged_.empty();
     if (idle)
       send(host_, PartitionIdle{placement_.id});
     else

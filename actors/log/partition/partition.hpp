@@ -59,6 +59,12 @@ class Partition : public Pinned<PartitionActor::base> {
     OnceNames once{};
   };
 
+  /// Retained messages that may come only once: when the keeper fails they come again, and the log has them.
+  struct Retaining {
+    StoreReceipt receipt;
+    OnceNames once;
+  };
+
   /// A batch that waits for an object store, before it is judged.
   struct Staged {
     AppendBatch request;
@@ -97,6 +103,7 @@ class Partition : public Pinned<PartitionActor::base> {
   void routed(std::uint64_t token, std::size_t routers);
   void stored(const MessagesStored& message);
   void answer_stored(std::uint64_t token);
+  void retained(const Retaining& retaining, Errc error);
   /// Of a message that came again: whether it is in the log already.
   bool is_stored(const AppendBatch& request) const;
   std::vector<std::uint64_t> names_here(const OnceNames& once) const;
@@ -193,6 +200,7 @@ class Partition : public Pinned<PartitionActor::base> {
   std::uint32_t reading_ = 0;    ///< journal reads under way
   std::uint32_t at_keeper_ = 0;  ///< batches that the keeper of retained messages has not routed yet
   std::unordered_map<std::uint64_t, Storing> storing_;
+  std::unordered_map<std::uint64_t, Retaining> retaining_;
   std::uint64_t next_token_ = 1;
 };
 

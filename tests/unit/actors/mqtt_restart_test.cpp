@@ -272,9 +272,11 @@ TEST_CASE("a QoS 2 publish that is sent again after a restart comes once, whatev
 }
 
 TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored once when it comes again") {
+  const bool retain = GENERATE(false, true);
   MqttWorld world(test_seed());
   world.create_topic("kept", 1);
-  const std::vector<std::string> names{"a", "b", "c", "d", "e"};
+  using Names = std::vector<std::string>;
+  const Names names = GENERATE(Names{"a", "b", "c", "d", "e"}, Names{});
   for (const std::string& name : names) {
     auto& subscriber = world.client(kept(name));
     subscriber.subscribe("kept/#", 2);
@@ -283,13 +285,13 @@ TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored onc
   auto& publisher = world.client();
   publisher.acknowledges = false;
   publisher.connect(kept("p"));
-  // Its name, its record, and the sessions of each loop.
-  constexpr std::uint16_t writes = 5;
+  // Its name, its record, the sessions of each loop, and the retained message.
+  constexpr std::uint16_t writes = 7;
   for (std::uint16_t nth = 1; nth <= writes; ++nth) {
     world.run_for(3000);
     world.machine().disk().fail(SimDisk::Operation::write, nth);
     for (bool again = false; publisher.count(PacketType::pubrec) < nth; again = true) {
-      publisher.publish("kept/x", std::to_string(nth), 2, false, {}, nth, again);
+      publisher.publish("kept/x", std::to_string(nth), 2, retain, {}, nth, again);
       REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == nth; }));
       world.machine().disk().heal();
       if (!publisher.closed()) continue;
@@ -354,6 +356,59 @@ TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between 
     if (subscription.second == 1) payloads.erase(std::unique(payloads.begin(), payloads.end()), payloads.end());
     CHECK(payloads == count_up(1, sent + 1));
   }
+}
+
+TEST_CASE("a QoS 2 publish for more sessions than get it in a turn comes once to each, whichever write fails") {
+  const bool restarts = GENERATE(false, true);
+  const int sessions = GENERATE(1700, 2100);
+  CAPTURE(sessions, restarts);
+  constexpr std::uint16_t kWrites = 8;
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 2; });
+  for (int i = 0; i < sessions; ++i) {
+    auto& subscriber = world.client(kept(std::to_string(i)));
+    subscriber.subscribe("x", 2);
+    subscriber.drop();
+  }
+  world.restart_with_one_loop();  // the first turn is for one journal then, and the last for the other
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  for (std::uint16_t nth = 1; nth <= kWrites; ++nth) {
+    world.run_for(3000);
+    world.machine().disk().fail(SimDisk::Operation::write, nth);
+    for (bool again = false; publisher.count(PacketType::pubrec) < nth; again = true) {
+      publisher.publish("x", std::to_string(nth), 2, false, {}, nth, again);
+      REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == nth; }));
+      world.machine().disk().heal();
+      if (!publisher.closed()) continue;
+      world.run_for(30'000);  // longer than partial notes are kept
+      if (restarts) world.restart();
+      publisher.connect(kept("p"));
+    }
+  }
+  for (int i = 0; i < sessions; i += 97) {
+    auto& subscriber = world.client(kept(std::to_string(i)));
+    world.run_for(200);
+    REQUIRE(subscriber.payloads() == count_up(1, kWrites + 1));
+  }
+}
+
+TEST_CASE("a PUBACK waits for the sessions, however many messages came with it in one batch") {
+  const int before = GENERATE(0, 1030, 1100, 1500, 2100, 5000);  // subscribers get them by the thousand
+  CAPTURE(before);
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  world.client({.client_id = "live"}).subscribe("x", 0);
+  auto& subscriber = world.client(kept("s"));
+  subscriber.subscribe("y", 1);
+  subscriber.drop();
+  auto& publisher = world.client({.client_id = "p"});
+  world.run_for(3000);
+  MqttPackets packets;
+  for (int i = 0; i < before; ++i) packets.publish("x", "", 0);
+  world.machine().disk().fail(SimDisk::Operation::write);
+  publisher.write(packets.publish("y", "").finish());
+  REQUIRE(publisher.wait([&] { return publisher.count(PacketType::puback) == 1; }));
+  CHECK(publisher.acks.back().reason == 0x80);
 }
 
 TEST_CASE("a QoS 2 publish comes once to a session, though others that had it have ended before it is sent again") {
