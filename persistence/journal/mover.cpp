@@ -196,6 +196,7 @@ void Mover::write(EntryHeader header, std::vector<SharedTarget> targets, Bytes b
                                [this, place, adopt = std::move(adopt), done = std::move(done)](Errc error) {
                                  finish(place->file, place->offset, adopt, done, error);
                                });
+  sealer_.hold(place->file);
 }
 
 void Mover::finish(std::uint32_t file_id, std::uint32_t position,
@@ -206,6 +207,7 @@ void Mover::finish(std::uint32_t file_id, std::uint32_t position,
     assert(file && !file->sealed && !sealer_.is_sealing(file_id) && "no footer while something moves into its file");
     error = adopt(*file, position);
   }
+  sealer_.release(file_id);
   const std::weak_ptr<const bool> alive(store_.alive);
   done(error);
   if (!alive.expired() && in_flight_ == 0 && when_paused_) std::exchange(when_paused_, nullptr)();

@@ -22,7 +22,7 @@ namespace braid::journal {
 
 class Mover {
  public:
-  Mover(Store& store, Writer& writer, const Sealer& sealer) : store_(store), writer_(writer), sealer_(sealer) {}
+  Mover(Store& store, Writer& writer, Sealer& sealer) : store_(store), writer_(writer), sealer_(sealer) {}
 
   struct Move {
     EntryHeader header;  ///< of the old entry; its targets and checksums are filled in
@@ -51,7 +51,7 @@ class Mover {
 
   Store& store_;
   Writer& writer_;
-  const Sealer& sealer_;
+  Sealer& sealer_;
   struct Range {
     PartitionId partition;
     Offset first, last;

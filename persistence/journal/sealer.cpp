@@ -35,6 +35,7 @@ void Sealer::run() {
       queue_.pop_front();
       continue;
     }
+    if ((is_held_up_ = held_.contains(file->id))) return;
     busy_ = true;
     // Behind whatever failed writes may have left, so that the trailer is the end of the file.
     position_ = align_up(std::max(file->end, file->extent));
@@ -42,6 +43,11 @@ void Sealer::run() {
     builder_.emplace(*file, store_.partitions, position_);
     build();
   }
+}
+
+void Sealer::release(std::uint32_t file) {
+  held_.erase(held_.find(file));
+  if (std::exchange(is_held_up_, false)) run();
 }
 
 void Sealer::pause(std::function<void()> then) {

@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "persistence/journal/footer.hpp"
@@ -30,6 +31,10 @@ class Sealer {
   /// are.
   void pause(std::function<void()> then);
   void resume();
+  /// Something moves into the file. Its place is known with its answer, which may be turns behind the sync: until each
+  /// is released the file gets no footer.
+  void hold(std::uint32_t file) { held_.insert(file); }
+  void release(std::uint32_t file);
   bool idle() const { return !busy_ && queue_.empty(); }
   bool is_sealing(std::uint32_t file) const { return busy_ && queue_.front() == file; }
 
@@ -51,6 +56,8 @@ class Sealer {
   Store& store_;
   std::function<void(AppendDone)> barrier_;
   std::deque<std::uint32_t> queue_;  ///< the first is being sealed when busy
+  std::multiset<std::uint32_t> held_;
+  bool is_held_up_ = false;
   bool busy_ = false;
   std::uint32_t position_ = 0;  ///< of its footer
   std::uint64_t failures_before_ = 0;

@@ -264,6 +264,25 @@ TEST_CASE("What has just moved is written anew as soon as its new file is sealed
   CHECK(fixture.read_all(kSecond) == std::vector{plain_batch(2, 60).str()});
 }
 
+TEST_CASE("What moves to the end of a file behind more appends than are answered in a turn is in its footer") {
+  JournalFixture fixture(1, {.tail_cache_bytes = 0, .index_cache_bytes = 0});
+  fixture.open();
+  REQUIRE(fixture.append(kSecond, plain_batch(1)) == Errc::none);
+  fixture.journal->rewritable_end(kSecond, true);
+  fixture.loop.run();
+  for (int i = 0; i < 10'000; ++i) REQUIRE(fixture.submit(kFirst, plain_batch(i), 1, [](Errc) {}) == Errc::none);
+  std::optional<Errc> result;
+  REQUIRE(fixture.journal->rewrite({kSecond, Offset(0), Offset(0), plain_batch(2), Timestamp(5)},
+                                   [&](Errc error) { result = error; }) == Errc::none);
+  fixture.journal->rewritable_end(kFirst, true);
+  fixture.loop.run();
+  CHECK(result == Errc::none);
+  CHECK(fixture.journal->rewritable_end(kSecond, false) == Offset(1));  // the file is sealed
+  fixture.crash();
+  fixture.open();
+  CHECK(fixture.read_all(kSecond) == std::vector{plain_batch(2).str()});
+}
+
 TEST_CASE("A log whose beginning was erased still begins there, over every kind of restart") {
   const auto by = GENERATE(Restart::by_checkpoint, Restart::by_old_checkpoint, Restart::by_files);
   CAPTURE(static_cast<int>(by));
