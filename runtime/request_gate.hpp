@@ -18,6 +18,7 @@
 #include <memory>
 #include <utility>
 
+#include "model/portion.hpp"
 #include "runtime/spelling.hpp"
 
 namespace braid {
@@ -87,7 +88,7 @@ class RequestGate {
     if (std::exchange(resumes_, true)) return;
     self->loop().post(self->guard([this, self] {
       resumes_ = false;
-      steps_ = steps_per_turn;
+      steps_ = portion(steps_per_turn);
       let_through(self);
     }));
   }
@@ -105,7 +106,7 @@ class RequestGate {
 
   bool open_ = false;
   bool resumes_ = false;  ///< in the next turn
-  std::size_t steps_ = steps_per_turn;
+  std::size_t steps_ = portion(steps_per_turn);
   std::function<bool()> unfinished_;
   std::deque<std::function<void()>> waiting_;
 };

@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "model/portion.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid {
@@ -36,7 +37,7 @@ class StartGate {
   static constexpr std::size_t kAtOnce = 50;
 
   static void let_through(Loop& loop, const Waiting& waiting) {
-    for (std::size_t i = 0; i < kAtOnce && !waiting->empty(); ++i) {
+    for (std::size_t i = 0; i < portion(kAtOnce) && !waiting->empty(); ++i) {
       const std::function<void()> work = std::move(waiting->front());
       waiting->pop_front();
       work();

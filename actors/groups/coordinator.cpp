@@ -11,6 +11,7 @@
 #include "actors/groups/offsets_records.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "model/portion.hpp"
 
 namespace braid {
 
@@ -366,7 +367,7 @@ caf::result<GroupError> GroupCoordinatorActor::end_pending(const EndPendingOffse
 void GroupCoordinatorActor::end_some_pending(Shard& shard, const EndPendingOffsets& request,
                                              std::shared_ptr<Promise<GroupError>> promise) {
   const auto commit = std::make_shared<Commit>();
-  commit->request = shard.table.pending().some_of(request.producer, kEndedAtOnce);
+  commit->request = shard.table.pending().some_of(request.producer, portion(kEndedAtOnce));
   const auto& offsets = commit->request.offsets;
   if (offsets.empty()) return promise->deliver({});
   commit->errors.assign(offsets.size(), ErrorCode::none);
@@ -448,7 +449,7 @@ void GroupCoordinatorActor::go_on_fetching(const std::shared_ptr<Fetching>& fetc
   const Shard* shard = shard_of(fetching->group, fetching->offsets.error);
   const OffsetTable::Group* group = shard ? shard->table.find(fetching->group) : nullptr;
   if (!group) return fetching->promise.deliver(std::move(fetching->offsets));
-  std::size_t left = kFetchedAtOnce;
+  std::size_t left = portion(kFetchedAtOnce);
   for (auto topic = group->topics.lower_bound(name); topic != group->topics.end(); ++topic) {
     if (topic->first != name) fetching->last = {topic->first, -1};
     for (auto at = topic->second.upper_bound(partition); at != topic->second.end(); ++at, --left) {

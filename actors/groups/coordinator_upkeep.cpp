@@ -10,6 +10,7 @@
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
 
@@ -95,7 +96,7 @@ void GroupCoordinatorActor::restore_groups(Shard& shard) {
   const auto& groups = shard.table.groups();
   std::size_t work = 0;
   for (auto group = groups.lower_bound(*shard.restored); group != groups.end(); ++group, ++work) {
-    if (work >= kRestoreWork) {
+    if (work >= portion(kRestoreWork)) {
       shard.restored = group->first;
       return loop().post(guard([this, &shard] { restore_groups(shard); }));
     }

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "model/portion.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 
@@ -146,7 +147,7 @@ void GroupActor::settle(GroupAnswers& answers) {
   if (must_keep() && !keeping_) {
     keeping_ = true;
     // Of a large group it takes as long as what has just been from.
-    if (group_.members() > kAnswersAtOnce)
+    if (group_.members() > portion(kAnswersAtOnce))
       loop().post(guard([this] { keep(); }));
     else
       keep();
@@ -193,7 +194,7 @@ void GroupActor::keep() {
         this, owner_, std::move(*request), [this](const GroupError& result) { kept(result.error); },
         [this](const caf::error&) { kept(ErrorCode::coordinator_not_available); });
   };
-  if (request->generation.members.size() > kAnswersAtOnce) return loop().offload(write, guard(hand_over));
+  if (request->generation.members.size() > portion(kAnswersAtOnce)) return loop().offload(write, guard(hand_over));
   write();
   hand_over();
 }
@@ -213,7 +214,7 @@ void GroupActor::kept(ErrorCode error) {
 void GroupActor::deliver(GroupAnswers& answers) {
   for (auto& [ticket, joined] : answers.joins) outgoing_.emplace_back(ticket, std::move(joined));
   for (auto& [ticket, synced] : answers.syncs) outgoing_.emplace_back(ticket, std::move(synced));
-  if (!delivering_) deliver_some(kAnswersAtOnce);
+  if (!delivering_) deliver_some(portion(kAnswersAtOnce));
 }
 
 void GroupActor::deliver_some(std::size_t most) {
@@ -226,7 +227,7 @@ void GroupActor::deliver_some(std::size_t most) {
     outgoing_.pop_front();
   }
   delivering_ = !outgoing_.empty();
-  if (delivering_) loop().post(guard([this] { deliver_some(kAnswersAtOnce); }));
+  if (delivering_) loop().post(guard([this] { deliver_some(portion(kAnswersAtOnce)); }));
 }
 
 template <class Answer>

@@ -8,6 +8,8 @@
 
 #include "actors/groups/group.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid {
 
 using kafka::ErrorCode;
@@ -253,7 +255,7 @@ void Group::complete_join(std::int64_t now_ms, GroupAnswers& answers) {
 }
 
 void Group::answer_waiting(std::int64_t now_ms, GroupAnswers& answers) {
-  std::size_t left = kAnsweredAtOnce;
+  std::size_t left = portion(kAnsweredAtOnce);
   for (auto entry = members_.lower_bound(*answered_); entry != members_.end(); ++entry) {
     auto& [id, member] = *entry;
     // A static member that is away keeps its place and its session's end.
@@ -278,7 +280,7 @@ void Group::answer_waiting(std::int64_t now_ms, GroupAnswers& answers) {
 /// Takes out members that are unwanted, some hundred at a time; true when none is left.
 template <class Unwanted>
 bool Group::remove_some(Unwanted unwanted, GroupAnswers& answers) {
-  std::size_t left = kExpiredAtOnce;
+  std::size_t left = portion(kExpiredAtOnce);
   for (auto member = members_.begin(); member != members_.end();) {
     const auto next = std::next(member);
     if (unwanted(member->second)) {
@@ -336,7 +338,7 @@ void Group::answer_sync(Member& member, SyncedGroup answer, GroupAnswers& answer
 
 void Group::expire(std::int64_t now_ms, GroupAnswers& answers) {
   if (answered_) return answer_waiting(now_ms, answers);
-  for (std::size_t left = kExpiredAtOnce; left > 0; --left) {
+  for (std::size_t left = portion(kExpiredAtOnce); left > 0; --left) {
     const std::string* due = deadlines_.take_due(now_ms);
     if (!due) break;
     if (const auto pending = pending_.find(*due); pending != pending_.end()) {

@@ -15,6 +15,7 @@
 #include "actors/core/next_step.hpp"
 #include "actors/kafka/repeats.hpp"
 #include "actors/kafka/session.hpp"
+#include "model/portion.hpp"
 
 namespace braid::kafka {
 
@@ -30,7 +31,7 @@ template <class Step>
 void in_slices(Session& session, Step step) {
   std::function<void()> elsewhere;
   Gate* gate = nullptr;
-  for (int steps = 0; steps < kStepsPerSlice && !elsewhere && !gate; ++steps) {
+  for (int steps = 0; steps < portion(kStepsPerSlice) && !elsewhere && !gate; ++steps) {
     Next next = step();
     if (!next.more) return;
     if (next.elsewhere) elsewhere = std::move(next.elsewhere);

@@ -7,6 +7,7 @@
 #include "cluster/shards/lane.hpp"
 #include "config/config_list.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/rounds.hpp"
 
 namespace braid {
@@ -129,12 +130,12 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
   const std::vector<TopicRef>& topics = services_.directory.places();
   std::size_t things = 0;
   for (; it.place < topics.size(); ++it.place, it.partition = 0, ++things) {
-    if (things >= kSurveyedAtOnce) return services_.loop.post([this, so_far] { survey(so_far); });
+    if (things >= portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
     if (!topics[it.place]) continue;
     const Topic& topic = *topics[it.place];
     const bool binds = is_bound(topic);
     for (; it.partition < topic.partitions.size(); ++it.partition) {
-      if (++things > kSurveyedAtOnce) return services_.loop.post([this, so_far] { survey(so_far); });
+      if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
       if (binds || has_more_than_records(partition)) it.is_needed[partition.shard.value] = true;
     }

@@ -31,6 +31,7 @@
 #include "model/batch_walker.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 #include "persistence/journal/journal.hpp"
 #include "runtime/pinned.hpp"
@@ -54,7 +55,7 @@ class StateSlice {
     bytes_ += change.key.size() + (change.value ? change.value->size() : 0);
     changes_.push_back(std::move(change));
   }
-  bool is_full() const { return bytes_ >= kBytes || changes_.size() >= kChanges; }
+  bool is_full() const { return bytes_ >= kBytes || changes_.size() >= portion(kChanges); }
   std::vector<StateChange>& changes() { return changes_; }
 
  private:
@@ -120,14 +121,14 @@ class StateLog {
   }
 
   bool snapshot_due() const {
-    return !snapshot_ && bytes_since_snapshot_ > limits_.snapshot_at_least_bytes &&
+    return !snapshot_ && bytes_since_snapshot_ > portion(limits_.snapshot_at_least_bytes, 512) &&
            bytes_since_snapshot_ > limits_.snapshot_factor * snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_;
   }
   /// While the disk is low. A few old records keep whole files of the journal, whatever else was in them; so a small
   /// log is written anew as soon as it has doubled.
   bool snapshot_makes_room() const {
     return !snapshot_ && bytes_since_snapshot_ > snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_ &&
-           bytes_since_snapshot_ + snapshot_bytes_ <= limits_.snapshot_at_least_bytes;
+           bytes_since_snapshot_ + snapshot_bytes_ <= portion(limits_.snapshot_at_least_bytes, 512);
   }
   /// Writes everything that is in the table, slice by slice, and drops the log before it.
   template <class Self>
@@ -160,7 +161,7 @@ class StateLog {
   template <class Self>
   void read_on(Self* self, Offset from, std::shared_ptr<Replay> replay, int failures) {
     // Behind a failure batch by batch, so that nothing is given up but what is really unreadable.
-    const ReadBatches request{.from = from, .max_bytes = failures == 0 ? limits_.read_bytes : 1u};
+    const ReadBatches request{.from = from, .max_bytes = failures == 0 ? portion(limits_.read_bytes, 128) : 1u};
     partitions_.request(self, partition_, request, [this, self, from, replay, failures](const BatchesRead& read) {
       if (read.error == Errc::offset_out_of_range && from < read.log_start)
         return read_on(self, read.log_start, replay, 0);

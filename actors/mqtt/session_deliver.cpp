@@ -3,6 +3,7 @@
 // Messages to the client: its window, its limits, and the retained messages of its new subscriptions.
 #include "actors/core/spans.hpp"
 #include "actors/mqtt/session.hpp"
+#include "model/portion.hpp"
 
 namespace braid::mqtt {
 
@@ -157,7 +158,7 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
 void Session::pump() {
   if (phase_ != Phase::connected || is_stranded_) return;
   if (lasting_) tell_queue();
-  std::size_t left = kPumpedAtOnce;
+  std::size_t left = portion(kPumpedAtOnce);
   if (state_.queue) {
     auto& queue = *state_.queue;
     for (; left > 0 && queue.ready() && may_send() && !delivery_waits_ &&
@@ -229,7 +230,7 @@ void Session::advance_retained() {
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();
   ask(
-      this, access_.retained(), FindRetained{cursor.filter, cursor.position, kRetainedAtOnce, cursor.as_of},
+      this, access_.retained(), FindRetained{cursor.filter, cursor.position, portion(kRetainedAtOnce), cursor.as_of},
       [this](const RetainedFound& found) {
         asking_retained_ = false;
         if (phase_ != Phase::connected || state_.retained.empty()) return;

@@ -13,6 +13,7 @@
 
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/shared_groups.hpp"
+#include "model/portion.hpp"
 #include "persistence/queue/message_run.hpp"
 
 namespace braid::mqtt {
@@ -179,7 +180,7 @@ void Session::tell_queue() {
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   // What the socket does not take yet holds up what comes next.
   const std::uint64_t bytes = may_send() && !delivery_waits_ ? std::exchange(lasting_->written_bytes, 0) : 0;
-  const std::uint32_t grant = std::min(lasting_->credit, kDeliveredAtOnce - lasting_->granted);
+  const std::uint32_t grant = std::min(lasting_->credit, portion(kDeliveredAtOnce) - lasting_->granted);
   lasting_->credit -= grant;
   lasting_->granted += grant;
   if (grant != 0 || bytes != 0) send(host, GrantCredit{lasting_->queue, id(), 0, grant, bytes});

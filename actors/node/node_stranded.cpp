@@ -11,6 +11,7 @@
 #include "actors/mqtt/understudy.hpp"
 #include "actors/node/node.hpp"
 #include "actors/tier/archive.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -22,7 +23,7 @@ constexpr std::size_t kStrandedAtOnce = 100;
 /// Those with ids up to `last`: what they leave behind has later ones.
 void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last) {
   const auto& all = services.sessions.all();
-  for (std::size_t i = 0; i < kStrandedAtOnce; ++i) {
+  for (std::size_t i = 0; i < portion(kStrandedAtOnce); ++i) {
     const auto next = all.lower_bound(from);  // anew each time, since the one before may have left the registry
     if (next == all.end() || next->first > last) return;
     from = next->first + 1;

@@ -7,6 +7,7 @@
 
 #include "actors/log/health/node_health.hpp"
 #include "actors/queues/delays.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
 
@@ -333,7 +334,7 @@ void QueueHostActor::rest(Row& row) {
 
 void QueueHostActor::tick(QueueId from) {
   const std::int64_t now = loop().now_ms();
-  std::size_t left = kQueuesPerLook;
+  std::size_t left = portion(kQueuesPerLook);
   for (auto at = active_.lower_bound(from); at != active_.end();) {
     if (left-- == 0) return loop().post(guard([this, next = *at] { tick(next); }));
     const QueueId id = *at++;

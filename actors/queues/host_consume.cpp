@@ -7,6 +7,7 @@
 #include "actors/log/health/health_watch.hpp"
 #include "actors/queues/host.hpp"
 #include "cluster/shards/lane.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -90,7 +91,7 @@ void QueueHostActor::take_back(QueueId id, const ConsumerKey& key, bool counted,
   Queue& queue = row->active->queue;
   const std::uint64_t held = queue.held();
   gate_.spend(1 + held / kSettledPerStep);
-  if (held <= kTakenBackAtOnce) {
+  if (held <= portion(kTakenBackAtOnce)) {
     queue.stop(key, true, counted);
     return finished();
   }
@@ -241,7 +242,7 @@ void QueueHostActor::schedule_pump(Row& row) {
 void QueueHostActor::pump_all() {
   if (gate_.is_busy()) return loop().post(guard([this] { pump_all(); }));
   pump_scheduled_ = false;
-  const std::size_t count = std::min(pumping_.size(), kPumpsPerTurn);
+  const std::size_t count = std::min(pumping_.size(), portion(kPumpsPerTurn));
   pumping_now_.assign(pumping_.begin(), pumping_.begin() + static_cast<std::ptrdiff_t>(count));
   pumping_.erase(pumping_.begin(), pumping_.begin() + static_cast<std::ptrdiff_t>(count));
   if (!pumping_.empty()) {

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "actors/queues/host.hpp"
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
@@ -74,7 +75,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     std::vector<Row*> rows;
   };
   std::vector<Group> groups;
-  const std::size_t behind = std::min(request.queues.size(), job->next + kQueuesAtOnce);
+  const std::size_t behind = std::min(request.queues.size(), job->next + portion(kQueuesAtOnce));
   for (; job->next < behind; ++job->next) {
     const QueueId id = request.queues[job->next];
     Row* row = find(id);
@@ -117,8 +118,8 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
   std::uint64_t bytes = 0;
   for (std::uint32_t i = 0; i < count; ++i) bytes += sizes_[i];
   std::vector<SharedAppendRequest::Target> targets;
-  for (std::size_t from = 0; from < rows.size(); from += SharedAppendRequest::max_targets) {
-    const std::size_t behind = std::min(rows.size(), from + SharedAppendRequest::max_targets);
+  for (std::size_t from = 0; from < rows.size(); from += portion(SharedAppendRequest::max_targets)) {
+    const std::size_t behind = std::min(rows.size(), from + portion(SharedAppendRequest::max_targets));
     std::vector<PublishPart> parts;
     targets.clear();
     for (std::size_t i = from; i < behind; ++i) {

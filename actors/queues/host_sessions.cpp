@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "actors/queues/host.hpp"
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/log.hpp"
 
@@ -107,7 +108,7 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
     if (!its) continue;  // not of this loop: nobody would ever find it there
     if (!shard || (is_by_shard ? its != shard : its->journal != shard->journal) ||
-        together.size() == SharedAppendRequest::max_targets) {
+        together.size() == portion(SharedAppendRequest::max_targets)) {
       append();
       if (gate_.steps_left() == 0) return false;
     }

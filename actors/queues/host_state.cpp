@@ -8,6 +8,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "persistence/queue/position.hpp"
 #include "runtime/log.hpp"
 
@@ -228,7 +229,7 @@ void QueueHostActor::restore(Row& row, Queue& queue, bool& sound) const {
 }
 
 void QueueHostActor::wake_some() {
-  for (std::size_t i = 0; i < kWakeSlice && !waking_.empty(); ++i) {
+  for (std::size_t i = 0; i < portion(kWakeSlice) && !waking_.empty(); ++i) {
     Row* row = find(waking_.front());
     waking_.pop_front();
     if (!row || row->active) continue;
@@ -260,7 +261,7 @@ void QueueHostActor::flush() {
     std::vector<QueueId> queues;
   };
   std::map<ShardId, Batch> batches;
-  const auto behind = dirty_.begin() + static_cast<std::ptrdiff_t>(std::min(dirty_.size(), kFlushSlice));
+  const auto behind = dirty_.begin() + static_cast<std::ptrdiff_t>(std::min(dirty_.size(), portion(kFlushSlice)));
   for (auto at = dirty_.begin(); at != behind; ++at) {
     const QueueId id = *at;
     Row* row = find(id);
@@ -369,7 +370,7 @@ bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& sl
   // To ask a queue for all of its state is to take what has changed of it as written.
   flush();
   for (std::size_t looked_at = 0; place.number < shard.next_queue; ++place.number) {
-    if (slice.is_full() || ++looked_at > kSnapshotStep) return true;
+    if (slice.is_full() || ++looked_at > portion(kSnapshotStep)) return true;
     const QueueId id = queue_id(shard.id, place.number);
     const Row* row = find(id);
     if (!row || !row->is_stored()) continue;

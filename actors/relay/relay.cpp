@@ -4,6 +4,7 @@
 #include "actors/relay/briefings.hpp"
 #include "actors/relay/splice.hpp"
 #include "cluster/nodes/common_version.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::relay {
@@ -73,7 +74,8 @@ void Relay::watch_stranded() {
   const bool stay = !lets_clients_go() && !reaches_majority();
   const auto& sessions = services_.sessions.all();
   while (!stranded_.empty() && !sessions.contains(stranded_.back())) stranded_.pop_back();
-  for (const std::uint64_t id : std::span(stranded_).last(stay ? 0 : std::min(stranded_.size(), let_go_at_once)))
+  for (const std::uint64_t id :
+       std::span(stranded_).last(stay ? 0 : std::min(stranded_.size(), portion(let_go_at_once))))
     if (const auto found = sessions.find(id); found != sessions.end())
       tell_from_outside(found->second.session, DrainSession{});
   if (!stranded_.empty())

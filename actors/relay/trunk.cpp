@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/relay/trunk.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid::relay {
 namespace {
 
@@ -53,10 +55,11 @@ void Trunk::schedule() {
 void Trunk::send_due() {
   while (!is_over_ && !awake_.empty() && sent_ < confirmed_ + bundles_under_way) {
     cluster::Bundle bundle = blank_;
-    for (std::size_t bytes = 0; !awake_.empty() && bytes < bundle_bytes && bundle.steps.size() < bundle_steps;) {
+    for (std::size_t bytes = 0;
+         !awake_.empty() && bytes < bundle_bytes && bundle.steps.size() < portion(bundle_steps);) {
       const auto found = strands_.find(awake_.pop_front());
       if (found == strands_.end()) continue;
-      for (const Bytes& chunk : bundle.steps.emplace_back(found->second->take_step(step_bytes)).data)
+      for (const Bytes& chunk : bundle.steps.emplace_back(found->second->take_step(portion(step_bytes, 128))).data)
         bytes += chunk.size();
       if (found->second->is_over()) strands_.erase(found);
     }

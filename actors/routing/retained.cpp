@@ -6,6 +6,7 @@
 #include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -229,7 +230,7 @@ void RetainedKeeper::expire(const std::vector<Message>& expired) {
 void RetainedKeeper::sweep(routing::RetainedIndex<Kept>::Place at) {
   const Timestamp now = services_.expiry_clock.now();
   std::vector<Message> expired;
-  std::size_t left = kSweptAtOnce;
+  std::size_t left = portion(kSweptAtOnce);
   at = index_.walk(at, [&](const Kept& kept) {
     if (left-- == 0) return false;
     if (has_expired(*kept.message, now)) expired.push_back(kept.message);

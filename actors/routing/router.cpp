@@ -6,6 +6,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "model/portion.hpp"
+
 namespace braid {
 
 Router::Router(caf::actor_config& config, Loop& loop, RoutingServices& services)
@@ -112,7 +114,7 @@ void Router::work_off() {
 }
 
 void Router::go_on() {
-  steps_ = steps_per_turn;
+  steps_ = portion(steps_per_turn, 8);
   work_off();
 }
 

@@ -32,6 +32,7 @@
 #include "actors/routing/shared_groups.hpp"
 #include "actors/routing/subscription_index.hpp"
 #include "model/batch_walker.hpp"
+#include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "runtime/pinned.hpp"
 
@@ -43,7 +44,7 @@ class Router : public Pinned<RouterActor::base> {
   static constexpr std::size_t steps_per_turn = 8192;
   const char* name() const override { return "router"; }
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
-    steps_ = steps_per_turn;
+    steps_ = portion(steps_per_turn, 8);
     return Pinned::resume(unit, throughput);
   }
 
@@ -239,9 +240,9 @@ class Router : public Pinned<RouterActor::base> {
   /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
   std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
   std::uint64_t record_number_ = 0;
-  Bytes whole_name_;                         ///< of the last record whose key was within a tenant
-  routing::SubscriptionIndex::Match match_;  ///< of that record
-  std::size_t steps_ = steps_per_turn;       ///< left in this turn
+  Bytes whole_name_;                                ///< of the last record whose key was within a tenant
+  routing::SubscriptionIndex::Match match_;         ///< of that record
+  std::size_t steps_ = portion(steps_per_turn, 8);  ///< left in this turn
   std::list<Waiting> queue_;
   bool yields_ = false;                     ///< it is to let others go first when that record is done
   bool in_record_ = false;                  ///< what is in front stopped inside of a record: nothing may come between

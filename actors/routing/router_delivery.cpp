@@ -7,6 +7,7 @@
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
+#include "model/portion.hpp"
 #include "runtime/turn_time.hpp"
 
 namespace braid {
@@ -83,7 +84,7 @@ bool Router::route(Routing& routing) {
     if (steps_ == 0 || (yields_ && !routing.matching)) return false;
     if (!routing.matching && !next_record(routing)) break;
     if (!match(routing)) return false;
-    if (pending_ > std::min(kMostPending, kMostPendingEach * touched_.size()) && !flush()) return false;
+    if (pending_ > std::min(kMostPending, portion(kMostPendingEach) * touched_.size()) && !flush()) return false;
   }
   if (!flush()) return false;
   if (routing.batch->arrived_us != 0) services_.metrics.delivery.add_us(turn_began_us - routing.batch->arrived_us);

@@ -10,6 +10,7 @@
 #include "actors/routing/delivery_record.hpp"
 #include "actors/routing/router.hpp"
 #include "config/json.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -38,7 +39,7 @@ std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveri
     if (!builder.empty()) parts.push_back({builder.finish(), queues, std::exchange(names, {})});
   };
   for (const Delivery& delivery : deliveries) {
-    if (builder.bytes() > kGoodBatchBytes) end_part();
+    if (builder.bytes() > portion(kGoodBatchBytes, 128)) end_part();
     if (!mqtt::add_delivery(builder, now, delivery)) {
       end_part();
       mqtt::add_delivery(builder, now, delivery);

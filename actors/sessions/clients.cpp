@@ -9,6 +9,7 @@
 #include "actors/queues/host.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
@@ -127,7 +128,7 @@ void Registry::go_on(Entry& entry) {
   }
   const ClaimClient& request = client.presence->next->request;
   const bool is_lasting = client.session || request.expiry_s != 0;
-  if (is_lasting && opening_ >= kMostOpening) return waiting_.push_back(entry.first);
+  if (is_lasting && opening_ >= portion(kMostOpening)) return waiting_.push_back(entry.first);
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   // That there is no session must hold whatever becomes of the broker. A new one's record says so as well.
   if (!client.session && request.expiry_s == 0 && client.is_ending()) return;
@@ -137,9 +138,9 @@ void Registry::go_on(Entry& entry) {
 }
 
 void Registry::let_in() {
-  for (std::size_t i = 0; opening_ < kMostOpening && !waiting_.empty(); ++i) {
+  for (std::size_t i = 0; opening_ < portion(kMostOpening) && !waiting_.empty(); ++i) {
     // Those that end a session take no place.
-    if (i == kMostOpening) return loop().post(guard([this] { let_in(); }));
+    if (i == portion(kMostOpening)) return loop().post(guard([this] { let_in(); }));
     if (Entry* entry = find(waiting_.pop_front())) go_on(*entry);
   }
 }
@@ -296,7 +297,7 @@ void Registry::dispose(std::uint64_t session) {
   if (at == buried_.end()) return;
   const auto queue = at->second;
   for (std::size_t i = 0; queue->ready(); ++i) {
-    if (i == kDisposedAtOnce) return loop().post(guard([this, session] { dispose(session); }));
+    if (i == portion(kDisposedAtOnce)) return loop().post(guard([this, session] { dispose(session); }));
     redispatch(session, queue->pop());
   }
   for (const auto& delivery : queue->take_memory()) redispatch(session, delivery);

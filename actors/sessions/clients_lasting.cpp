@@ -16,6 +16,7 @@
 #include "actors/sessions/client_registry.hpp"
 #include "actors/sessions/subscription_requests.hpp"
 #include "config/json.hpp"
+#include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "persistence/queue/message_run.hpp"
 #include "runtime/log.hpp"
@@ -72,7 +73,7 @@ void Registry::open(Entry& entry, Claim claim) {
 }
 
 void Registry::opened(Entry& entry) {
-  if (--opening_ < kMostOpening && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
+  if (--opening_ < portion(kMostOpening) && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
   Client& client = entry.second;
   const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
   if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
@@ -377,7 +378,7 @@ struct Registry::Draining {
 void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
   // Answers come behind all that the routers have sent to the queue.
   SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
-  std::size_t left = kForgottenAtOnce;
+  std::size_t left = portion(kForgottenAtOnce);
   const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
     if (left-- == 0) return false;
     const std::size_t router = is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value;
@@ -407,7 +408,7 @@ void Registry::drain(const std::shared_ptr<Draining>& draining) {
     drop_record(session);
     return drop(session);
   }
-  if (draining->asking || draining->empty || draining->under_way >= kDrainedAtOnce) return;
+  if (draining->asking || draining->empty || draining->under_way >= portion(kDrainedAtOnce)) return;
   draining->asking = true;
   // Nothing is acknowledged: until all have been given on the queue has them, and a restart begins anew.
   GetMessage request;

@@ -10,6 +10,7 @@
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
@@ -85,7 +86,7 @@ bool Registry::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
     place.client_id.clear();
   }
   for (std::size_t looked_at = 0; place.bucket < place.buckets; ++place.bucket) {
-    if (slice.is_full() || ++looked_at > kSnapshotBuckets) return true;
+    if (slice.is_full() || ++looked_at > portion(kSnapshotBuckets)) return true;
     for (auto at = shard.clients.begin(place.bucket); at != shard.clients.end(place.bucket); ++at) {
       if (!place.client_id.empty() && at->first != place.client_id) continue;
       if (at->second.session && !add_live(*at, place, slice)) return true;
@@ -230,7 +231,7 @@ void Registry::loaded(Shard& shard) {
 
 void Registry::adopt_some(Shard& shard) {
   KeepSessionQueues kept{shard.id, {}, false, !shard.damaged};
-  for (std::size_t i = 0; i < kAdoptedAtOnce && !shard.loading.empty(); ++i) {
+  for (std::size_t i = 0; i < portion(kAdoptedAtOnce) && !shard.loading.empty(); ++i) {
     auto loading = shard.loading.extract(shard.loading.begin());
     if (!loading.mapped().record) continue;
     kept.queues.push_back(queue_of_session(loading.key()));
@@ -300,7 +301,7 @@ void Registry::read_one() {
 
 void Registry::subscribe_some() {
   std::vector<std::vector<braid::Subscribe>> by_router(services_.loops);
-  for (std::size_t room = kAtOnce; room != 0 && !restoring_.empty();) {
+  for (std::size_t room = portion(kAtOnce); room != 0 && !restoring_.empty();) {
     const std::string& client_id = restoring_.back()->first;
     const Lasting& session = *restoring_.back()->second.session;
     const bool whole = session.filters.walk(restored_so_far_, [&](std::string_view filter, const char* note) {

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/delivery_queue.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid::mqtt {
 
 bool DeliveryQueue::push(Delivery delivery) {
@@ -63,7 +65,7 @@ std::vector<DeliveryQueue::Sealed> DeliveryQueue::seal(Timestamp now) {
     result.push_back(std::exchange(one, Sealed{}));
   };
   for (const auto& delivery : spill_) {
-    if (builder.bytes() > kGoodBatchBytes) finish();
+    if (builder.bytes() > portion(kGoodBatchBytes, 128)) finish();
     if (!add_delivery(builder, now, delivery)) {
       finish();
       add_delivery(builder, now, delivery);

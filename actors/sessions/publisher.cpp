@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "model/murmur2.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
@@ -79,7 +80,8 @@ Publisher::Group& Publisher::group_for(const TopicRef& topic, PartitionId partit
 bool Publisher::put(Group& group, Timestamp now, std::string_view topic, const Publish& publish, std::uint8_t flags,
                     Receipt receipt, const PublishOnce& once) {
   // One that may be there already is judged alone.
-  if (!group.builder.empty() && (once.again || group.builder.bytes() > kGoodBatchBytes)) full_.push_back(seal(group));
+  if (!group.builder.empty() && (once.again || group.builder.bytes() > portion(kGoodBatchBytes, 128)))
+    full_.push_back(seal(group));
   if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties)) {
     if (group.builder.empty()) return false;
     full_.push_back(seal(group));

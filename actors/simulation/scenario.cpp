@@ -210,8 +210,8 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
 }
 
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
-  const Members given = members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "settings",
-                                          "vary", "topics", "teams", "clients", "faults", "ignore"});
+  const Members given = members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion",
+                                          "settings", "vary", "topics", "teams", "clients", "faults", "ignore"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -227,6 +227,9 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
     if (name == "delay") scenario.delay_ms = duration_in(draw(value));
     if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
     if (name == "loss") scenario.loss_per_million = static_cast<std::uint32_t>(number_in(draw(value), 0, 1'000'000));
+    if (name == "portion") scenario.portion = static_cast<std::uint64_t>(number_in(draw(value), 0, 1'000'000));
+    // A request that has waited at a gate spends one step on its way in.
+    if (name == "portion") expect(scenario.portion != 1, *value, "0, or at least 2");
     if (name == "settings") add_settings(*value, "", settings);
     if (name == "vary")
       for (const auto& [setting, values] : members_in(*value)) settings[setting] = as_json(draw(values));

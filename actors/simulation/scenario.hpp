@@ -67,6 +67,7 @@ struct Scenario {
   std::int64_t duration_ms = 10'000;
   std::int64_t delay_ms = 2, disk_delay_ms = 3;  ///< at most
   std::uint32_t loss_per_million = 0;
+  std::uint64_t portion = 0;  ///< `largest_portion`; 0: as in a real broker
   std::string settings_file{};
   std::vector<std::string> settings_flags{}, extensions{};
   std::map<std::string, std::int64_t> topics{};  ///< and their partitions

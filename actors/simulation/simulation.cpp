@@ -4,6 +4,7 @@
 #include "actors/node/broker.hpp"
 #include "actors/simulation/client.hpp"
 #include "actors/simulation/faults.hpp"
+#include "model/portion.hpp"
 #include "runtime/log_control.hpp"
 
 namespace braid::simulation {
@@ -128,7 +129,10 @@ class Run {
 Json simulate(const Scenario& scenario, std::ostream* history) {
   const Settings settings = *scenario.settings_of(1);
   configure_log(settings);
-  return Run(scenario, settings, history).play();
+  const auto usual = std::exchange(largest_portion, scenario.portion != 0 ? scenario.portion : largest_portion);
+  Json verdict = Run(scenario, settings, history).play();
+  largest_portion = usual;
+  return verdict;
 }
 
 }  // namespace braid::simulation

@@ -8,6 +8,7 @@ Stage::Stage(const Scenario& played, std::ostream* history)
       world({.seed = played.seed,
              .delay_max_us = played.delay_ms * 1000,
              .break_per_million = played.loss_per_million,
+             .turn_max_us = played.portion != 0 ? 500 : 0,
              .io_max_us = played.disk_delay_ms * 1000}),
       history_(history) {}
 

@@ -6,6 +6,7 @@
 
 #include "actors/groups/coordinator_of.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -240,7 +241,7 @@ void TransactionCoordinatorActor::run_steps(Entry& entry) {
   const EntryRef alive = entry.shared_from_this();
   Transaction& transaction = entry.transaction;
   for (std::size_t steps = 0; !entry.waiting.empty() && !transaction.ending() && !entry.is_taking_id; ++steps) {
-    if (steps == kStepsAtOnce) return loop().post(guard([this, alive] { run_steps(*alive); }));
+    if (steps == portion(kStepsAtOnce)) return loop().post(guard([this, alive] { run_steps(*alive); }));
     if (transaction.wants_fresh_id()) return take_fresh_id(entry);
     const std::uint64_t before = transaction.version();
     const ErrorCode error = entry.waiting.front().change(transaction);

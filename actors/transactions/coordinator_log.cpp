@@ -8,6 +8,7 @@
 #include "actors/transactions/coordinator.hpp"
 #include "actors/transactions/records.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
 
@@ -69,7 +70,7 @@ void TransactionCoordinatorActor::load(Shard& shard) {
 
 /// What was open has the rest of its time, and what was decided gets its markers, perhaps once more.
 void TransactionCoordinatorActor::resume(Shard& shard, const std::string& from) {
-  std::size_t left = kEntriesAtOnce;
+  std::size_t left = portion(kEntriesAtOnce);
   for (auto at = shard.entries.lower_bound(from); at != shard.entries.end(); ++at, --left) {
     if (left == 0) return loop().post(guard([this, &shard, next = at->first] { resume(shard, next); }));
     account(*at->second);
@@ -95,7 +96,7 @@ void TransactionCoordinatorActor::write_soon(Shard& shard) {
 void TransactionCoordinatorActor::write(Shard& shard) {
   StateSlice slice;
   std::vector<std::pair<EntryRef, std::uint64_t>> versions;
-  for (; !shard.unwritten.empty() && !slice.is_full() && versions.size() < kEntriesAtOnce;
+  for (; !shard.unwritten.empty() && !slice.is_full() && versions.size() < portion(kEntriesAtOnce);
        shard.unwritten.pop_front()) {
     const EntryRef& entry = shard.unwritten.front();
     entry->is_unwritten = false;

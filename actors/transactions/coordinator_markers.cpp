@@ -7,6 +7,7 @@
 
 #include "actors/transactions/coordinator.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -44,7 +45,7 @@ void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& mark
     loop().post(guard([this, marking] { mark_some(marking); }));
   };
   ++marking->under_way;
-  for (std::size_t i = 0; i < kMarkersAtOnce && !marking->left.empty(); ++i) {
+  for (std::size_t i = 0; i < portion(kMarkersAtOnce) && !marking->left.empty(); ++i) {
     const MarkerRef marker = std::move(marking->left.back());
     marking->left.pop_back();
     ++marking->under_way;

@@ -3,6 +3,8 @@
 // How a leader's log gets to its followers (from the tail or the journal, or as a snapshot) and when it commits.
 #include "cluster/raft/leadership.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid::raft {
 
 Progress* Leadership::find_follower(ReplicaId id) {
@@ -31,9 +33,9 @@ void Leadership::replicate_to(ReplicaId id, Progress& progress) {
         break;
       case Progress::Due::entries:
         if (progress.next() > applied) {
-          send_append(id, progress, log_.tail_from(progress.next(), limits_.append_bytes));
+          send_append(id, progress, log_.tail_from(progress.next(), portion(limits_.append_bytes, 512)));
         } else {
-          output_.loads.push_back({id, term_, progress.next(), applied, limits_.append_bytes});
+          output_.loads.push_back({id, term_, progress.next(), applied, portion(limits_.append_bytes, 512)});
           progress.load_requested();
         }
         break;

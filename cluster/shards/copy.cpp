@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "model/empty_batch.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -97,7 +98,7 @@ std::uint32_t CopyPace::piece_bytes(std::int64_t now_us) {
     written_per_second_ = 1000 * std::exchange(written_bytes_, 0) / static_cast<std::uint64_t>(ms);
     counted_since_us_ = now_us;
   }
-  return written_per_second_ > 0 ? small_piece_bytes : large_piece_bytes;
+  return written_per_second_ > 0 ? portion(small_piece_bytes, 1024) : portion(large_piece_bytes, 1024);
 }
 
 std::int64_t CopyPace::delay_ms(std::size_t bytes, std::uint64_t budget_per_second, std::int64_t now_us) {

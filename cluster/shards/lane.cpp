@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "cluster/shards/lane.hpp"
 
+#include "model/portion.hpp"
 #include "persistence/queue/types.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
@@ -242,7 +243,7 @@ void Lane::send(NodeId to, ShardMessage message) {
   if (!is_heartbeat(message)) stir();
   Outbox& outbox = outboxes_[to];
   const std::size_t bytes = weight_of(message);
-  if (outbox.bytes + bytes > parcel_bytes) send_parcel(to, outbox);
+  if (outbox.bytes + bytes > portion(parcel_bytes, 256)) send_parcel(to, outbox);
   // Mostly a few shards have something to say, or all.
   if (outbox.messages.size() == few_messages) outbox.messages.reserve(replicas_.size());
   outbox.messages.push_back(std::move(message));
@@ -387,14 +388,14 @@ void Lane::end_turn() {
       replica->is_awake = false;
       replica->end_turn();
     }
-  while (history_bytes_ > options_.history_bytes) forget_oldest();
-  for (std::size_t left = forgotten_at_once; left > 0 && has_outdated_history(); --left)
+  while (history_bytes_ > portion(options_.history_bytes, 16384)) forget_oldest();
+  for (std::size_t left = portion(forgotten_at_once); left > 0 && has_outdated_history(); --left)
     return_freed_memory(forget_oldest());
   if (std::exchange(are_offers_due_, false)) make_offers();
   if (are_loans_due_) pursue_loans();
   for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);
   if (std::exchange(is_status_due_, false)) report();
-  for (std::size_t left = std::min(answers_.size(), answers_at_once); left > 0; --left) {
+  for (std::size_t left = std::min(answers_.size(), portion(answers_at_once)); left > 0; --left) {
     const auto [done, error] = answers_.pop_front();
     done(error);
   }

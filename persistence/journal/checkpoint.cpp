@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/footer.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/producer_codec.hpp"
@@ -221,7 +222,8 @@ Bytes CheckpointEncoder::next() {
     encode_file(file, end_of(file), out);
   }
   if (next_file_ == files_.size()) {
-    for (std::uint32_t looked_at = 0; looked_at < kSliceRows && out.size() < kSliceBytes; ++looked_at, ++next_row_) {
+    for (std::uint32_t looked_at = 0; looked_at < portion(kSliceRows, 8) && out.size() < kSliceBytes;
+         ++looked_at, ++next_row_) {
       if (next_row_ >= store_.partitions.row_limit()) {
         ended_ = true;
         break;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/producer_codec.hpp"
 
 namespace braid::journal {
@@ -121,7 +122,7 @@ bool FooterBuilder::step() {
   // them. A log may have begun anew behind its drop, and then knows nothing of the starts before.
   std::size_t work = 0;
   const auto more = [&work](std::size_t& next, std::size_t end) {
-    return next < end && work++ < kSliceEntries ? (++next, true) : false;
+    return next < end && work++ < portion(kSliceEntries) ? (++next, true) : false;
   };
   while (more(next_truncation_, file_.controls.size()))
     if (const auto& control = file_.controls[next_truncation_ - 1]; is_about_older_files(control)) {
@@ -140,7 +141,7 @@ bool FooterBuilder::step() {
     else if (dropped == dropped_at_.end() && !is_about_older_files(control))
       add_control(control);
   }
-  if (work > kSliceEntries) return true;
+  if (work > portion(kSliceEntries)) return true;
   if (!std::exchange(joined_, true)) {
     end_piece(sections_writer_, footer_.pieces);
     end_piece(directory_writer_, directory_);
@@ -152,7 +153,8 @@ bool FooterBuilder::step() {
     footer_.pieces.push_back(head.finish());
     std::move(directory_.begin(), directory_.end(), std::back_inserter(footer_.pieces));
   }
-  for (std::size_t bytes = 0; next_checksum_ < footer_.pieces.size() && bytes < kChecksumBytes; ++next_checksum_) {
+  for (std::size_t bytes = 0; next_checksum_ < footer_.pieces.size() && bytes < portion(kChecksumBytes, 128);
+       ++next_checksum_) {
     const Bytes& piece = footer_.pieces[next_checksum_];
     checksum_ = crc32c(piece.span(), checksum_);
     footer_.bytes += static_cast<std::uint32_t>(piece.size());
@@ -184,7 +186,7 @@ std::size_t FooterBuilder::add_list(std::uint32_t number) {
     encode_section(list.batches, sections_writer_);
     place.length = static_cast<std::uint32_t>(sections_writer_.size() - before);
     position_ += place.length;
-    if (sections_writer_.size() > kPieceBytes) end_piece(sections_writer_, footer_.pieces);
+    if (sections_writer_.size() > portion(kPieceBytes, 64)) end_piece(sections_writer_, footer_.pieces);
     entry.segment = *live;
     entry.segment->place = place.position;
     entry.segment->section_length = place.length;
@@ -224,7 +226,7 @@ void FooterBuilder::add_control(const ControlEntry& control) {
 void FooterBuilder::add_entry(const DirectoryEntry& entry) {
   encode_entry(entry, directory_writer_);
   ++entries_;
-  if (directory_writer_.size() > kPieceBytes) end_piece(directory_writer_, directory_);
+  if (directory_writer_.size() > portion(kPieceBytes, 64)) end_piece(directory_writer_, directory_);
 }
 
 Footer FooterBuilder::finish() {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/shared_blocks.hpp"
 
@@ -159,12 +160,12 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     }
     if (!extents.empty() && !one_by_one_ && !in_blocks_) {
       Extent& last = extents.back();
-      if (entry.position - last.end <= kGapBytes && end - last.begin <= kExtentBytes) {
+      if (entry.position - last.end <= kGapBytes && end - last.begin <= portion(kExtentBytes, 512)) {
         last.end = end;
         return true;
       }
     }
-    if (extents.size() == kExtents) return false;
+    if (extents.size() == portion(kExtents)) return false;
     extents.push_back({in_block ? block : entry.position, end, in_block});
     return true;
   }

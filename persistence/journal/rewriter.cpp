@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/merge_moves.hpp"
 
@@ -67,11 +68,11 @@ void Rewriter::read_footer(const FooterTrailer& trailer) {
 void Rewriter::collect() {
   DirectoryEntry entry;
   std::size_t work = 0;
-  while (work < kSliceEntries && directory_->next(entry)) {
+  while (work < portion(kSliceEntries) && directory_->next(entry)) {
     work += 1 + (entry.segment ? entry.segment->section_length / 64 : 0);
     collect(entry);
   }
-  if (work >= kSliceEntries) return store_.disk.in_next_turn(while_alive(store_, [this] { collect(); }));
+  if (work >= portion(kSliceEntries)) return store_.disk.in_next_turn(while_alive(store_, [this] { collect(); }));
   if (directory_->failed()) file().stays = true;
   directory_.reset();
   footer_ = Bytes();
@@ -128,8 +129,8 @@ void Rewriter::next_batches() {
     std::stable_sort(live.begin(), live.end(), [](const Live& a, const Live& b) { return a.position < b.position; });
   std::vector<Extent> extents;
   std::uint64_t bytes = 0;
-  for (const std::size_t from = next_; next_ < live.size() && next_ - from < kBatchesAtOnce && bytes < kExtentBytes;
-       ++next_) {
+  for (const std::size_t from = next_;
+       next_ < live.size() && next_ - from < portion(kBatchesAtOnce) && bytes < kExtentBytes; ++next_) {
     const std::uint32_t begin = live[next_].position, end = begin + live[next_].length;
     if (extents.empty() || begin > extents.back().end + kGapBytes) {
       if (extents.size() == kExtents) break;

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "model/portion.hpp"
 #include "persistence/journal/log_index.hpp"
 
 namespace braid::journal {
@@ -18,8 +19,8 @@ constexpr std::size_t kSliceLists = 2000;
 /// 20 ms. So each slice goes by way of such a block.
 template <class Items>
 void free_in_slices(Store& store, std::shared_ptr<Items> spent) {
-  if (spent->size() <= kSliceLists) return;
-  const auto from = spent->end() - kSliceLists;
+  if (spent->size() <= portion(kSliceLists)) return;
+  const auto from = spent->end() - portion(kSliceLists);
   const std::vector<typename Items::value_type> slice(std::make_move_iterator(from),
                                                       std::make_move_iterator(spent->end()));
   spent->erase(from, spent->end());
@@ -101,7 +102,7 @@ void Sealer::write() {
 
 void Sealer::adopt_places() {
   FileInfo& sealed = file();
-  const std::size_t end = std::min(adopted_ + kSliceLists, footer_.sections.size());
+  const std::size_t end = std::min(adopted_ + portion(kSliceLists), footer_.sections.size());
   for (; adopted_ < end; ++adopted_) {
     const SectionPlace& place = footer_.sections[adopted_];
     const IndexList& list = sealed.lists[adopted_];

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/log_index.hpp"
 
 namespace braid::journal {
@@ -215,7 +216,8 @@ void Writer::end_file(std::uint32_t file) {
   schedule_flush();
 }
 void Writer::end_sparse_file() {
-  if (open_ && open_->is_sparse() && open_->end - open_->live_bytes >= kWorthMovingBytes) end_file(open_->id);
+  if (open_ && open_->is_sparse() && open_->end - open_->live_bytes >= portion(kWorthMovingBytes, 4096))
+    end_file(open_->id);
 }
 
 void Writer::answer(AppendDone done, Errc error) {
@@ -288,7 +290,7 @@ Writer::Group& Writer::gathering() {
   const std::uint32_t file = open_ ? open_->id : last_id_;
   const bool in_flight = writing_ && groups_.size() == 1;
   if (groups_.empty() || in_flight || groups_.back().file != file ||
-      (!salvaging_ && groups_.back().end - groups_.back().begin >= kGroupBytes)) {
+      (!salvaging_ && groups_.back().end - groups_.back().begin >= portion(kGroupBytes, 2048))) {
     Group group;
     group.file = file;
     group.begin = group.end = open_ ? open_->end : 0;
@@ -404,7 +406,7 @@ void Writer::settle_one(Pending& pending, bool waits, Callbacks& callbacks) {
 
 void Writer::start_sync() {
   if (!syncing_ && !sync_failed_ && !written_.empty() &&
-      (sync_waiters_ > 0 || sync_wanted_ || unsynced_bytes_ > kUnsyncedBytes)) {
+      (sync_waiters_ > 0 || sync_wanted_ || unsynced_bytes_ > portion(kUnsyncedBytes, 4096))) {
     const std::uint32_t id = written_.front().file;
     std::size_t covered = written_.size();
     if (written_.back().file != id)
@@ -499,7 +501,7 @@ void Writer::run(Callbacks callbacks) {
 }
 
 void Writer::run_in_turns(Callbacks callbacks) {
-  if (due_.empty() && callbacks.size() <= kAnswersAtOnce) return run(std::move(callbacks));
+  if (due_.empty() && callbacks.size() <= portion(kAnswersAtOnce)) return run(std::move(callbacks));
   const bool is_waiting = !due_.empty();
   due_.insert(due_.end(), std::make_move_iterator(callbacks.begin()), std::make_move_iterator(callbacks.end()));
   if (!is_waiting) run_some();
@@ -507,7 +509,7 @@ void Writer::run_in_turns(Callbacks callbacks) {
 
 void Writer::run_some() {
   const std::weak_ptr<const bool> alive(store_.alive);
-  for (std::size_t left = kAnswersAtOnce; left > 0 && !due_.empty(); --left) {
+  for (std::size_t left = portion(kAnswersAtOnce); left > 0 && !due_.empty(); --left) {
     const auto [done, error] = std::move(due_.front());
     due_.pop_front();
     if (done) done(error);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "model/crc32c.hpp"
+#include "model/portion.hpp"
 #include "persistence/journal/writer.hpp"
 
 namespace braid::journal {
@@ -25,7 +26,8 @@ Writer::Position Writer::position() const {
 FileInfo& Writer::file_with_room(std::uint32_t bytes) {
   // A file takes at least one entry, however large.
   if (open_ && !salvaging_ && open_->end > kFileHeaderBytes &&
-      (open_->end + std::uint64_t{bytes} > store_.options.file_bytes || open_->index_size >= kFileIndexSize))
+      (open_->end + std::uint64_t{bytes} > store_.options.file_bytes ||
+       open_->index_size >= portion(kFileIndexSize, 128)))
     roll();
   if (!open_) begin_file();
   if (open_->end >= shard_table_due_) write_shard_table();
@@ -42,7 +44,7 @@ void Writer::write_shard_table() {
   header.body_length = static_cast<std::uint32_t>(body.size());
   header.body_checksum = crc32c(body.span());
   header.synced = open_->synced;
-  shard_table_due_ = lay_out(*open_, header, {}, body) + kShardTableEveryBytes;
+  shard_table_due_ = lay_out(*open_, header, {}, body) + portion(kShardTableEveryBytes, 4096);
 }
 
 void Writer::roll() {
@@ -82,7 +84,7 @@ void Writer::begin_file() {
 
 void Writer::prepare_spare() {
   if (spare_.id != 0 || !open_ ||
-      (open_->end < store_.options.file_bytes / 2 && open_->index_size < kFileIndexSize / 2))
+      (open_->end < store_.options.file_bytes / 2 && open_->index_size < portion(kFileIndexSize, 128) / 2))
     return;
   spare_.id = next_id_++;
   create(spare_.id);

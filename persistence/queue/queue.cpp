@@ -7,6 +7,8 @@
 #include <cassert>
 #include <utility>
 
+#include "model/portion.hpp"
+
 namespace braid {
 namespace {
 
@@ -122,7 +124,7 @@ void Queue::arrived(std::uint8_t priority, const Bytes& batch, Offset base, std:
   MessageReader& reader = level.readers[kFresh];
   const bool follows =
       reader.empty() ? level.cursor.next() == base && !level.reading[kFresh] : reader.loaded_end() == base;
-  if (follows && (!waiting_.empty() || reader.empty()) && reader.bytes() + batch.size() <= kFedBytes)
+  if (follows && (!waiting_.empty() || reader.empty()) && reader.bytes() + batch.size() <= portion(kFedBytes, 128))
     reader.feed(batch, base);
   level.arrived_from = std::min(level.arrived_from, base);
   level.cursor.extend(Offset(base.value + messages));

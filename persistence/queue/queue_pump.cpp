@@ -7,6 +7,8 @@
 
 #include "persistence/queue/queue.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid {
 namespace {
 
@@ -36,21 +38,22 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
     if (each) each->arrived_from = Offset(INT64_MAX);
   if (!out.again) watch_head(out);
   route_dead(out);
-  if (work_ >= kPumpMessages) out.again = true;
+  if (work_ >= portion(kPumpMessages)) out.again = true;
   out.changed = work_ > 0;
   for (const Holder number : served_) holders_[number].delivery = SIZE_MAX;
   served_.clear();
   if (subscribed_ > 0 || asked || out.again) return;
   const bool drops = settings_.overflow == Overflow::drop_head && (settings_.max_length || settings_.max_length_bytes);
   for (auto& each : levels_)  // nobody is there to take what was read ahead
-    if (each && each->readers[kFresh].bytes() > (drops ? kReadBytes : kUnusedBytes)) each->readers[kFresh].clear();
+    if (each && each->readers[kFresh].bytes() > (drops ? portion(kReadBytes, 128) : kUnusedBytes))
+      each->readers[kFresh].clear();
 }
 
 void Queue::read(Level& level, Stream stream, Offset from, QueueOutput& out) {
   if (level.reading[stream]) return;
   level.reading[stream] = true;
   level.readers[stream].clear();
-  std::uint32_t bytes = stream == kFresh ? kReadBytes : kReadBytes / 8;
+  std::uint32_t bytes = stream == kFresh ? portion(kReadBytes, 128) : portion(kReadBytes, 128) / 8;
   // One batch will do when nobody wants messages and all there is to find out is when the head expires.
   if (stream != kDeadLetters && subscribed_ == 0 && gets_.empty() && work_ == 0 && !over_limit()) bytes = 1;
   out.reads.push_back({level.priority, stream, from, bytes});
@@ -108,7 +111,7 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
           remove(head, DeadReason::expired);
           break;
       }
-      if (++work_ >= kPumpMessages) {
+      if (++work_ >= portion(kPumpMessages)) {
         out.again = true;
         return Look::waiting;
       }
@@ -142,7 +145,7 @@ bool Queue::over_limit() const {
 
 void Queue::drop_over_limit(QueueOutput& out) {
   if (settings_.overflow != Overflow::drop_head) return;
-  while (over_limit() && work_ < kPumpMessages) {
+  while (over_limit() && work_ < portion(kPumpMessages)) {
     if (!settings_.dead_letter && !settings_.max_length_bytes) {  // no need to look at them
       Level& level = **std::find_if(levels_.rbegin(), levels_.rend(),
                                     [](const auto& each) { return each && each->cursor.ready() > 0; });
@@ -235,7 +238,7 @@ void Queue::serve_gets(QueueOutput& out) {
 std::uint32_t Queue::share(const Consumer& consumer) const {
   std::uint64_t most =
       consumer.settings.no_ack || consumer.settings.prefetch == 0
-          ? kPumpMessages
+          ? portion(kPumpMessages)
           : consumer.settings.prefetch - std::min<std::uint64_t>(consumer.held, consumer.settings.prefetch);
   if (consumer.settings.granted) most = consumer.credit;
   if (consumer.settings.on_demand) most = std::min(most, consumer.credit);
@@ -245,13 +248,13 @@ std::uint32_t Queue::share(const Consumer& consumer) const {
     const std::uint64_t each = ready() / (others + 1);
     most = std::min<std::uint64_t>(most, each <= 16 ? 1 : std::min<std::uint64_t>(each, kLargestShare));
   }
-  return static_cast<std::uint32_t>(std::min<std::uint64_t>(most, kPumpMessages));
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(most, portion(kPumpMessages)));
 }
 
 void Queue::serve_consumers(QueueOutput& out) {
   std::uint64_t sent = 0;
   while (!waiting_.empty()) {
-    if (work_ >= kPumpMessages || sent >= kPumpBytes) {
+    if (work_ >= portion(kPumpMessages) || sent >= kPumpBytes) {
       out.again = true;
       return;
     }

@@ -8,6 +8,7 @@
 #include <caf/resumable.hpp>
 #include <ctime>
 #include <exception>
+#include <iterator>
 
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/log.hpp"
@@ -80,7 +81,12 @@ void SimLoop::cancel(TimerId id) {
 }
 
 void SimLoop::post(std::function<void()> work) {
-  if (alive_) posted_.push_back(std::move(work));
+  if (!alive_) return;
+  if (core_.options.turn_max_us == 0 || core_.current != this) return posted_.push_back(std::move(work));
+  if (posted_later_.empty())
+    core_.in(core_.random.between(0, core_.options.turn_max_us), *this, SimEvent::turn, 0,
+             [this] { std::ranges::move(std::exchange(posted_later_, {}), std::back_inserter(posted_)); });
+  posted_later_.push_back(std::move(work));
 }
 
 void SimLoop::offload(std::function<void()> work, std::function<void()> done) {
@@ -194,6 +200,7 @@ void SimLoop::kill() {
   core_.purge(*this);
   hung_.clear();
   posted_.clear();
+  posted_later_.clear();
   turn_end_.clear();
   wheel_.clear();
   find_next_timer();

@@ -86,7 +86,7 @@ class SimLoop final : public Loop {
   TimerWheel wheel_;
   std::int64_t next_timer_us_ = INT64_MAX;  ///< each step of the world asks every loop
   std::vector<caf::resumable*> jobs_;
-  std::vector<std::function<void()>> posted_, turn_end_;
+  std::vector<std::function<void()>> posted_, posted_later_, turn_end_;
   SimNetwork network_;
   std::unique_ptr<Disk> disk_;
   std::vector<std::function<void()>> hung_;

@@ -31,6 +31,8 @@ struct SimOptions {
   std::size_t window_bytes = 256 << 10;
   /// Longest piece that arrives at once; pieces are cut at random.
   std::size_t chunk_max_bytes = 16 << 10;
+  /// What a loop posts to itself waits up to so long, as if the turn took that time: else nothing comes between two.
+  std::int64_t turn_max_us = 0;
   /// Completions of disk and offload.
   std::int64_t io_min_us = 20;
   std::int64_t io_max_us = 3000;

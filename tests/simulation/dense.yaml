@@ -1,15 +1,18 @@
 # As chaos.yaml, with ten times the messages in less time: for what happens only between two commits.
 nodes: [3, 3, 3, 5]
-shards: [256, 32, 16, 8, 8, 4, 4, 2, 2, 1]
+shards: [32, 16, 8, 8, 4, 4, 2, 2, 1]
 duration: 7s
 delay: [1ms, 2ms, 20ms]
 disk_delay: [1ms, 3ms, 30ms]
 loss: [0, 0, 20, 200]
+portion: [0, 0, 0, 2, 3, 8]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
 vary:
+  mqtt.max_inflight: [3, 1024]
+  storage.retention_check_interval: [200ms, 5s]
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]
   storage.tail_cache_bytes: [0, 64MiB]

@@ -1,10 +1,11 @@
 # As chaos.yaml, with seconds between messages and between faults: these meet lanes that rest, and partitions that do.
 nodes: [3, 3, 3, 5]
-shards: [256, 32, 8, 8, 4, 2]
+shards: [32, 8, 8, 4, 2]
 duration: [25s, 40s]
 delay: [1ms, 2ms, 20ms]
 disk_delay: [1ms, 3ms, 30ms]
 loss: [0, 0, 20, 200]
+portion: [0, 0, 0, 2, 3, 8]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB

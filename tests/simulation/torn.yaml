@@ -4,11 +4,14 @@ nodes: 1
 shards: [16, 4, 2, 2, 1]
 duration: 9s
 disk_delay: [3ms, 30ms]
+portion: [0, 0, 0, 2, 3, 8]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
 vary:
+  mqtt.max_inflight: [3, 1024]
+  storage.retention_check_interval: [200ms, 5s]
   node.loops: [1, 2]
   storage.checkpoint_interval: [1s, 1m]
 topics: {orders: 2, ledger: 3, plant: 2}

@@ -10,6 +10,7 @@
 #include "actors/kafka/handlers/text.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "model/portion.hpp"
 
 namespace braid::kafka {
 
@@ -61,7 +62,7 @@ struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
     if (asked == places.size())
       return respond_with(session, call, places.size(),
                           [answer = std::move(response)]() mutable { return std::move(answer); });
-    const std::size_t from = asked, count = std::min(kCommittedAtOnce, places.size() - from);
+    const std::size_t from = asked, count = std::min(portion(kCommittedAtOnce), places.size() - from);
     asked += count;
     const bool is_first = from == 0, is_last = asked == places.size();
     if (is_first && !is_last) session.hold_requests();

@@ -9,6 +9,7 @@
 
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "model/portion.hpp"
 
 namespace braid::kafka {
 
@@ -33,18 +34,18 @@ struct FetchInParts {
 
 void ask_next(const std::shared_ptr<FetchInParts>& parts) {
   const auto& keys = parts->wanted.keys;
-  const std::size_t from = std::exchange(parts->asked, std::min(parts->asked + kFetchedAtOnce, keys.size()));
+  const std::size_t from = std::exchange(parts->asked, std::min(parts->asked + portion(kFetchedAtOnce), keys.size()));
   FetchOffsets part{{}, parts->wanted.all, {}, parts->wanted.stable_only};
   for (std::size_t i = from; i < parts->asked; ++i) part.keys.push_back(keys[i]);
-  parts->session.ask_coordinator(parts->group, std::move(part), OffsetsFetched{},
-                                 [parts](const OffsetsFetched& fetched) {
-                                   if (parts->wanted.keys.size() <= kFetchedAtOnce || fetched.error != ErrorCode::none)
-                                     return parts->done(fetched);
-                                   auto& offsets = parts->fetched.offsets;
-                                   offsets.insert(offsets.end(), fetched.offsets.begin(), fetched.offsets.end());
-                                   if (parts->asked < parts->wanted.keys.size()) return ask_next(parts);
-                                   parts->done(parts->fetched);
-                                 });
+  parts->session.ask_coordinator(
+      parts->group, std::move(part), OffsetsFetched{}, [parts](const OffsetsFetched& fetched) {
+        if (parts->wanted.keys.size() <= portion(kFetchedAtOnce) || fetched.error != ErrorCode::none)
+          return parts->done(fetched);
+        auto& offsets = parts->fetched.offsets;
+        offsets.insert(offsets.end(), fetched.offsets.begin(), fetched.offsets.end());
+        if (parts->asked < parts->wanted.keys.size()) return ask_next(parts);
+        parts->done(parts->fetched);
+      });
 }
 
 /// `fetcher`: nothing for who does not say that it is a member.

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/log/partition/client.hpp"
 
+#include "model/portion.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
@@ -35,7 +36,7 @@ void PartitionClient::claim_for_parked() {
     if (!slot.has_parked || !slot.actor) continue;
     if (uses_[slot.shard.value].claimed_until_ms <= loop_->now_ms()) claim_anew(slot.shard);
     // Nobody says when a reader has been woken and has not come back. Those that still wait read again.
-    if (++woken > kWokenAtOnce) continue;
+    if (++woken > portion(kWokenAtOnce)) continue;
     tell_from_outside(slot.actor, WakeParked{});
     note_parked(slot, false);
   }

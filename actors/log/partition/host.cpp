@@ -8,6 +8,7 @@
 #include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
+#include "model/portion.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
@@ -88,7 +89,7 @@ void PartitionHostActor::rest(PartitionId partition) {
   at->second.resting = true;
   if (to_rest_.empty()) loop().post(guard([this] { rest_together(std::exchange(to_rest_, {})); }));
   to_rest_.push_back(partition);
-  if (to_rest_.size() * services_.hosts.size() >= kToldAtOnce) rest_together(std::exchange(to_rest_, {}));
+  if (to_rest_.size() * services_.hosts.size() >= portion(kToldAtOnce)) rest_together(std::exchange(to_rest_, {}));
 }
 
 void PartitionHostActor::rest_together(const std::vector<PartitionId>& partitions) {
@@ -118,7 +119,7 @@ void PartitionHostActor::wake_old_readers() {
   if (resting_readers_->empty() || readers_timer_.running()) return;
   readers_timer_ = after(kWakeReadersEveryMs, [this] {
     const std::int64_t before_ms = std::max(loop().now_ms() - kWakeReadersAfterMs, tenure_changed_at_ms_ + 1);
-    wake(resting_readers_->take_old(before_ms, 4 * kToldAtOnce));
+    wake(resting_readers_->take_old(before_ms, 4 * portion(kToldAtOnce)));
     wake_old_readers();
   });
 }
@@ -172,7 +173,7 @@ void PartitionHostActor::topics_changed(const DirectoryChange& change) {
 void PartitionHostActor::drain(PartitionId first, std::function<void()> drained) {
   // Appends already sent are in the mailboxes before this question; each partition answers it behind them.
   std::vector<PartitionActor> actors;
-  for (auto at = active_.lower_bound(first); at != active_.end() && actors.size() < kToldAtOnce; ++at) {
+  for (auto at = active_.lower_bound(first); at != active_.end() && actors.size() < portion(kToldAtOnce); ++at) {
     actors.push_back(at->second.actor);
     first = PartitionId{at->first.value + 1};
   }
@@ -231,7 +232,7 @@ void PartitionHostActor::sweep_some() {
   Journal* swept = nullptr;
   while (sweeping_journal_ < services_.journals.size() && slice.empty()) {
     swept = services_.journals[sweeping_journal_];
-    if (swept->next_partitions(sweeping_cursor_, kSweepSlice, slice)) break;
+    if (swept->next_partitions(sweeping_cursor_, portion(kSweepSlice), slice)) break;
     ++sweeping_journal_;
     sweeping_cursor_ = 0;
   }

@@ -5,6 +5,7 @@
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/log/partition/partition.hpp"
+#include "model/portion.hpp"
 
 namespace braid {
 
@@ -53,7 +54,7 @@ void PartitionHostActor::await(std::function<bool()> is_done) {
 
 void PartitionHostActor::look_at_awaited() {
   bool is_any_done = false;
-  for (std::size_t left = std::min(awaited_.size(), kToldAtOnce); left > 0; --left) {
+  for (std::size_t left = std::min(awaited_.size(), portion(kToldAtOnce)); left > 0; --left) {
     std::function<bool()> is_done = std::move(awaited_.front());
     awaited_.pop_front();
     if (is_done())
@@ -103,8 +104,9 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
 PartitionOpened PartitionHostActor::start(const PartitionPlace& place) {
   const auto& [partition, shard, epoch] = *place.topic->partition(place.index);
   if (services_.has_partitions_of(shard)) services_.log_of(shard).create(partition);
-  const bool guest = active_.size() - guests_ >=
-                     std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes);
+  const bool guest =
+      active_.size() - guests_ >=
+      portion(std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes), 2);
   // One that stays takes nobody over: a reader that has gone would keep it awake for good.
   if (!guest) wake(resting_readers_->take(partition));
   auto actor = spawn_on<Partition>(loop(), services_, PartitionHost(this), place.topic, place.index,
@@ -129,7 +131,7 @@ void PartitionHostActor::tenure_changed(ShardId shard) {
 void PartitionHostActor::end_old_partitions(PartitionId first, std::set<ShardId> shards) {
   std::size_t looked_at = 0;
   for (auto at = active_.lower_bound(first); at != active_.end(); ++at) {
-    if (++looked_at > kToldAtOnce)
+    if (++looked_at > portion(kToldAtOnce))
       return loop().post(guard([this, next = at->first, shards] { end_old_partitions(next, shards); }));
     if (at->second.tenure != services_.tenure_of(at->second.shard)) rest(at->first);
   }

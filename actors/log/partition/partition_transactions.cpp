@@ -7,6 +7,8 @@
 
 #include "actors/log/partition/partition.hpp"
 
+#include "model/portion.hpp"
+
 namespace braid {
 
 namespace {
@@ -78,11 +80,12 @@ caf::result<Appended> Partition::publish_committed(const PublishCommitted& reque
   auto promise = std::make_shared<Promise<Appended>>(this);
   auto later = promise->later();
   ++reading_;
-  read_anywhere({.partition = placement_.id, .from = from, .limit = end, .max_bytes = kPublishedAtOnceBytes},
-                guard([this, promise, producer = request.producer, end](const ReadResult& read) {
-                  --reading_;
-                  route_committed(producer, end, read, *promise);
-                }));
+  read_anywhere(
+      {.partition = placement_.id, .from = from, .limit = end, .max_bytes = portion(kPublishedAtOnceBytes, 128)},
+      guard([this, promise, producer = request.producer, end](const ReadResult& read) {
+        --reading_;
+        route_committed(producer, end, read, *promise);
+      }));
   return later;
 }
 

@@ -156,7 +156,8 @@ class QueueHarness {
     std::vector<Offset> bases;
     std::size_t bytes = 0;
     for (const Batch& batch : log[read.priority]) {
-      if (batch.end() <= read.from || (!batches.empty() && bytes + batch.bytes.size() > read.max_bytes)) continue;
+      if (batch.end() <= read.from) continue;
+      if (!batches.empty() && bytes + batch.bytes.size() > read.max_bytes) break;
       bytes += batch.bytes.size();
       batches.push_back(batch.bytes);
       bases.push_back(batch.base);
