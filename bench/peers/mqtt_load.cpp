@@ -10,6 +10,7 @@
 //   --fan N                              how many subscribers get each message
 //   --rate N                             messages a second in all, on a schedule; without it as many as the window
 //   allows
+//   --lasting 1                          sessions outlive their connections, so what is for them is stored
 //   --idle N                             nothing but N connections
 #include <cstdio>
 #include <exception>
@@ -21,7 +22,7 @@ namespace {
 
 class MqttLoad {
  public:
-  MqttLoad(const Plan& plan, const Shape& shape) : load_(plan), shape_(shape) {}
+  MqttLoad(const Plan& plan, const Shape& shape, Keeping keeping) : load_(plan), shape_(shape), keeping_(keeping) {}
 
   void run() {
     const auto& plan = load_.plan();
@@ -52,7 +53,7 @@ class MqttLoad {
   MqttClient& connect(const std::string& role, std::size_t number, bool publisher) {
     const auto& plan = load_.plan();
     auto made = std::make_unique<MqttClient>(load_, connect_to(plan.host, plan.port, clients_.size()), shape_,
-                                             "bench-" + role + std::to_string(number));
+                                             "bench-" + role + std::to_string(number), keeping_);
     auto& client = *made;
     publisher ? load_.add_publisher(std::move(made)) : load_.add(std::move(made));
     clients_.push_back(&client);
@@ -101,6 +102,7 @@ class MqttLoad {
 
   Load load_;
   Shape shape_;
+  Keeping keeping_;
   std::vector<MqttClient*> clients_;
   std::size_t known_ = 0;
 };
@@ -114,8 +116,9 @@ int main(int argc, char** argv) try {
   const Plan plan(options);
   const Shape shape{static_cast<unsigned>(options.number("qos", 0)), options.text("filter", "exact"),
                     options.number("filters", 1000)};
+  const Keeping keeping{.clean = options.number("lasting", 0) == 0};
   options.finish();
-  MqttLoad(plan, shape).run();
+  MqttLoad(plan, shape, keeping).run();
   return 0;
 } catch (const std::exception& error) {
   std::fprintf(stderr, "bench_mqtt_load: %s\n", error.what());
