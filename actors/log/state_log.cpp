@@ -54,7 +54,7 @@ void StateLog::finish_put(std::uint64_t number, Errc error, Offset first) {
     snapshot_->wrote(first);
 }
 
-std::vector<StateChange> StateLog::settled(StateSlice& slice) const {
+std::vector<StateChange> StateLog::settled(StateSlice& slice) {
   std::vector<StateChange>& changes = slice.changes();
   if (in_flight_.empty()) return std::move(changes);
   std::unordered_map<std::string_view, std::size_t> places;
@@ -66,6 +66,8 @@ std::vector<StateChange> StateLog::settled(StateSlice& slice) const {
   std::vector<StateChange> rest;
   for (std::size_t i = 0; i < changes.size(); ++i)
     if (!left_out[i]) rest.push_back(std::move(changes[i]));
+  // An empty slice is not written, so nothing else would wait for them.
+  if (rest.size() < changes.size()) snapshot_->first_put = next_put_;
   return rest;
 }
 

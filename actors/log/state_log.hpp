@@ -68,7 +68,7 @@ struct StateSnapshot {
   Offset first{-1};  ///< of all that was written since it began, or was on its way then
   std::uint64_t bytes = 0;
   std::uint64_t log_bytes = 0;  ///< of the log that it replaces
-  std::uint64_t first_put = 0;  ///< number of the first put behind its beginning
+  std::uint64_t first_put = 0;  ///< number of the first put that it need not wait for
   bool failed = false;          ///< a change whose key it left out
 
   void wrote(Offset at) { first = first.value < 0 ? at : std::min(first, at); }
@@ -145,7 +145,7 @@ class StateLog {
   static constexpr std::size_t kPutBytes = 4u << 20;
   /// A disk that fails to read may only be busy; so often it is asked before what lies there is given up.
   static constexpr int kReadTries = 5;
-  static constexpr std::int64_t kReadAgainMs = 1000;
+  static constexpr std::int64_t kReadAgainMs = 1000, kFinishLaterMs = 10;
   /// The log grows by so much before a snapshot that failed is tried again.
   static constexpr std::uint64_t kTryAgainBytes = 1u << 20;
 
@@ -205,10 +205,12 @@ class StateLog {
   }
   template <class Self>
   void finish_snapshot(Self* self) {
+    if (!in_flight_.empty() && in_flight_.front().number < snapshot_->first_put) {
+      finish_later_ = self->after(kFinishLaterMs, [this, self] { finish_snapshot(self); });
+      return;
+    }
     // Where nothing was live nothing was waited for, and what is on its way is not known to be behind the cut.
-    const bool waits =
-        !in_flight_.empty() && (snapshot_->first.value < 0 || in_flight_.front().number < snapshot_->first_put);
-    if (waits || snapshot_->failed) return give_up_snapshot();
+    if (snapshot_->failed || (!in_flight_.empty() && snapshot_->first.value < 0)) return give_up_snapshot();
     tell_snapshot();
     snapshot_bytes_ = snapshot_->bytes;
     try_at_bytes_ = 0;
@@ -220,7 +222,7 @@ class StateLog {
   void give_up_snapshot();
   void finish_put(std::uint64_t number, Errc error, Offset first);
   /// Without the keys that have changes on their way.
-  std::vector<StateChange> settled(StateSlice& slice) const;
+  std::vector<StateChange> settled(StateSlice& slice);
 
   /// Appends batch after batch, keeping their order; reports the first one's offset. All are sent at once, so that
   /// nothing of the same owner comes between them.
@@ -257,7 +259,7 @@ class StateLog {
   std::uint64_t snapshot_bytes_ = 0;
   std::uint64_t try_at_bytes_ = 0;
   std::optional<StateSnapshot> snapshot_;  ///< under way
-  Timer read_again_;
+  Timer read_again_, finish_later_;
 };
 
 }  // namespace braid

@@ -114,6 +114,28 @@ class Life {
     }
   }
 
+  /// The second slice is to have "c" alone, whose change is on its way behind the first.
+  void change_beside_last_slice(bool fails) {
+    for (const char* key : {"c", "a", "a", "b"}) {
+      world.run_for(100);
+      change(key, std::string(*key == 'c' ? 1 : 110'000, 'v'));
+    }
+    REQUIRE(world.run_until([&] { return owner().slices == 1; }, 1000));
+    const auto writes = journal_->statistics().writes;
+    REQUIRE(world.run_until([&] { return journal_->statistics().writes > writes; }, 1000));
+    if (fails) machine.disk().fail(SimDisk::Operation::write);
+    change("c", "beside");
+    world.run_for(3000);
+    if (!fails) CHECK(journal_->state(kPartition).log_start > Offset(0));
+    change("d", "behind");
+    world.run_for(3000);
+    machine.kill();
+    end();
+    machine.restart();
+    start();
+    compare();
+  }
+
   std::size_t snapshots = 0, slices = 0;
 
  private:
@@ -124,9 +146,11 @@ class Life {
   Owner& owner() { return *static_cast<Owner*>(caf::actor_cast<caf::abstract_actor*>(owner_)); }
 
   void change() {
-    const std::string key = "key " + std::to_string(below(60));
     Value value;
     if (below(4) != 0) value = std::to_string(next_) + std::string(below(20'000), 'v');
+    change("key " + std::to_string(below(60)), value);
+  }
+  void change(const std::string& key, const Value& value) {
     const int number = next_++;
     possible_.try_emplace(key, Possible{{0, std::nullopt}}).first->second.emplace(number, value);
     world.on(machine.loop(), [&] {
@@ -200,4 +224,12 @@ TEST_CASE("a table comes back as it was acknowledged, whatever changed while its
   }
   CHECK(snapshots > 30);
   CHECK(slices > 2 * snapshots);
+}
+
+TEST_CASE("a snapshot does not end before the changes for which its last slice has left keys out") {
+  const auto first = test_seed();
+  for (std::uint64_t seed = first; seed < first + 50; ++seed) {
+    CAPTURE(seed);
+    Life(seed, false).change_beside_last_slice(seed % 2 == 0);
+  }
 }
