@@ -249,8 +249,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// Queues with something in them look at their heads once, in case they expire.
   void wake_some();
   void mark_dirty(Row& row);
-  /// Writes what has changed; of very many queues some each turn, and only behind the last `when_flushed_` is called.
+  /// Writes what has changed; of very many queues some each turn.
   void flush();
+  void answer_syncs();
   /// A sync is about to happen anyway: changes that wait for theirs go with it.
   void flush_along();
   void put(Shard& shard, std::vector<StateChange> changes, std::function<void(Errc)> done);
@@ -287,13 +288,15 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   bool pump_scheduled_ = false;
   std::deque<QueueId> waking_;
   std::vector<QueueId> dirty_;
-  std::vector<std::function<void()>> when_flushed_;
+  std::uint64_t flushed_queues_ = 0;  ///< that were ever taken out of `dirty_`
   Timer flush_timer_, tick_timer_;
   std::int64_t flushed_ms_ = 0, flush_pause_ms_ = 0;
   std::uint64_t puts_started_ = 0;
   std::set<std::uint64_t> open_puts_;
   struct Sync {
-    std::uint64_t put;  ///< done when this one and all before it have finished
+    static constexpr std::uint64_t unflushed = UINT64_MAX;
+    std::uint64_t flushed;  ///< `put` is known when `flushed_queues_` is there: under load `dirty_` is never empty
+    std::uint64_t put;      ///< done when this one and all before it have finished
     std::function<void(Errc)> done;
     Errc error = Errc::none;  ///< of one of them
   };

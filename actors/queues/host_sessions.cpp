@@ -76,6 +76,8 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
 void QueueHostActor::note_stored(const NoteStored& message) {
   for (const auto& [id, name] : message.names)
     if (Shard* shard = find_shard(id)) services_.publish_names.note_later(*shard->logs, name);
+  // Not with the next round: a second brings more partial notes than a start reads.
+  services_.publish_names.trim(services_.expiry_clock.now());
 }
 
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request,
@@ -210,7 +212,10 @@ QueueHostActor::Row* QueueHostActor::session_row(QueueId queue) {
 }
 
 void QueueHostActor::forget_row(QueueId queue) {
-  find(queue)->shard->sessions.erase(queue.value);
+  Row& row = *find(queue);
+  count_amendments(row, 0);
+  defined_.set(defined_.bytes() - row.defined_bytes());
+  row.shard->sessions.erase(queue.value);
   rows_.erase(queue);
 }
 

@@ -275,6 +275,7 @@ void QueueHostActor::flush() {
     batch.queues.push_back(id);
     for (const Queue::Change& change : changes) batch.changes.push_back(to_state(id, change));
   }
+  flushed_queues_ += static_cast<std::uint64_t>(behind - dirty_.begin());
   dirty_.erase(dirty_.begin(), behind);
   flush_pause_ms_ = std::clamp(kFlushMs * static_cast<std::int64_t>(batches.size()), kFlushMs, kMostFlushMs);
   for (auto& [shard, batch] : batches) {
@@ -288,10 +289,18 @@ void QueueHostActor::flush() {
         }
     });
   }
-  if (dirty_.empty())
-    for (const auto& flushed : std::exchange(when_flushed_, {})) flushed();
-  else
-    flush_timer_ = after(0, [this] { flush(); });
+  if (!dirty_.empty()) flush_timer_ = after(0, [this] { flush(); });
+  auto sync = std::ranges::partition_point(syncs_, [](const Sync& it) { return it.put != Sync::unflushed; });
+  for (; sync != syncs_.end() && sync->flushed <= flushed_queues_; ++sync) sync->put = puts_started_;
+  answer_syncs();
+}
+
+void QueueHostActor::answer_syncs() {
+  while (!syncs_.empty() && syncs_.front().put < (open_puts_.empty() ? Sync::unflushed : *open_puts_.begin())) {
+    const Sync sync = std::move(syncs_.front());
+    syncs_.pop_front();
+    sync.done(sync.error);
+  }
 }
 
 void QueueHostActor::put(Shard& shard, std::vector<StateChange> changes, std::function<void(Errc)> finished) {
@@ -305,11 +314,7 @@ void QueueHostActor::put(Shard& shard, std::vector<StateChange> changes, std::fu
                      for (Sync& sync : syncs_)
                        if (sync.put >= number) sync.error = error;
                    finished(error);
-                   while (!syncs_.empty() && (open_puts_.empty() || *open_puts_.begin() > syncs_.front().put)) {
-                     const Sync sync = std::move(syncs_.front());
-                     syncs_.pop_front();
-                     sync.done(sync.error);
-                   }
+                   answer_syncs();
                  });
 }
 
@@ -327,11 +332,8 @@ void QueueHostActor::sync(const SyncSettlements&, Promise<SettlementsSynced> pro
 }
 
 void QueueHostActor::when_synced(std::function<void(Errc)> synced) {
-  when_flushed_.push_back([this, synced = std::move(synced)] {
-    retry_tombstones();
-    if (open_puts_.empty()) return synced(Errc::none);
-    syncs_.push_back({puts_started_, synced, Errc::none});
-  });
+  retry_tombstones();
+  syncs_.push_back({flushed_queues_ + dirty_.size(), Sync::unflushed, std::move(synced), Errc::none});
   flush();
 }
 
@@ -389,8 +391,9 @@ bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& sl
   }
   for (auto at = shard.sessions.upper_bound(place.session); at != shard.sessions.end(); ++at) {
     if (slice.is_full()) return true;
-    place.session = *at;
     const Row& row = *find(QueueId(*at));
+    if (row.active && row.active->dirty) return true;
+    place.session = *at;
     if (row.active) {
       for (const Queue::Change& change : row.active->queue.changes(true)) slice.add(to_state(row.id, change));
     } else {

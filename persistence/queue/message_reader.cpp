@@ -54,7 +54,7 @@ void MessageReader::clear() {
   batches_ = {};
   front_ = 0;
   bytes_ = 0;
-  found_ = Offset(-1);
+  found_ = furthest_ = Offset(-1);
 }
 
 bool MessageReader::step(Message& message) {
@@ -74,11 +74,12 @@ bool MessageReader::step(Message& message) {
 }
 
 MessageReader::Look MessageReader::find(Offset offset, Message& message) {
+  furthest_ = std::max(furthest_, offset);
   while (!empty() && front().end <= offset) pop();
   if (empty()) return Look::wanted;
   if (front().base > offset) {
     // Either there is a gap in the log, or what came before was let go.
-    if (found_.value >= 0 && offset <= found_) {
+    if (offset < furthest_) {
       clear();
       return Look::wanted;
     }

@@ -66,6 +66,7 @@ class MessageReader {
   std::uint32_t position_ = 0;  ///< in the first batch: where its next record begins
   Offset at_;                   ///< of that record
   Offset found_{-1};
+  Offset furthest_{-1};  ///< that was looked for: what lies before it may have been let go
   Message last_;
   Offset gone_until_;
 };

@@ -167,10 +167,10 @@ void Queue::loaded(const QueueOutput::Read& read, Errc error, std::span<const By
   MessageReader& reader = level->readers[read.stream];
   bool fed = false;
   for (std::size_t i = 0; i < batches.size() && i < bases.size(); ++i) fed = reader.feed(batches[i], bases[i]) || fed;
+  // Found at once: a message before it that comes back or dies meanwhile must not be taken for a gap in the log.
+  MessageReader::Message message;
+  const auto found = fed ? reader.find(read.from, message) : MessageReader::Look::wanted;
   if (fed && read.stream == kReturned) {
-    // Found at once: a message before it that comes back meanwhile must not be taken for a gap in the log.
-    MessageReader::Message message;
-    const auto found = reader.find(read.from, message);
     if (found == MessageReader::Look::found) return;
     const auto ready = level->cursor.peek();
     if (found == MessageReader::Look::gone && ready && ready->first == read.from)

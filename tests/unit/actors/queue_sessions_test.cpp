@@ -5,6 +5,7 @@
 #include "model/batch_builder.hpp"
 #include "queue_world.hpp"
 #include "support/seed.hpp"
+#include "support/tiny_portions.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -99,6 +100,35 @@ TEST_CASE("what was received does not come again, and is known until it is finis
   StartConsuming request;
   request.queue = queue;
   CHECK(world.consume(session, 0, std::move(request)).received == std::vector<Offset>{Offset(2)});
+}
+
+TEST_CASE("a session's queue that rests leaves nothing in the budget") {
+  QueueWorld world(test_seed());
+  const QueueId queue = session_queue(ShardId(0), 1);
+  const auto session = world.session(std::make_shared<Noted>());
+  const auto come_and_go = [&] {
+    world.consume(session, 0, queue, 0);
+    world.stop_consuming(session, 0, queue, 0);
+    world.world.run_for(10'000);
+    return world.budget().used_bytes();
+  };
+  const auto before = come_and_go();
+  CHECK(come_and_go() == before);
+}
+
+TEST_CASE("who waits for settlements hears of a failing disk, however many queues have changed") {
+  const TinyPortions portions;
+  QueueWorld world(test_seed());
+  const auto all = queues(100);
+  store(world, all, {"x"});
+  auto noted = std::make_shared<Noted>();
+  const auto session = world.session(noted);
+  for (std::size_t i = 0; i < all.size(); ++i) world.consume(session, 0, all[i], i);
+  REQUIRE(world.wait([&] { return noted->messages.size() == all.size(); }));
+  world.sync(0);
+  world.machine.disk().fail(SimDisk::Operation::write, 1, 1'000'000);
+  for (const auto& message : noted->messages) world.settle(session, 0, message, Settlement::receive);
+  CHECK(world.call<SettlementsSynced>(world.own(), 0, SyncSettlements{}).error == QueueErrc::unknown_outcome);
 }
 
 TEST_CASE("a session's queue at its limit refuses what is too much, and says how much that was") {

@@ -270,6 +270,7 @@ class QueueWorld {
   bool wait(const std::function<bool()>& condition, std::int64_t at_most_ms = 30000) {
     return world.run_until(condition, at_most_ms);
   }
+  const MemoryBudget& budget() const { return budget_; }
   Journal& journal(std::size_t shard) { return *journals_.at(shard); }
   Journal& journal_of(const std::string& queue) {
     return services_[loop_of(queue)]->journal_of(queue_shard(*services_[0], queue));

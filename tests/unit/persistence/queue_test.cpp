@@ -376,6 +376,24 @@ TEST_CASE("a single active consumer gives way to a higher priority when it has s
   CHECK(world.texts(5) == Texts{"4", "5"});
 }
 
+TEST_CASE("a message that the log has not takes no earlier one along, whichever comes back first") {
+  const Settlement settlement = GENERATE(Settlement::reject, Settlement::requeue);
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.dead_letter = true; }));
+  world.consume(1, {});
+  for (int i = 0; i < 4; ++i) world.publish_numbers(i, i + 1);
+  world.pump();
+  world.log[0].erase(world.log[0].begin() + 2);  // delivered at once, and its write has failed
+  const auto held = world.held[1];
+  for (const std::size_t i : {0u, 2u, 1u, 3u}) {
+    world.settle(1, held.at(i), settlement);
+    world.pump();
+  }
+  if (settlement == Settlement::reject)
+    CHECK(world.buried == std::set<std::string>{"0", "1", "3"});
+  else
+    CHECK(world.texts(1) == Texts{"0", "1", "2", "3", "0", "1", "3"});
+}
+
 TEST_CASE("a rejected message stays until the dead-letter output has stored it") {
   QueueHarness world(rules([&](QueueSettings& rule) { rule.dead_letter = true; }));
   world.publish_numbers(0, 3);
