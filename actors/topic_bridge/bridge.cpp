@@ -165,12 +165,19 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (!encoder_.add_to_topic(group->builder, now, key, message)) {
       flush(*group, unit);
       if (!encoder_.add_to_topic(group->builder, now, key, message)) {
-        log::warning("amqp", "a message of {} bytes is too large for topic {}", message.body.size(), topic->name);
-        return;
+        // It was confirmed long ago, within amqp.max_message_bytes: the topic takes it beyond its own limit.
+        Group alone(topic, partition, BatchBuilder::kMaxBatchBytes);
+        if (encoder_.add_to_topic(alone.builder, now, key, message))
+          return note_added(alone, target), flush(alone, unit);
+        return log::warning("amqp", "a message of {} bytes is too large for any topic", message.body.size());
       }
     }
-    group->loops |= target.loops;
-    if (target.keys_are_names) group->flags.push_back(1);  // at quality of service 1
+    note_added(*group, target);
+  }
+
+  static void note_added(Group& group, const Target& target) {
+    group.loops |= target.loops;
+    if (target.keys_are_names) group.flags.push_back(1);  // at quality of service 1
   }
 
   void flush(Group& group, const std::shared_ptr<Unit>& unit) {

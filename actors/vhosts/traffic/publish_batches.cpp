@@ -87,6 +87,7 @@ PublishBatches::Open& PublishBatches::open_for(const VhostView& vhost, std::span
   };
   for (Open& open : open_) {
     if (!same(open)) continue;
+    if (open.version != vhost.version()) break;
     if (open.has_priorities && open.priority != priority) break;
     if (open.builder.bytes() > good_batch_bytes) break;
     return open;
@@ -97,6 +98,7 @@ PublishBatches::Open& PublishBatches::open_for(const VhostView& vhost, std::span
 PublishBatches::Open& PublishBatches::make(const VhostView& vhost, std::span<const QueueNumber> queues,
                                            std::uint8_t priority) {
   Open made;
+  made.version = vhost.version();
   made.queues.assign(queues.begin(), queues.end());
   made.by_number.reserve(queues.size());
   for (const QueueNumber number : queues) {

@@ -80,6 +80,7 @@ class PublishBatches {
     std::vector<QueueNumber> queues;       ///< as they were routed
     std::vector<std::uint32_t> by_number;  ///< the same, sorted
     std::vector<SealedBatch::Target> targets;
+    std::uint64_t version = 0;  ///< of the virtual host: in another one the numbers may be those of other queues
     bool has_priorities = false;
     std::uint8_t priority = 0;
     bool persistent = false;

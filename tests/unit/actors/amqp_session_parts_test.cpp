@@ -231,6 +231,20 @@ struct World {
 
 }  // namespace
 
+TEST_CASE("a queue that has taken the number of another while a transaction is open gets its own messages") {
+  World world(1);
+  world.publish({0}, "for the old one");
+  world.directory.apply({RemoveQueue{"v", "q0"}});
+  QueuePlace place;
+  place.queue = QueueId(200);
+  world.directory.apply({AddQueue{"v", "q0", place}});
+  REQUIRE(world.vhost->topology().find_queue("q0") == world.numbers[0]);
+  world.publish({0}, "for the new one");
+  const auto sealed = world.batches.take();
+  REQUIRE(sealed.size() == 2);
+  CHECK(sealed[1].targets.at(0).queues == std::vector{QueueId(200)});
+}
+
 TEST_CASE("publishes for the same queues are one batch, with a target per loop and one receipt") {
   World world(3);
   for (std::uint64_t i = 1; i <= 5; ++i) world.publish({0, 1, 2}, std::to_string(i), i);

@@ -152,3 +152,15 @@ TEST_CASE("a stream over a topic that was there leaves it there") {
   REQUIRE(world.services(0).directory.find("old"));
   CHECK(world.services(0).directory.find("old")->partitions.size() == 3);
 }
+
+TEST_CASE("a confirmed message reaches a topic that takes only smaller ones") {
+  AmqpWorld world;
+  CreateTopics create;
+  create.topics.push_back(
+      {.name = "old", .id = {}, .partitions = 1, .config = {{"max.message.bytes", "1024"}}, .placement = {}});
+  REQUIRE(world.call<TopicsApplied>(world.own(), world.services(0).catalog, create).error == Errc::none);
+  REQUIRE(world.queue("old", [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); }) == "ok");
+  for (const std::size_t bytes : {10u, 2000u, 10u}) world.publish("", "old", {.body = std::string(bytes, 'x')});
+  world.world.run_for(1000);
+  CHECK(world.services(0).metrics.records_appended + world.services(1).metrics.records_appended == 3);
+}
