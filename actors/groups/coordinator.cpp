@@ -366,6 +366,10 @@ caf::result<GroupError> GroupCoordinatorActor::end_pending(const EndPendingOffse
 /// In one write an offset is committed and no longer pending. After a crash the rest is asked for again.
 void GroupCoordinatorActor::end_some_pending(Shard& shard, const EndPendingOffsets& request,
                                              std::shared_ptr<Promise<GroupError>> promise) {
+  // A later commit that is being written has taken the place of one: this would come behind it. It is asked again.
+  for (const auto& other : shard.in_flight)
+    if (std::ranges::any_of(other->ended, [&](const auto& key) { return key.producer == request.producer; }))
+      return promise->deliver({ErrorCode::coordinator_load_in_progress});
   const auto commit = std::make_shared<Commit>();
   commit->request = shard.table.pending().some_of(request.producer, portion(kEndedAtOnce));
   const auto& offsets = commit->request.offsets;

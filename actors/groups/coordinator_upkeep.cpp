@@ -4,6 +4,9 @@
 // for topics that are gone, and notices groups that fail.
 #include <algorithm>
 
+#include <unordered_set>
+
+#include "actors/groups/commit.hpp"
 #include "actors/groups/coordinator.hpp"
 #include "actors/groups/offsets_records.hpp"
 #include "actors/groups/old_records.hpp"
@@ -230,12 +233,16 @@ void GroupCoordinatorActor::sweep(Shard& shard) {
 void GroupCoordinatorActor::go_on_sweeping(Shard& shard) {
   const Timestamp now = services_.expiry_clock.now();
   const std::int64_t retention_ms = services_.settings.kafka_protocol.offsets_retention_ms;
+  // The table has their offsets of before, and a tombstone would come behind the new ones in the log.
+  std::unordered_set<std::string_view> committing;
+  for (const auto& commit : shard.in_flight) committing.insert(commit->request.group);
   std::vector<StateChange> tombstones;
   const bool more = shard.table.sweep(
       *shard.sweep,
       {.is_due =
            [&](const std::string& name, const OffsetTable::Group& group, const std::string& topic,
                const CommittedOffset& committed) {
+             if (committing.contains(name)) return false;
              return !has_topic(topic, committed) ||
                     has_expired(group, committed, use_of(name, group.has_members, topic), now, retention_ms);
            },

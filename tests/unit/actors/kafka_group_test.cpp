@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Groups and committed offsets over the wire, in every version, and over a restart of the node.
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 
 namespace braid::test {
@@ -396,6 +397,23 @@ TEST_CASE("offsets of a group without members expire, those of a group with memb
   CHECK(fetch(client, "busy").committed_offset == 2);
   world.world().run_for(90000);
   CHECK(fetch(client, "busy").committed_offset == -1);
+}
+
+TEST_CASE("a commit stays though the offset before it expires while it is written") {
+  KafkaWorld world([](Settings& settings) { settings.kafka_protocol.offsets_retention_ms = 60000; });
+  world.create_topic("t");
+  auto& client = world.client();
+  REQUIRE(commit(world, client, "g", 1) == ErrorCode::none);
+  world.world().run_for(58'000);
+  hang_disk(world.machine(), true);
+  const auto id = client.send(commit_request(world, "g", "t", {{0, 2}}), 7);
+  world.world().run_for(18'000);
+  hang_disk(world.machine(), false);
+  REQUIRE(client.wait(id));
+  REQUIRE(client.read<OffsetCommitResponse>(id, 7).topics.at(0).partitions.at(0).error_code == ErrorCode::none);
+  world.world().run_for(1000);
+  world.restart();
+  CHECK(fetch(world.client(), "g").committed_offset == 2);
 }
 
 TEST_CASE("a group that has been empty for long costs no actor, and comes back when asked for") {
