@@ -131,7 +131,8 @@ void ShardCopy::open_logs() {
     next_ = own.end;
     is_resumed_ = own.end.value > 0;
     has_taken_ = false;
-    if (own.end < log().start || own.end > log().end || own.log_start > log().start) begin_log_anew();
+    const bool ends_in_memory = own.end > std::max(own.disk_end, own.log_start);  // others have other records there
+    if (ends_in_memory || own.end < log().start || own.end > log().end || own.log_start > log().start) begin_log_anew();
     if (is_resumed_) journal_.advance_start(shard_, {log().partition, log().start});  // room first
     if (next_ < log().end) return;
   }

@@ -44,7 +44,7 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
   if (!serves()) return Errc::not_leader;
   if (dropping_.contains(request.partition)) return Errc::unknown_partition;
   if (request.durability == Durability::memory) {
-    if (answers_.empty()) return journal_.append(std::move(request), std::move(done));
+    // Never answered by the journal: earlier answers may wait here or in the lane.
     const Errc taken = journal_.append(std::move(request), nullptr);
     if (taken == Errc::none) answer_in_turn(std::move(done));
     return taken;

@@ -327,10 +327,10 @@ void Replay::finish() {
                                                                   store_.shards.position(row.shard).last.value == 0)
       store_.shards.restore(first);
     // Batches with durability memory are gone, and what lies before the first that is left with them. What was erased
-    // leaves the start where it was.
+    // leaves the start where it was: of a replicated log, also what was erased before this replica got its copy.
     if (row.segments.empty())
       move_start(store_, row, row.end);
-    else if (!row.erased)
+    else if (!row.erased && !store_.shards.is_replicated(row.shard))
       move_start(store_, row, std::min(row.segments.front().first_offset, row.end));
     row.log_start = std::min(row.log_start, row.end);
     if (!row.producers) continue;

@@ -1,0 +1,75 @@
+// Braid, Apache-2.0.
+//
+// A replica that got a log by a copy has what the leader has, also where the log is not a plain row of batches.
+#include <catch2/catch.hpp>
+
+#include "model/batch_builder.hpp"
+#include "shard_world.hpp"
+#include "support/seed.hpp"
+
+namespace braid::cluster::test {
+namespace {
+
+struct Copying {
+  static constexpr PartitionId partition{901};
+  ShardWorld shards{{.seed = test_seed()}, 3, 1 << 10};  // so little history that who was away needs a copy
+
+  Copying() { REQUIRE(shards.form()); }
+  void append(int batches, Durability durability = Durability::sync) {
+    int answered = 0;
+    for (int i = 0; i < batches; ++i) {
+      shards.on(shards.appointed(), [&] {
+        ShardLog& log = shards.appointed().logs.at(0);
+        const Offset end = log.state(partition).end;
+        BatchBuilder builder;
+        builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
+        Bytes batch = builder.finish();
+        stamp_batch(batch, end, LeaderEpoch(0));
+        log.append(
+            {.partition = partition, .batch = batch, .base_offset = end, .last_offset = end, .durability = durability},
+            [&](Errc error) { answered += error == Errc::none; });
+      });
+      REQUIRE(shards.run_until([&] { return answered > i; }));
+    }
+  }
+  void bring_back(Keeper& keeper) {
+    shards.start(keeper);
+    shards.run_for(1000);
+    REQUIRE(shards.run_until([&] { return shards.is_whole(); }));
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Copying, "the copy of a compacted log begins where that does, behind a restart too", "[shards]") {
+  Keeper &leader = shards.appointed(), &away = shards.keepers[2];
+  shards.crash(away);
+  append(100);
+  shards.on(leader, [&] { leader.journal->rewritable_end(partition, true); });
+  shards.run_for(1000);
+  shards.on(leader, [&] {
+    REQUIRE(leader.journal->rewrite({partition, Offset(0), Offset(49), {}, Timestamp(1)}, [](Errc) {}) == Errc::none);
+  });
+  shards.run_for(1000);
+  bring_back(away);
+  shards.crash(away, false);
+  bring_back(away);
+  CHECK(away.journal->state(partition).log_start == Offset(0));
+  CHECK(shards.read(away, partition) == shards.read(leader, partition));
+}
+
+TEST_CASE_METHOD(Copying, "a copy does not go on behind offsets that were in memory", "[shards]") {
+  Keeper& former = shards.appointed();
+  append(10);
+  append(40, Durability::memory);
+  shards.on(former, [&] { former.journal->checkpoint([](Errc) {}); });
+  shards.run_for(1000);
+  shards.crash(former, false);
+  shards.appoint(shards.keepers[1]);
+  REQUIRE(shards.run_until([&] { return shards.appointed().serves(); }));
+  append(100);
+  bring_back(former);
+  CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
+}
+
+}  // namespace braid::cluster::test
