@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::mqtt {
@@ -56,7 +57,13 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
   // Later there is nobody to tell.
   const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);
   const std::size_t bytes = delayed.name.size() + message.properties.block.size() + message.payload.size();
-  if (topic && std::cmp_greater(bytes, topic->settings.max_message_bytes)) {
+  const auto fits = [&](std::size_t most) {
+    constexpr std::size_t most_framing_bytes = 1024;  // of a batch, and the names of headers
+    if (bytes + most_framing_bytes <= most) return true;
+    BatchBuilder batch(most);
+    return RecordEncoder().add(batch, now, delayed.name, message.payload, message.properties);
+  };
+  if (topic && !fits(static_cast<std::size_t>(topic->settings.max_message_bytes))) {
     ++services_.metrics.delayed_refused;
     acknowledger.finish(receipt, ReasonCode::packet_too_large);
   } else {

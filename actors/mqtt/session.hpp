@@ -226,6 +226,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool resolve_topic(const Publish& publish, std::string_view& topic);
   void finished(const std::vector<Publisher::Receipt>& receipts, ReasonCode reason);
   void acknowledge_ready();
+  void write_acknowledgement(const Acknowledger::Ready& ready);
 
   // session_hold.cpp
   /// True when the packet is kept for later.
@@ -301,8 +302,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::vector<std::pair<PacketId, std::uint64_t>> begun;
     std::vector<PacketId> released;   ///< refused ones, which nobody waits for
     std::vector<PacketId> completed;  ///< PUBREL came: PUBCOMP goes out when that is stored
-    bool noting = false;              ///< publishes of a read wait until their names are stored
-    std::size_t answering = 0;        ///< packets that are answered when something is stored
+    /// A refusal frees an identifier: it waits until the log knows that, and so do those behind it.
+    std::vector<Acknowledger::Ready> withheld;
+    bool noting = false;        ///< publishes of a read wait until their names are stored
+    std::size_t answering = 0;  ///< packets that are answered when something is stored
   };
   void take_up(const LastingSession& session);
   void note_shared(std::string_view filter);

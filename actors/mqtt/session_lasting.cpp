@@ -315,6 +315,8 @@ void Session::note_begun() {
       end(ReasonCode::unspecified_error, "a publish could not be stored");
       return go_on_leaving();
     }
+    for (const auto& ready : std::exchange(lasting_->withheld, {}))
+      if (phase_ == Phase::connected) write_acknowledgement(ready);
     publish_read();
     if (phase_ == Phase::leaving) return go_on_leaving();
     acknowledge_ready();

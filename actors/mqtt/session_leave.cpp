@@ -68,7 +68,7 @@ void Session::handle(const Disconnect& disconnect) {
 /// What a client sent before its DISCONNECT is answered before the connection ends.
 bool Session::may_go() const {
   return said_goodbye_ && (is_stranded_ || (acknowledger_.waiting() == 0 && subscribing_ + unsubscribing_ == 0 &&
-                                            (!lasting_ || lasting_->answering == 0)));
+                                            (!lasting_ || (lasting_->answering == 0 && lasting_->withheld.empty()))));
 }
 
 void Session::end(ReasonCode reason, std::string_view sentence) {
@@ -113,7 +113,8 @@ void Session::taken_over(const TakenOver& by) {
 
 void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
-  if (phase_ == Phase::connected && !is_stranded_ && !services_.data_elsewhere && acknowledger_.waiting() != 0) {
+  const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
+  if (phase_ == Phase::connected && !is_stranded_ && !services_.data_elsewhere && owes) {
     if (!paused_) stream().pause_reading();
     paused_ = true;
     timer_ = after(20, [this] { drain(); });

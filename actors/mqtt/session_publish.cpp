@@ -93,7 +93,7 @@ void Session::finished(const std::vector<Publisher::Receipt>& receipts, ReasonCo
 void Session::acknowledge_ready() {
   // Nor when it is about to be stranded: a client does not send again what was refused.
   if (is_stranded_ || (services_.data_elsewhere && listener_) || (lasting_ && lasting_->noting)) return;
-  bool failed = false;
+  bool failed = false, frees = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
     ReasonCode reason = gates_ && note_failed_hold(ready) ? ReasonCode::unspecified_error : ready.reason;
     // It may be stored, and its name with it. A PUBREC would free the identifier, and behind a crash the next message
@@ -108,8 +108,10 @@ void Session::acknowledge_ready() {
     if (reason == ReasonCode::packet_too_large) reason = v5() ? ReasonCode::quota_exceeded : ReasonCode::success;
     if (ready.qos == QoS::exactly_once) {
       // A refused publish is over with its PUBREC (4.3.3); a repetition of it shares its fate.
-      if (is_failure(reason) && state_.unreleased.erase(ready.packet_id) && lasting_)
+      if (is_failure(reason) && state_.unreleased.erase(ready.packet_id) && lasting_) {
         lasting_->released.push_back(ready.packet_id);
+        frees = true;
+      }
       if (ready.repeated && !state_.unreleased.find(ready.packet_id)) reason = ReasonCode::unspecified_error;
       if (!is_failure(reason)) state_.unreleased.acknowledge(ready.packet_id);
     }
@@ -120,11 +122,17 @@ void Session::acknowledge_ready() {
       failed = true;
       return;
     }
-    const auto type = ready.qos == QoS::at_least_once ? PacketType::puback : PacketType::pubrec;
-    if (is_failure(reason) && gates_) return write_refusal(type, ready.packet_id, reason);
-    encode_acknowledgement(out(), level_, type, ready.packet_id, reason);
+    const Acknowledger::Ready answer{ready.packet_id, ready.qos, reason, ready.repeated};
+    frees ? lasting_->withheld.push_back(answer) : write_acknowledgement(answer);
   });
-  if (failed) end(ReasonCode::unspecified_error, "a publish could not be stored");
+  if (failed) return end(ReasonCode::unspecified_error, "a publish could not be stored");
+  if (frees) note_begun();
+}
+
+void Session::write_acknowledgement(const Acknowledger::Ready& ready) {
+  const auto type = ready.qos == QoS::at_least_once ? PacketType::puback : PacketType::pubrec;
+  if (is_failure(ready.reason) && gates_) return write_refusal(type, ready.packet_id, ready.reason);
+  encode_acknowledgement(out(), level_, type, ready.packet_id, ready.reason);
 }
 
 void Session::handle(const Pubrel& pubrel) {

@@ -45,6 +45,14 @@ std::shared_ptr<const Publication> compacted(const std::shared_ptr<const Publica
   return copy;
 }
 
+/// The worst counts: who is refused for a limit may take that for the end of the matter.
+void add_error(Errc& outcome, Errc error) {
+  const auto rank = [](Errc it) {
+    return it == Errc::none ? 0 : it == Errc::batch_too_large ? 1 : it == Errc::overloaded ? 2 : 3;
+  };
+  if (rank(error) > rank(outcome)) outcome = error;
+}
+
 }  // namespace
 
 RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
@@ -167,7 +175,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   if (const char* setting = limit_in_the_way(topic.view(), record.value->size(), !before)) {
     BRAID_LOG_LIMITED(warning, "retained", {{"topic", topic.view()}}, "not retained: it is beyond {}", setting);
     ++services_.metrics.mqtt_retained_refused;
-    unstored.refused = Errc::batch_too_large;  // of which a client knows that trying again does not help
+    add_error(unstored.refused, Errc::batch_too_large);  // of which a client knows that trying again does not help
     return;
   }
   const bool grows = !before || record.value->size() > before->payload.size();
@@ -177,7 +185,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
                       "refused: retained messages take as much as mqtt.max_retained_bytes and "
                       "limits.memory_budget_bytes allow");
     ++services_.metrics.mqtt_retained_refused;
-    unstored.refused = Errc::overloaded;
+    add_error(unstored.refused, Errc::overloaded);
     return;
   }
   const Message now = put(mqtt::to_publication(topic, walker, record, flags, 0), last_sequence_);
@@ -249,7 +257,7 @@ void RetainedKeeper::count() {
 }
 
 void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& receipt) {
-  if (unstored.refused != Errc::none) receipt->error = unstored.refused;
+  add_error(receipt->error, unstored.refused);
   if (unstored.changes.empty()) return;
   ++receipt->missing;
   const auto shown = std::make_shared<const std::vector<Unsettled::Change>>(std::move(unstored.shown));
@@ -267,7 +275,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
 }
 
 void RetainedKeeper::one_stored(Receipt& receipt, Errc error) {
-  if (receipt.error == Errc::none) receipt.error = error;
+  add_error(receipt.error, error);
   if (--receipt.missing == 0 && receipt.receipt.waiter)
     send(receipt.receipt.waiter, MessagesStored{receipt.receipt.token, receipt.error});
 }

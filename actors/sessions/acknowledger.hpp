@@ -40,7 +40,9 @@ class Acknowledger {
   void finish(Receipt receipt, ReasonCode reason) {
     if (receipt == none) return;
     auto& one = slot(receipt);
-    if (reason != ReasonCode::success && !is_failure(one.reason)) one.reason = reason;
+    // MQTT 3 acknowledges what is too large, so that must not hide another failure.
+    const bool is_worse = is_failure(reason) && one.reason == ReasonCode::packet_too_large;
+    if (is_worse || (reason != ReasonCode::success && !is_failure(one.reason))) one.reason = reason;
     --one.parts;
   }
   void close(Receipt receipt) { finish(receipt, ReasonCode::success); }

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -109,6 +110,8 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::uint64_t next_number = 1;
     Clients clients;
     std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
+    /// What a snapshot says of sessions that are over, until others have what waited for them. By number.
+    std::map<std::uint64_t, std::vector<StateChange>> draining;
     std::uint64_t strange_records = 0;
     bool damaged = false;
     Timer retry;
@@ -172,6 +175,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct Draining;
   void drain(const std::shared_ptr<Draining>& draining);
   void give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run);
+  /// Of a session that has left the table. Only one with shared subscriptions needs it.
+  void keep_until_drained(const std::string& client_id, const Lasting& session);
   void drop_record(const Lasting& session);
   void drop(const Lasting& session);
   void count_kept(Entry& entry);
@@ -215,6 +220,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::size_t buckets = 0, bucket = 0;
     std::string client_id = {};  ///< the session whose subscriptions are being added
     FilterSet::Walk walk = {};
+    std::uint64_t draining = 0;  ///< the last that was added
   };
   bool add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice);
   bool add_live(const Entry& entry, SnapshotPlace& place, StateSlice& slice);

@@ -347,6 +347,7 @@ void Registry::end(Entry& entry) {
   StateChange change{encode_session_key({'S', session->number}), std::nullopt};
   // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
   if (has_shared_filters(session->filters)) change.value = encode_session({entry.first});
+  keep_until_drained(entry.first, *session);
   if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
     put(shard_of_session(*session), {std::move(change)}, [](bool) {});
   } else {
@@ -451,7 +452,20 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
       Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered, [](caf::error) {});
 }
 
+void Registry::keep_until_drained(const std::string& client_id, const Lasting& session) {
+  FilterSet::Walk walk;
+  session.filters.walk(walk, [&](std::string_view filter, const char* note) {
+    if (!is_shared(filter)) return true;
+    // One such filter is enough for a start to drain its queue.
+    shard_of_session(session).draining[session.number] = {
+        {encode_session_key({'S', session.number}), encode_session({client_id})},
+        {encode_session_key({'F', session.number, Bytes::copy(filter)}), Bytes::copy({note, subscription_note_bytes})}};
+    return false;
+  });
+}
+
 void Registry::drop_record(const Lasting& session) {
+  shard_of_session(session).draining.erase(session.number);
   put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::nullopt}}, [](bool) {});
 }
 

@@ -95,6 +95,11 @@ bool Registry::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
     // Whoever was to go on with has gone: the others of the bucket once more.
     if (!std::exchange(place.client_id, {}).empty()) --place.bucket;
   }
+  for (auto at = shard.draining.upper_bound(place.draining); at != shard.draining.end(); ++at) {
+    if (slice.is_full()) return true;
+    place.draining = at->first;
+    for (const StateChange& change : at->second) slice.add(change);
+  }
   return false;
 }
 
@@ -262,7 +267,9 @@ void Registry::adopt(Shard& shard, Loading loading) {
   auto [at, fresh] = shard.clients.try_emplace(record.client_id);
   if (!fresh) {
     // Its client began anew, and the broker ended before the old session was forgotten.
-    if (at->second.session->number > loading.session->number) return replaced_.push_back(std::move(loading.session));
+    const bool is_older = at->second.session->number > loading.session->number;
+    keep_until_drained(at->first, is_older ? *loading.session : *at->second.session);
+    if (is_older) return replaced_.push_back(std::move(loading.session));
     std::erase(restoring_, &*at);
     unschedule(*at);
     count_away(-1);

@@ -29,7 +29,9 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     }));
     return {[](const QueueGone&) {}, [this](const DeadLetters& waited) { return release(waited); },
             [this](const MessagesStored& told) {
-              publisher_.stored(told, std::bind_front(&DelayRelease::published, this));
+              // No room among retained messages may last, and is no reason to publish again.
+              publisher_.stored({told.token, told.error == Errc::overloaded ? Errc::none : told.error},
+                                std::bind_front(&DelayRelease::published, this));
             }};
   }
 
@@ -42,10 +44,6 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     bool is_to_be_repeated = false;
   };
   using LotRef = std::shared_ptr<Lot>;
-  struct Awaited {
-    LotRef lot;
-    bool is_retained = false;
-  };
 
   caf::result<DeadLettersRouted> release(const DeadLetters& waited) {
     const auto lot = std::make_shared<Lot>(Lot{Promise<DeadLettersRouted>(this)});
@@ -73,7 +71,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     auto receipt = mqtt::Acknowledger::none;
     if (message->qos != mqtt::QoS::at_most_once) {
       receipt = acknowledger_.open({}, message->qos);
-      awaited_.push_back({lot, message->retain});
+      awaited_.push_back(lot);
       ++lot->missing;
     }
     publisher_.add(message->topic, *message, acknowledger_, receipt, loop().wall_clock());
@@ -84,10 +82,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     for (const auto receipt : receipts) acknowledger_.finish(receipt, reason);
     acknowledger_.drain([this](const mqtt::Acknowledger::Ready& ready) {
       using enum mqtt::ReasonCode;
-      // A journal that is busy takes it later. No room among retained messages may last, and subscribers have it.
-      const Awaited one = awaited_.pop_front();
-      finish_part(*one.lot, ready.reason == unspecified_error || ready.reason == server_shutting_down ||
-                                (ready.reason == quota_exceeded && !one.is_retained));
+      finish_part(*awaited_.pop_front(), ready.reason == unspecified_error || ready.reason == server_shutting_down);
     });
   }
 
@@ -119,7 +114,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
   RoutingServices& services_;
   mqtt::Publisher publisher_;
   mqtt::Acknowledger acknowledger_;
-  Fifo<Awaited> awaited_;  ///< one for each of its receipts
+  Fifo<LotRef> awaited_;  ///< one for each of its receipts
 };
 
 }  // namespace

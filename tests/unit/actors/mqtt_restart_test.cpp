@@ -4,6 +4,7 @@
 #include "mqtt_world.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
+#include "support/tiny_portions.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -438,6 +439,148 @@ TEST_CASE("a QoS 2 publish comes once to a session, though others that had it ha
   auto& subscriber = world.client(kept(survivor));
   world.run_for(1000);
   CHECK(subscriber.payloads() == count_up(1, 3));
+}
+
+TEST_CASE("a long burst at QoS 2 for hundreds of sessions comes once, though the broker ends right behind it") {
+  constexpr std::uint16_t kMessages = 1500;
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  for (int i = 0; i < 256; ++i) {
+    auto& subscriber = world.client(kept(std::to_string(i)));
+    subscriber.subscribe("x", 2);
+    subscriber.drop();
+  }
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  world.run_for(1010 - world.now_ms() % 1000);  // behind a round
+  for (const bool again : {false, true}) {
+    publisher.acks.clear();
+    publisher.connect({.client_id = "p", .version = 4, .clean = false});
+    for (std::uint16_t id = 1; id <= kMessages; ++id)
+      publisher.publish("x", std::to_string(id), 2, false, {}, id, again);
+    REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) == kMessages; }));
+    world.run_for(20);
+    world.restart();
+  }
+  auto& subscriber = world.client(kept("0"));
+  world.run_for(5000);
+  CHECK(subscriber.payloads().size() == kMessages);
+}
+
+TEST_CASE("the identifier of a refused QoS 2 publish is free for another message, though the power fails at once") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_payload_bytes = 4; });
+  auto& subscriber = world.client(kept("s"));
+  subscriber.subscribe("x", 2);
+  subscriber.drop();
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  publisher.publish("x", "too long", 2, true, {}, 1);
+  publisher.publish("y", "", 2, false, {}, 2);
+  REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) == 2; }));
+  CHECK(publisher.acks.at(0).reason == 0x97);
+  CHECK(publisher.acks.at(1).id == 2);
+  world.restart(true);
+  publisher.acks.clear();
+  publisher.connect(kept("p"));
+  publisher.publish("x", "new", 2, false, {}, 1);
+  REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) == 1; }));
+  subscriber.connect(kept("s"));
+  world.run_for(1000);
+  CHECK(subscriber.payloads() == std::vector<std::string>{"too long", "new"});
+}
+
+TEST_CASE("a message that is too long to be retained hides no failed write from a client of MQTT 3") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_payload_bytes = 4; });
+  auto& publisher = world.client({.client_id = "p", .version = 4});
+  MqttPackets packets(4);
+  SECTION("its own, for a session") {
+    world.client(kept("s")).subscribe("x", 1);
+  }
+  SECTION("that of another retained message") {
+    packets.publish("y", "fits", 1, true);
+  }
+  world.run_for(3000);
+  world.machine().disk().fail(SimDisk::Operation::write);
+  publisher.write(packets.publish("x", "too long", 1, true).finish());
+  world.run_for(3000);
+  CHECK(publisher.count(PacketType::puback) == 0);
+  CHECK(publisher.closed());
+}
+
+TEST_CASE("a refusal at QoS 2 and what is acknowledged behind it come before the end that the client has asked for") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_payload_bytes = 4; });
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(kept("p"));
+  publisher.write(MqttPackets().publish("x", "too long", 2, true).publish("y", "", 1).disconnect().finish());
+  REQUIRE(publisher.wait([&] { return publisher.closed(); }));
+  CHECK(publisher.acks.size() == 2);
+}
+
+TEST_CASE("a delayed message that finds no room among the retained is tried again when its write fails") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_bytes = 1; });
+  auto& subscriber = world.client(kept("s"));
+  subscriber.subscribe("x", 1);
+  subscriber.drop();
+  world.client({.client_id = "p"}).publish_and_wait("$delayed/2/x", "late", 1, true);
+  world.machine().disk().fail(SimDisk::Operation::write, 1, 1'000'000);
+  world.run_for(5000);
+  world.machine().disk().heal();
+  world.run_for(5000);
+  CHECK(subscriber.connect(kept("s")).wait_received(1));
+}
+
+TEST_CASE("a delayed message near the limit of its topic is refused at once, or comes") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.topic_defaults.max_message_bytes = 1024; });
+  world.create_topic("kept", 1);
+  auto& client = world.client({.client_id = "c"});
+  client.subscribe("kept/x", 1);
+  for (std::size_t bytes = 900; bytes < 1030; bytes += 10) client.publish("$delayed/1/kept/x", std::string(bytes, 'x'));
+  world.run_for(4000);
+  const auto taken = std::ranges::count(client.acks, 0, [](const auto& ack) { return int{ack.reason}; });
+  CHECK(taken > 0);
+  CHECK(std::ssize(client.received) == taken);
+}
+
+TEST_CASE("a publisher is answered or let go when the topic is deleted while its message is being retained") {
+  MqttWorld world(test_seed());
+  auto& publisher = world.client();
+  for (std::int64_t ms = 0; ms < 60; ++ms) {
+    world.create_topic("kept", 1);
+    publisher.connect(kept("p"));
+    for (int i = 0; i < 20; ++i) {
+      if (i == 10 + ms % 10) world.delete_topic("kept");
+      publisher.publish("kept/x", "x", 2, true);
+      world.run_for(1);
+    }
+    world.run_for(1000);
+    publisher.drop();
+  }
+}
+
+TEST_CASE("what waited for a member whose session has ended is given on, though the log of sessions is written anew") {
+  constexpr int kMessages = 4000;
+  MqttWorld world(test_seed());
+  auto &first = world.client(kept("first")), &second = world.client(kept("second"));
+  first.subscribe("$share/g/x", 1);
+  first.drop();
+  auto& publisher = world.client({.client_id = "p"});
+  for (int i = 0; i < kMessages; ++i)
+    i % 500 == 499 ? publisher.publish_and_wait("x", std::to_string(i))
+                   : void(publisher.publish("x", std::to_string(i)));
+  second.subscribe("$share/g/x", 1);
+  second.drop();
+  {
+    const TinyPortions portions;  // giving them on takes seconds so, and a kilobyte makes a snapshot due
+    first.connect(kept("first", 1000, true));
+    first.subscribe(std::string(4000, 'f'), 1);
+    world.run_for(1300);
+    world.restart();
+  }
+  second.connect(kept("second"));
+  world.run_for(20'000);
+  const auto payloads = second.payloads();
+  CHECK(std::set(payloads.begin(), payloads.end()).size() == kMessages);
 }
 
 TEST_CASE("retained messages of a new subscription come although the broker ends in between") {

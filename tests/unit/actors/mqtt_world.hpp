@@ -439,6 +439,13 @@ class MqttWorld {
     });
     REQUIRE(world_.run_until([&] { return created; }, 10000));
   }
+  /// It does not wait.
+  void delete_topic(const std::string& name) {
+    as_actor([&](auto* self) {
+      ask(
+          self, node_->services(0).catalog, DeleteTopics{{{name, {}}}}, [](const TopicsApplied&) {}, [](caf::error) {});
+    });
+  }
   /// To the first partition of a topic, as a Kafka client would.
   Errc produce(const std::string& topic, Bytes batch) {
     std::optional<Errc> error;

@@ -239,6 +239,42 @@ TEST_CASE("of offsets that count the one that was asked for last stands, wheneve
   CHECK(fetched.committed_offset == stands);
 }
 
+TEST_CASE("a plain commit stands though it is being written when an earlier transaction ends") {
+  KafkaWorld world;
+  world.create_topic("t");
+  TransactionalClient producer(world, "earlier", true);
+  auto& plain = world.client();
+  for (std::int64_t ms = 0; ms < 40; ++ms) {
+    REQUIRE(producer.commit_offset(producer.offsets_request("g", 100 + ms)) == ErrorCode::none);
+    const auto id = producer.client->send(producer.end_request(Marker::commit), producer.end_version());
+    world.world().run_for(ms % 8);
+    REQUIRE(commit(world, plain, "g", 200 + ms) == ErrorCode::none);
+    REQUIRE(producer.client->wait(id));
+    REQUIRE(producer.take_identity(producer.client->read<EndTxnResponse>(id, producer.end_version())) ==
+            ErrorCode::none);
+    world.world().run_for(1000);
+    REQUIRE(fetch_stable(plain, "g").committed_offset == 200 + ms);
+  }
+}
+
+TEST_CASE("a transaction in memory behind records on the disk is not open again because a checkpoint knew it") {
+  KafkaWorld world([](Settings& settings) { settings.storage.checkpoint_interval_ms = 1000; });
+  world.create_topic("t");
+  TransactionalClient producer(world, "p", true);
+  producer.write("t", "on the disk");
+  producer.finish(Marker::commit);
+  IncrementalAlterConfigsRequest alter;
+  alter.resources.push_back({2, Text("t"), {{Text("durability"), 0, Text("memory")}}});
+  REQUIRE(producer.client->call<IncrementalAlterConfigsResponse>(alter, 1).responses.at(0).error_code ==
+          ErrorCode::none);
+  producer.write("t", "in memory");
+  world.world().run_for(3100 - world.world().now_us() / 1000 % 1000);
+  producer.finish(Marker::commit);
+  world.restart();
+  const auto place = fetch_one(world.client(), fetch_committed("t", 0, 0));
+  CHECK(place.last_stable_offset == place.high_watermark);
+}
+
 TEST_CASE("no more than sixteen transactions at once have an offset of one partition") {
   KafkaWorld world;
   world.create_topic("t");
