@@ -334,6 +334,8 @@ void Replay::finish() {
       move_start(store_, row, std::min(row.segments.front().first_offset, row.end));
     row.log_start = std::min(row.log_start, row.end);
     if (!row.producers) continue;
+    // A checkpoint knows of transactions in memory too, and their markers are gone with them.
+    row.producers->transactions().truncate(std::max(row.disk_end, row.log_start));
     if (TransactionIndex& transactions = row.producers->transactions(); !transactions.empty())
       transactions.settle(store_.shards.committed_end(row.shard, row.partition, row.end));
     // Markers may have gone with the batches, and an empty log has nothing to hold back.

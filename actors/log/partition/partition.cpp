@@ -193,13 +193,11 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
 
   // Offsets that a store has heard of must not be given out again after a loss of power.
   Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
-  // A transaction that began before its topic went to memory would be open again without its marker, for ever; and
-  // so would one that a checkpoint has seen, unless the log is empty at the start.
-  if (durability == Durability::memory && pending.is_marker) {
-    const LogState log = log_.state(placement_.id);
-    const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
-    if (log.disk_end > log.log_start || (first && *first < log.disk_end)) durability = Durability::sync;
-  }
+  // A transaction that began before its topic went to memory would be open again without its marker, for ever.
+  if (durability == Durability::memory && pending.is_marker)
+    if (const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
+        first && *first < log_.state(placement_.id).disk_end)
+      durability = Durability::sync;
   if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
       !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
