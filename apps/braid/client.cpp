@@ -5,6 +5,9 @@
 
 #include <httplib.h>
 
+#include <chrono>
+#include <thread>
+
 #include <csignal>
 
 #include "apps/braid/call.hpp"
@@ -97,7 +100,14 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
     request.body = body.get<std::nullptr_t>() ? "{}" : to_json(body);
     request.set_header("Content-Type", "application/json");
   }
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   auto result = http_->send(request);
+  // A node that is told to give up the shards starts anew, and may do so before its answer is out. PUT may be repeated.
+  if (method == "PUT" && result.error() == httplib::Error::Read)
+    while ((!result || result->status == 503) && std::chrono::steady_clock::now() < until) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      result = http_->send(request);
+    }
   if (!result) fail_without_answer(static_cast<int>(result.error()));
   return {result->status, std::move(result->body)};
 }

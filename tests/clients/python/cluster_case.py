@@ -143,7 +143,7 @@ class ClusterCase(unittest.TestCase):
             if node.runs():
                 node.process.send_signal(signal.SIGCONT)
                 self.assertEqual(node.stop(), 0, node.text())
-            self.assertNotRegex(node.text(), "Sanitizer|runtime error|has failed(?!, and is tried again)")
+            self.assertNotRegex(node.text(), "Sanitizer|runtime error|Assertion `|has failed(?!, and is tried again)")
         finally:
             shutil.rmtree(node.directory)
 

@@ -10,8 +10,10 @@ import pty
 import re
 import resource
 import signal
+import socket
 import subprocess
 import tarfile
+import threading
 
 import confluent_kafka
 import pika
@@ -288,6 +290,22 @@ class Diagnosis(CommandCase):
         done = self.tries(line + " -o json")
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return {(each["check"], each["verdict"]): each["finding"] for each in json.loads(done.stdout)}
+
+    def test_a_change_is_asked_for_again_when_the_node_starts_anew_before_it_answers(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+
+        def serve():
+            for status in (None, "503 Service Unavailable", "200 OK"):
+                with listener.accept()[0] as connection:
+                    request = b""
+                    while not request.endswith(b"}"):
+                        request += connection.recv(4096)
+                    if status:
+                        connection.sendall(f"HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{{}}".encode())
+
+        threading.Thread(target=serve, daemon=True).start()
+        done = self.tries(f"braid partition transfer 2 -y --no-wait --broker 127.0.0.1:{listener.getsockname()[1]}")
+        self.assertEqual((done.returncode, done.stdout), (0, "node 2 is appointed\n"), done.stderr)
 
     def test_the_doctor_finds_what_is_wrong_with_a_machine(self):
         old = Authority(self.here, "tests").issue("localhost", days=-1)
