@@ -87,6 +87,16 @@ class Simulation(unittest.TestCase):
             with self.subTest(scenario.name):
                 self.simulate(scenario, f"--seeds=1..{min(SEEDS // 3 + 1, 12)}")
 
+    def test_tiny_portions_reach_the_broker(self):
+        """No log of state is large enough for a snapshot otherwise."""
+        def has_snapshots(portion):
+            done = subprocess.run([BINARY, "simulate", "--set=log.level=debug", "/dev/stdin"], input=f"{BUSY}portion: {portion}\n",
+                                  capture_output=True, text=True, check=True)
+            return "replaced by a snapshot" in done.stderr
+
+        self.assertEqual((has_snapshots(0), has_snapshots(2)), (False, True))
+        self.assertIn("0, or at least 2", self.simulate(CLIENTS + "portion: 1\n", code=2))
+
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
         self.assertEqual(first, again)
