@@ -242,7 +242,9 @@ void Session::forget_subscriptions() {
 void Session::on_exit() {
   // An actor that failed takes a session that does not last with it.
   if (phase_ != Phase::ended) {
-    if (will_) send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
+    // Until the client is accepted its will is only what somebody has said.
+    if (will_ && accepted_)
+      send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
     if (!lasting_) forget_subscriptions();
   }
   phase_ = Phase::ended;

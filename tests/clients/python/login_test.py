@@ -273,6 +273,18 @@ class LoginTest(SecuredCase):
             connection.makefile("rb").read()  # to its end, which comes without the rest
         self.paho("admin").publish("large", "x" * 100_000)
 
+    def test_who_begins_a_login_and_says_no_more_has_no_will(self):
+        self.start("limits.handshake_timeout=1s")
+        watcher, sized = self.paho("admin"), mqtt_scram.sized
+        watcher.subscribe("door/#")
+        method = packet(0, b"\x15" + sized(b"SCRAM-SHA-256"))[1:]
+        stranger = self.tcp(self.broker.ports["mqtt"])
+        stranger.sendall(packet(0x10, b"\0\4MQTT\5\x26\0\0" + method + sized(b"stranger") + b"\0" + sized(b"door/open") + sized(b"now")))
+        self.assertEqual(mqtt_scram.take(stranger)[0], 0xF0)
+        self.assertEqual(stranger.recv(1), b"")
+        self.paho("admin").publish("door/last", "x", retain=True)
+        self.assertEqual(watcher.until("door/last"), [])
+
     def test_the_first_steps_of_the_documentation(self):
         page = (pathlib.Path(__file__).parents[3] / "docs/security.md").read_text()
         make, serve, *use = re.findall(r"```sh\n(.*?)```", page.split("\n## ")[1], re.S)
