@@ -180,6 +180,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void drop_record(const Lasting& session);
   void drop(const Lasting& session);
   void count_kept(Entry& entry);
+  void end_for_memory(Entry& entry);
   void schedule(Entry& entry);
   void unschedule(Entry& entry);
   void arm();

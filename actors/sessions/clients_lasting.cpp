@@ -479,16 +479,23 @@ void Registry::count_kept(Entry& entry) {
                         session.filters.size() * indexed_filter_bytes + session.unreleased.memory_bytes();
   if (session.will) bytes += session.will->memory_bytes();
   if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
-  session.kept.set(this, bytes, [this, &entry] {
-    Client& client = entry.second;
-    if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
-    if (client.is_opening()) return;
-    BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
-                      "a session whose client is away ends: memory is short, and it takes more than others");
-    ++services_.metrics.mqtt_sessions_ended;
-    end(entry);
-    go_on(entry);
+  session.kept.set(this, bytes, [this, &entry, number = session.number] {
+    // No session ends while the start is putting them in force, and its will would pass others by.
+    services_.clients_may_come.when_open(guard([this, client_id = entry.first, number] {
+      if (Entry* known = find(client_id, number)) end_for_memory(*known);
+    }));
   });
+}
+
+void Registry::end_for_memory(Entry& entry) {
+  Client& client = entry.second;
+  if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
+  if (client.is_opening()) return;
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
+                    "a session whose client is away ends: memory is short, and it takes more than others");
+  ++services_.metrics.mqtt_sessions_ended;
+  end(entry);
+  go_on(entry);
 }
 
 // -- time -------------------------------------------------------------------------------------------------------------

@@ -273,6 +273,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
     std::erase(restoring_, &*at);
     unschedule(*at);
     count_away(-1);
+    at->second.session->kept.set(this, 0, [] {});
     replaced_.push_back(std::move(at->second.session));
   } else {
     ++services_.lasting_sessions->all;

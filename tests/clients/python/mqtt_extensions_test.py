@@ -222,6 +222,22 @@ class Subscriptions(MqttCase):
         self.assertEqual(self.subscriber("+").until("room"), [])
 
 
+class Memory(MqttCase):
+    def test_a_start_with_too_little_for_all_sessions_ends_some_and_keeps_the_others(self):
+        self.start({"node.loops": 2})
+        self.subscriber("small", "small", lasting=True).close()
+        for number in range(12):
+            large = self.paho(f"large-{number}", lasting=True)
+            large.client.subscribe([(f"a/{i}/" + "x" * 30_000, 1) for i in range(30)])
+            self.assertEqual(large.answer(), 1)
+            large.close()
+        self.broker.settings = [*self.broker.settings, "limits.memory_budget_bytes=16MiB"]
+        self.broker.restart(by_force=True)
+        eventually(lambda: "memory is short" in self.broker.text())
+        self.assertEqual(self.paho().publish("small", "kept"), 0)
+        self.assertEqual(self.paho("small", lasting=True).next(), ("small", "kept"))
+
+
 class Watching(MqttCase):
     def event(self, watcher, kind):
         """The next of this kind that names no other client than "pump": those about others come in no order with it."""
