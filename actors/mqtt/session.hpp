@@ -428,10 +428,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Leaving leaving_ = Leaving::publishing;
   bool claimed_ = false;       ///< the client identifier was claimed, and is to be given back
   bool closed_early_ = false;  ///< while the client identifier was being claimed
-  bool taken_over_ = false;
-  bool will_waits_ = false;  ///< for its delay
-  bool discarded_ = false;   ///< the session ends whatever its expiry
-  std::size_t awaited_ = 0;  ///< answers, while leaving
+  bool will_waits_ = false;    ///< for its delay
+  bool discarded_ = false;     ///< the session ends whatever its expiry
+  std::size_t awaited_ = 0;    ///< answers, while leaving
 
   std::optional<ByteWriter> out_;  ///< nothing while there is nothing to say, which is most of the time
   std::uint32_t out_bytes_ = 64;   ///< room that it begins with

@@ -106,7 +106,6 @@ void Session::taken_over(const TakenOver& by) {
   if (by.memory_is_short)
     return end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
   ++services_.metrics.mqtt_takeovers;
-  taken_over_ = true;
   discarded_ = discarded_ || by.clean_start;
   end(ReasonCode::session_taken_over, "another connection has the client identifier");
 }
@@ -206,7 +205,7 @@ void Session::settle_will() {
     send(lasting_ ? access_.registry() : access_.registry_of_loop(),
          PublishWill{std::move(will_), std::string(access_.whole_id())});
   } else {
-    will_waits_ = !taken_over_;
+    will_waits_ = true;  // behind a take-over too: only a connection that comes to its CONNACK cancels it
   }
   will_.reset();
 }

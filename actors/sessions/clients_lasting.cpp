@@ -342,7 +342,7 @@ void Registry::end(Entry& entry) {
   --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
-  if (session->will && session->is_away) publish(session->will, entry.first);
+  if (session->will) publish(session->will, entry.first);
   session->kept.set(this, 0, [] {});
   StateChange change{encode_session_key({'S', session->number}), std::nullopt};
   // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.

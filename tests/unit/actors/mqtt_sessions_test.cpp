@@ -3,6 +3,7 @@
 // MQTT sessions that outlive their connection: take-over, what waits for a client that is away, sending again, wills
 // with a delay, expiry. In the simulated world, where connections land on any of several loops and time is virtual.
 #include "mqtt_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -442,6 +443,24 @@ TEST_CASE("a take-over publishes the will unless the session goes on and the wil
     CHECK(waited.has_value() == one.comes);
     if (waited) CHECK(*waited <= 60);
   }
+}
+
+TEST_CASE("a delayed will comes when the connection that took its place is refused") {
+  MqttWorld world(test_seed());
+  WillWatch watch(world);
+  auto options = lasting("c", false, 100);
+  options.will = SimWill{"will/c", "gone", 1, false, 30};
+  auto& first = world.client(options);
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  const auto since = world.now_ms();
+  auto& second = world.client();
+  second.dial(lasting("c", false, 100));
+  REQUIRE(second.wait([&] { return first.closed() && second.closed(); }));
+  REQUIRE(second.connack == 0x88);
+  world.machine().disk().heal();
+  const auto waited = watch.comes(since, 60'000);
+  REQUIRE(waited);
+  CHECK(*waited >= 30'000);
 }
 
 TEST_CASE("an MQTT 3.1.1 will comes at once, and not after any DISCONNECT") {
