@@ -302,6 +302,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::vector<std::pair<PacketId, std::uint64_t>> begun;
     std::vector<PacketId> released;   ///< refused ones, which nobody waits for
     std::vector<PacketId> completed;  ///< PUBREL came: PUBCOMP goes out when that is stored
+    std::size_t completing = 0;       ///< more of those, which the registry has been told
     /// A refusal frees an identifier: it waits until the log knows that, and so do those behind it.
     std::vector<Acknowledger::Ready> withheld;
     bool noting = false;        ///< publishes of a read wait until their names are stored

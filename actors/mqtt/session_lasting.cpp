@@ -335,10 +335,12 @@ void Session::note_released() {
   std::vector<PacketId> unknown = request.released;
   std::sort(unknown.begin(), unknown.end());
   request.released.insert(request.released.end(), completed.begin(), completed.end());
+  lasting_->completing += completed.size();
   ++lasting_->answering;
   ask(
       this, access_.registry(), std::move(request),
       [this, completed, unknown](const IdsNoted& reply) {
+        lasting_->completing -= completed.size();
         --lasting_->answering;
         if (phase_ != Phase::connected) return;
         if (!reply.stored) return end(ReasonCode::unspecified_error, "a PUBREL could not be stored");

@@ -25,6 +25,8 @@ namespace {
 
 constexpr std::size_t kLinesPerTurn = 2000;
 constexpr std::size_t kMostFiltersInEvent = 100;
+/// Packets of a lasting session that wait for the disk: SUBSCRIBE and UNSUBSCRIBE, and PUBREL. More are not read.
+constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
 
 /// Of a line of a SUBACK or an UNSUBACK: it has changed something.
 bool is_granted(char reason) {
@@ -55,7 +57,9 @@ bool Session::waits(PacketType type) {
       [[fallthrough]];
     case PacketType::subscribe:
       publish_read();
-      return is_publishing() && !is_stranded_;
+      return (is_publishing() || (lasting_ && subscribing_ + unsubscribing_ >= kMostChanging)) && !is_stranded_;
+    case PacketType::pubrel:
+      return lasting_ && lasting_->completed.size() + lasting_->completing >= kMostReleasing && !is_stranded_;
     default:
       return false;
   }

@@ -105,6 +105,31 @@ TEST_CASE("a client subscribes to very much in one packet, and goes, without hol
   }
 }
 
+TEST_CASE("a client is read no further while thousands of its changes to a session wait for the disk") {
+  const bool releases = GENERATE(true, false);
+  MqttWorld world(test_seed(), allow_many, 1 << 20);
+  auto& client = world.client({.client_id = "c", .version = 4, .clean = false});
+  constexpr std::size_t packets = 20'000, answer_bytes = 4;
+  MqttPackets unsubscribes(4);
+  ByteWriter pubrels;
+  for (std::size_t i = 0; i < packets; ++i) {
+    unsubscribes.unsubscribe("t");
+    mqtt::encode_acknowledgement(pubrels, static_cast<mqtt::ProtocolLevel>(4), mqtt::PacketType::pubrel, PacketId{7});
+  }
+  const auto& metrics = world.node().services(0).metrics;
+  const std::uint64_t taken_before = metrics.mqtt_packets_received, sent_before = metrics.mqtt_bytes_sent;
+  std::uint64_t most_unanswered = 0;
+  client.write(releases ? pubrels.finish() : unsubscribes.finish());
+  REQUIRE(client.wait(
+      [&] {
+        const std::uint64_t answered = (metrics.mqtt_bytes_sent - sent_before) / answer_bytes;
+        most_unanswered = std::max(most_unanswered, metrics.mqtt_packets_received - taken_before - answered);
+        return client.acks.size() + client.unsubacks == packets;
+      },
+      600'000));
+  CHECK(most_unanswered <= 5000);
+}
+
 TEST_CASE("a client that has the whole window in flight comes and goes without holding up anybody") {
   MqttWorld world(test_seed(), allow_many);
   constexpr std::size_t messages = 61'440;  // identifiers that follow from offsets (stored_window.hpp)
