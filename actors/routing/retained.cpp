@@ -179,7 +179,8 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     return;
   }
   const bool grows = !before || record.value->size() > before->payload.size();
-  if (index_.bytes() + topic.size() + record.value->size() > services_.settings.mqtt_protocol.max_retained_bytes ||
+  const std::size_t bytes_of_others = index_.bytes() - (before ? cost(*before) : 0);
+  if (bytes_of_others + topic.size() + record.value->size() > services_.settings.mqtt_protocol.max_retained_bytes ||
       (grows && memory_.is_full())) {
     BRAID_LOG_LIMITED(warning, "retained", {},
                       "refused: retained messages take as much as mqtt.max_retained_bytes and "

@@ -189,3 +189,16 @@ TEST_CASE("a connection whose CONNACK the client has no room for changes nothing
   client.connect(options);
   CHECK_FALSE(client.session_present);
 }
+
+TEST_CASE("a retained message takes the place of one as large though there is no room for another") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_bytes = 150'000; });
+  auto& client = world.client({.client_id = "c"});
+  client.publish_and_wait("state", std::string(100'000, 'a'), 1, true);
+  client.publish_and_wait("state", std::string(100'000, 'b'), 1, true);
+  CHECK(client.acks.back().reason < 0x80);
+  client.publish_and_wait("other", std::string(100'000, 'c'), 1, true);
+  CHECK(client.acks.back().reason == 0x97);
+  client.subscribe("state");
+  REQUIRE(client.wait_received(1));
+  CHECK(client.received.front().payload.front() == 'b');
+}
