@@ -249,7 +249,7 @@ void Session::tell_share_busy() {
 
 void Session::store_retained(const RetainedFound& found) {
   RetainedCursor& current = state_.retained.front();
-  const Bytes filter = current.filter;
+  const RetainedCursor before = current;
   StoreForSessions request;
   request.durability = std::max(services_.settings.mqtt_protocol.session_durability, Durability::os);
   BatchBuilder builder;
@@ -275,7 +275,7 @@ void Session::store_retained(const RetainedFound& found) {
     current.position = found.position;
   else
     state_.retained.pop_front();
-  const auto sent = [this, filter, more = found.more] {
+  const auto sent = [this, filter = before.filter, more = found.more] {
     if (!more) send(access_.registry(), RetainedSent{access_.whole_id(), state_.number, filter});
   };
   if (stored == 0) {
@@ -284,12 +284,20 @@ void Session::store_retained(const RetainedFound& found) {
   } else {
     ask(
         this, access_.host_of(lasting_->queue), std::move(request),
-        [this, sent, stored](const StoredForSessions& reply) {
-          if (reply.error == QueueErrc::none) sent();
-          if (reply.error == QueueErrc::none && reply.refused == 0) return;
+        [this, sent, before, more = found.more, next = found.position](const StoredForSessions& reply) {
+          if (reply.error != QueueErrc::none) {
+            if (is_stranded_) return;
+            // The next connection begins with this lot.
+            state_.retained.erase_if([&](const RetainedCursor& cursor) {
+              return more && cursor.filter.view() == before.filter.view() && cursor.position.view() == next.view();
+            });
+            state_.retained.push_back(before);
+            return end(ReasonCode::unspecified_error, "retained messages could not be stored for the session");
+          }
+          sent();
+          if (reply.refused == 0) return;
           services_.metrics.mqtt_dropped += reply.refused;
-          lasting_->retained_waiting -=
-              std::min(lasting_->retained_waiting, reply.refused != 0 ? reply.refused : stored);
+          lasting_->retained_waiting -= std::min(lasting_->retained_waiting, reply.refused);
           if (phase_ == Phase::connected) advance_retained();
         },
         [](caf::error) {});

@@ -350,6 +350,31 @@ TEST_CASE("of several connections that want one client identifier at once, one i
   }
 }
 
+TEST_CASE("retained messages that could not be stored for a session come with its next connection") {
+  MqttWorld world(test_seed());
+  auto& publisher = world.client({.client_id = "p"});
+  auto options = lasting("s");
+  options.receive_maximum = 1;
+  auto& subscriber = world.client(options);
+  subscriber.acknowledges = false;
+  // The first is in flight and the second in the queue, so the third is not looked for yet.
+  for (const char* name : {"a", "b", "c"}) {
+    publisher.publish_and_wait(name, name, 1, true);
+    REQUIRE(subscriber.subscribe(name, 1) == 1);
+    world.run_for(500);
+  }
+  REQUIRE(subscriber.received.size() == 1);
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  subscriber.acknowledges = true;
+  subscriber.acknowledge(PacketType::puback, subscriber.received.front().id);
+  world.run_for(5000);
+  world.machine().disk().heal();
+  subscriber.drop();
+  world.run_for(5000);
+  subscriber.connect(options);
+  CHECK(subscriber.wait([&] { return subscriber.received.back().payload == "c"; }));
+}
+
 // -- wills ------------------------------------------------------------------------------------------------------------
 
 namespace {
