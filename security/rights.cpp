@@ -60,8 +60,10 @@ bool Rights::refresh(const Accounts& accounts) {
   hold(user_subject(principal_.name));
   for (const std::string& role : roles) hold(role_subject(role));
   hold(std::string(kEverybody));
-  held_.swap(held);
-  return revoked_ || held != held_;
+  // Decisions point into it, and are kept for as long as nothing is otherwise.
+  if (held == held_) return revoked_;
+  held_ = std::move(held);
+  return true;
 }
 
 Roles Rights::roles() const {

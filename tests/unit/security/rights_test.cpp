@@ -60,6 +60,20 @@ TEST_CASE("deny wins over users, roles and administrators, but nobody is locked 
   CHECK_FALSE(Rights().decide(Verb::describe, {Kind::topic, "any"}));
 }
 
+TEST_CASE("a decision outlives a change that is about others") {
+  Accounts accounts;
+  const auto denied = rule_of("deny user:ada write mqtt:#"), other = rule_of("allow user:bob write mqtt:#");
+  REQUIRE(accounts.add_rule(denied->subject, denied->rule));
+  Rights rights({"ada"}, {}, accounts);
+  const Decision kept = rights.decide(Verb::write, {Kind::mqtt, "a"});
+  REQUIRE(accounts.add_rule(other->subject, other->rule));
+  REQUIRE_FALSE(rights.refresh(accounts));
+  const bool points_to_what_is_held =
+      kept.subject.data() == rights.decide(Verb::write, {Kind::mqtt, "a"}).subject.data();
+  REQUIRE(points_to_what_is_held);
+  CHECK(kept.why() == "deny user:ada write mqtt:#");
+}
+
 TEST_CASE("rules of MQTT narrow what a topic's rule allows, and stand in for it only to read") {
   const Rights both = rights_under({"allow * write topic:*", "allow * all mqtt:t/%u"}),
                names = rights_under({"allow * all mqtt:#"});
