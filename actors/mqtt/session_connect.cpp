@@ -216,7 +216,8 @@ void Session::accept(bool resumed) {
     brief_connection();
   }
   put_back_pressure();
-  if (resumed) rights_changed();  // its subscriptions may be of another time, or of another user
+  // Its subscriptions may be of another time, or of another user; its will was allowed before the claim.
+  if (resumed || will_) rights_changed();
 }
 
 void Session::begin_connected() {

@@ -91,7 +91,8 @@ void Session::verified(Login login) {
 void Session::rights_changed() {
   if (access_.is_unlimited()) return;
   if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has run out");
-  if (will_) {
+  // Before, a hook may have it, under the name that the client has said.
+  if (will_ && accepted_) {
     const std::string said = mqtt_name_within(access_.tenant(), will_->topic.view()).value_or("");
     if (std::string_view name = said; !access_.allow_publish(name)) will_.reset();
   }

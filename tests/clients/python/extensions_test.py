@@ -24,8 +24,8 @@ from cluster_case import ClusterCase
 from extension_case import BUILT, ExtensionCase, loading, polled
 from mqtt_case import port_of
 from proton_client import send_all
-from secured import basic
-from tls_case import PATIENCE_S, run
+from secured import PASSWORD, basic
+from tls_case import PATIENCE_S, packet, receive, run
 
 REFUSED, NO_SUBSCRIBERS = 0x83, 0x10
 # Each fate at once and later, and what is left of that.
@@ -89,6 +89,18 @@ class BeforeStore(ProbeCase):
         self.user("ada", "all mqtt:new")
         self.assertEqual(self.device("ada", will={"topic": "old", "payload": "later no will"}).code, REFUSED)
         self.assertEqual(self.device("ada").publish("old", "no will"), NO_SUBSCRIBERS)
+
+    def test_rights_change_while_a_hook_has_the_will(self):
+        self.start()
+        self.user("ada", "write mqtt:w", tenant="dev")
+        reader, connection = self.device(subscribed="dev.w"), self.tcp(self.broker.ports["mqtt"])
+        texts = b"".join(bytes([0, len(each)]) + each.encode() for each in ("c", "w", "never", "ada", PASSWORD))
+        connection.sendall(packet(0x10, b"\0\4MQTT\4\xc6\0\0" + texts))
+        self.noted("never")
+        self.rules("allow user:ada read mqtt:w")
+        self.assertEqual(receive(connection, 4), b"\x20\2\0\0")
+        connection.close()
+        self.assertEqual(reader.next(), ("dev.w", "never"))
 
     def test_kafka(self):
         self.start()
