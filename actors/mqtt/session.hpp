@@ -169,6 +169,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void verify(security::Claim claim);
   void verified(Login login);
   void rights_changed();
+  void drop_forbidden_will();
   void leave_forbidden_shares();
 
   // session_leave.cpp

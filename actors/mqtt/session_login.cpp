@@ -92,12 +92,21 @@ void Session::rights_changed() {
   if (access_.is_unlimited()) return;
   if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has run out");
   // Before, a hook may have it, under the name that the client has said.
-  if (will_ && accepted_) {
-    const std::string said = mqtt_name_within(access_.tenant(), will_->topic.view()).value_or("");
-    if (std::string_view name = said; !access_.allow_publish(name)) will_.reset();
-  }
+  if (will_ && accepted_) drop_forbidden_will();
   if (access_.rights().is_revoked()) return end(ReasonCode::not_authorized, "the user is no more");
   if (phase_ == Phase::connected) leave_forbidden_shares();
+}
+
+void Session::drop_forbidden_will() {
+  const std::string said = mqtt_name_within(access_.tenant(), will_->topic.view()).value_or("");
+  if (std::string_view name = said; access_.allow_publish(name)) return;
+  will_.reset();
+  if (!lasting_ || is_stranded_ || phase_ != Phase::connected) return;
+  // The session's record has it too, for the next start or the next data node.
+  ask(
+      this, access_.registry(),
+      ClaimClient{access_.whole_id(), id(), false, expiry_s_, nullptr, TakeoverTarget(SessionActor(this))},
+      [](const ClientClaimed&) {}, [](caf::error) {});
 }
 
 /// Other subscriptions stay, and bring nothing while they are forbidden. These would take messages from other members.

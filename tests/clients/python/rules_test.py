@@ -113,6 +113,21 @@ class RulesTest(SecuredCase):
         self.root.publish("will", "none before")
         self.assertEqual(self.root.next(), ("will", "none before"))
 
+    def test_a_will_that_became_forbidden_does_not_come_behind_a_crash(self):
+        self.topic("will")
+        self.user("ada", "write topic:will", "read mqtt:#")
+        again = lambda **more: self.paho("ada", client_id="ada", version=paho.MQTTv311, lasting=True, **more)
+        ada = again(will="will")
+        ada.subscribe("$share/g/work")
+        self.await_metric("mqtt_subscriptions", lambda now: now == 1)
+        self.rules("deny user:ada write topic:will", "deny user:ada read mqtt:work")
+        self.await_metric("mqtt_subscriptions", lambda now: now == 0)  # the connection has heard of it
+        ada.subscribe("stored")
+        self.broker.kill()
+        self.broker.start()
+        self.assertEqual(again().code, 0)  # behind the will, if there is one
+        self.assertEqual(self.records("admin", "will"), [])
+
     def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
         self.topic("payroll")
         self.user("eve", "write mqtt:#", "all queue:*", "all exchange:*")
