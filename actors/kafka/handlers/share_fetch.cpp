@@ -107,7 +107,24 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
                              [self = this->shared_from_this()](RecordsShared shared) { self->answer(shared); });
   }
 
+  /// A fetch waits as long as its client likes, and the group knows the rights of its beginning. What is withheld goes
+  /// to others when its lock runs out.
+  void withhold_forbidden(RecordsShared& shared) {
+    Access& access = session_.access();
+    if (!access.allow(Verb::read, {Kind::group, request_.group_id->view()})) {
+      shared.error = ErrorCode::group_authorization_failed;
+      return shared.partitions.clear();
+    }
+    for (auto& [key, got] : shared.partitions) {
+      if (got.batches.empty() || !access.open_topic(Verb::read, key.topic).is_denied()) continue;
+      got.error = ErrorCode::topic_authorization_failed;
+      got.batches.clear();
+      got.acquired.clear();
+    }
+  }
+
   void answer(RecordsShared& shared) {
+    if (kFetches) withhold_forbidden(shared);
     std::size_t bytes = 0;
     for (auto& [key, got] : shared.partitions) {
       for (const Bytes& batch : got.batches) bytes += batch.size();

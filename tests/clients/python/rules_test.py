@@ -2,12 +2,17 @@
 #
 # What a client may, beyond the table: wildcards, changes on open connections, ways around a rule by another protocol,
 # tenants, quotas, the audit, and the spellings of other brokers.
+import base64
+import concurrent.futures
+import struct
 import time
+import uuid
 
 import confluent_kafka.admin
 import paho.mqtt.client as paho
 import pika
 
+import kafka_groups
 import kafka_requests
 from broker import eventually
 from secured import PASSWORD, PATIENCE_S, SecuredCase, basic
@@ -127,6 +132,22 @@ class RulesTest(SecuredCase):
         self.broker.start()
         self.assertEqual(again().code, 0)  # behind the will, if there is one
         self.assertEqual(self.records("admin", "will"), [])
+
+    def test_a_share_fetch_that_waits_brings_nothing_that_became_forbidden(self):
+        for name, denied in (("t", "topic"), ("g", "group")):
+            self.topic(name)
+            topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(self.admin("GET", f"/api/v1/topics/{name}")["topic"]["id"] + "=="))
+            kafka = self.kafka(self.user(name, f"read topic:{name}", f"read group:{name}"))
+            eventually(lambda: kafka_groups.ask(kafka, "ShareGroupHeartbeat", 1, name, topic_id) == 0)
+            eventually(lambda: kafka_groups.ask(kafka, "ShareFetch", 1, name, topic_id) == 0)
+            # Group, member, epoch, time to wait, bytes, records; the partitions are those of the session.
+            fields = (b"\2" + name.encode()) * 2 + struct.pack(">6i", 1, PATIENCE_S * 1000, 1, 1 << 20, 10, 10) + b"\1\1"
+            with concurrent.futures.ThreadPoolExecutor() as beside:
+                answer = beside.submit(kafka_groups.exchange, kafka, "ShareFetch", 1, fields)
+                time.sleep(0.3)  # for it to wait; one that comes later is refused as well
+                self.rules(f"deny user:{name} read {denied}:{name}")
+                self.root.publish(name, "secret")
+                self.assertNotIn(b"secret", answer.result())
 
     def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
         self.topic("payroll")
