@@ -321,7 +321,9 @@ class Bridge : public Pinned<TopicBridge::base> {
       next.clear();
       const BasicProperties none;
       const TopicRef stored = services_.routes.topic_for(publication.topic.view(), services_.directory);
-      for (const QueueNumber number : vhost->topology().route(*exchange, {*key, none}).queues) {
+      // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
+      const bool is_reserved = key->starts_with('$');
+      for (const QueueNumber number : vhost->topology().route(*exchange, {*key, none, is_reserved}).queues) {
         const QueuePlace& place = vhost->place(number);
         // A stream has what its topic has: it would be there twice.
         const bool there =

@@ -156,10 +156,10 @@ void KeyIndex::enter(std::vector<std::uint32_t>& set, std::uint32_t node) {
 }
 
 /// Leaves in frontier_ the nodes whose patterns match the whole key.
-void KeyIndex::collect(Root root, std::string_view key) {
+void KeyIndex::collect(Root root, std::string_view key, bool by_first_word) {
   frontier_.clear();
   ++step_;
-  enter(frontier_, root);
+  by_first_word ? frontier_.push_back(root) : enter(frontier_, root);
   for_each_word(key, [&](std::string_view word) {
     next_.clear();
     ++step_;
@@ -168,7 +168,7 @@ void KeyIndex::collect(Root root, std::string_view key) {
     for (const std::uint32_t at : frontier_) {
       const Node& node = nodes_[at];
       if (node.is_hash) enter(next_, at);
-      if (node.star != none) enter(next_, node.star);
+      if (node.star != none && !(by_first_word && at == root)) enter(next_, node.star);
       if (node.edges == 0) continue;
       if (!looked_up) {
         looked_up = true;

@@ -54,9 +54,10 @@ class KeyIndex {
     const std::uint32_t node = child(root, key);
     if (node != none) visit(node, each);
   }
+  /// `by_first_word`: patterns that begin with a wildcard are left out.
   template <class Each>
-  void match_pattern(Root root, std::string_view key, Each&& each) {
-    collect(root, key);
+  void match_pattern(Root root, std::string_view key, Each&& each, bool by_first_word = false) {
+    collect(root, key, by_first_word);
     for (const std::uint32_t node : frontier_) visit(node, each);
   }
   template <class Each>
@@ -99,7 +100,7 @@ class KeyIndex {
   void remove(std::uint32_t node, Destination);
   void prune_path();
   void normalize(std::string_view pattern);
-  void collect(Root root, std::string_view key);
+  void collect(Root root, std::string_view key, bool by_first_word);
   void enter(std::vector<std::uint32_t>& set, std::uint32_t node);
 
   routing::NameTable words_;  ///< one reference per edge

@@ -31,6 +31,8 @@ namespace braid::amqp {
 struct Publication {
   std::string_view routing_key;
   const BasicProperties& properties;
+  /// At the topic exchange where it begins, only for bindings that spell out its first word.
+  bool by_first_word = false;
 };
 
 /// Good until the next call.
@@ -231,7 +233,7 @@ class Vhost {
 
   // vhost_route.cpp
   Routed route(ExchangeNumber, const Publication&, bool after_delay);
-  void route_through(Exchange&, ExchangeNumber, const Publication&);
+  void route_through(Exchange&, ExchangeNumber, const Publication&, bool by_first_word);
   void deliver(Destination);
   void to_ring(Exchange&, ExchangeNumber, const Publication&);
   void collect_keys(const Publication&);

@@ -69,7 +69,7 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
       delayed_.push_back(number);
       continue;
     }
-    route_through(at, number, publication);
+    route_through(at, number, publication, first && publication.by_first_word);
   }
   return {routed_, delayed_};
 }
@@ -85,7 +85,7 @@ void Vhost::deliver(Destination to) {
   if (std::exchange(target.visited, publish_) != publish_) pending_.push_back(to.exchange());
 }
 
-void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication& publication) {
+void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication& publication, bool by_first_word) {
   found_ = 0;
   const auto each = [this](Destination to) { deliver(to); };
   switch (at.routes_as) {
@@ -99,7 +99,7 @@ void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication
       }
       break;
     case ExchangeType::topic:
-      for (const auto key : routing_keys_) keys_.match_pattern(at.root, key, each);
+      for (const auto key : routing_keys_) keys_.match_pattern(at.root, key, each, by_first_word);
       break;
     case ExchangeType::headers:
       at.header_index->match(publication.properties.headers,
@@ -113,7 +113,7 @@ void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication
       keys_.match_all(at.root, each);
       break;
   }
-  if (found_ > 0) return;
+  if (found_ > 0 || by_first_word) return;
   const std::string& name = at.alternate.empty() ? at.default_alternate : at.alternate;
   if (name.empty()) return;
   if (const auto alternate = find_exchange(name)) deliver(*alternate);

@@ -171,6 +171,18 @@ class RulesTest(SecuredCase):
             self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404", own.basic_consume, "payroll", print)
         self.assertEqual(self.records("admin", "payroll"), [])
 
+    def test_a_binding_with_wildcards_passes_names_with_a_dollar_by_whoever_else_wants_them(self):
+        self.user("eve", "read mqtt:#", "all queue:eve", "read exchange:amq.topic")
+        with self.pika("admin") as admin, self.pika("eve") as eve:
+            channels = {"admin": admin.channel(), "eve": eve.channel()}
+            for queue, key in (("admin", "$app.#"), ("eve", "#"), ("eve", "*.x"), ("eve", "#.x")):
+                channels[queue].queue_declare(queue)
+                channels[queue].queue_bind(queue, "amq.topic", key)
+            for name in ("$app/x", "open"):
+                self.root.publish(name)
+            first = [next(channel.consume(queue, inactivity_timeout=PATIENCE_S))[0].routing_key for queue, channel in channels.items()]
+            self.assertEqual(first, ["$app.x", "open"])
+
     def test_two_tenants_use_the_same_names_and_see_nothing_else(self):
         self.topic("outside")
         tenants = ("dev", "ops")
