@@ -163,10 +163,12 @@ Granted<DefinitionsActor> Access::define(const DefineQueue& request) {
   const auto dead_letters = text_argument(request.arguments, "x-dead-letter-exchange");
   const auto dead_key = text_argument(request.arguments, "x-dead-letter-routing-key");
   const bool is_new = !vhost_->find_queue(as_defined(request.name));
-  const bool new_stream =
-      is_new &&
-      (type ? type == "stream" : request.durable && vhost_->definition().default_queue_type == QueueType::stream);
+  const bool of_default_type = request.durable && !request.exclusive && !request.auto_delete;
+  const bool wants_stream =
+      type ? type == "stream" : of_default_type && vhost_->definition().default_queue_type == QueueType::stream;
   const bool has_topic = services_.directory.find(stream_topic(vhost_name_, as_defined(request.name))) != nullptr;
+  // Another queue of the name may be gone when this has its turn, and a stream without its topic gets a new one.
+  const bool new_stream = wants_stream && !(has_topic && is_stream(request.name));
   const bool allowed = need(Verb::configure, Kind::queue, request.name) &&
                        (!new_stream || need_topic(has_topic ? Verb::write : Verb::create, request.name)) &&
                        (!dead_letters || (need(Verb::read, Kind::queue, request.name) && need_onward(*dead_letters))) &&

@@ -171,6 +171,25 @@ class RulesTest(SecuredCase):
             self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404", own.basic_consume, "payroll", print)
         self.assertEqual(self.records("admin", "payroll"), [])
 
+    def test_a_stream_needs_its_topic_also_under_the_name_of_a_queue_that_is_there(self):
+        self.topic("payroll")
+        self.user("eve", "all queue:*")
+        declare = lambda name: lambda c: c.queue_declare(name, durable=True, arguments={"x-queue-type": "stream"})
+        with self.pika("eve") as eve, self.pika("admin") as admin:
+            other = eve.channel()
+            other.queue_declare("payroll")
+
+            def behind_its_deletion(channel):
+                other._impl.queue_delete("payroll")  # leaves with what follows
+                declare("payroll")(channel)
+
+            with self.subTest("a queue that is about to go"):
+                self.assert_refused(eve, behind_its_deletion)
+            for connection in (admin, eve):
+                declare("log")(connection.channel())
+            self.admin("DELETE", "/api/v1/topics/log")
+            self.assert_refused(eve, declare("log"))
+
     def test_a_binding_with_wildcards_passes_names_with_a_dollar_by_whoever_else_wants_them(self):
         self.user("eve", "read mqtt:#", "all queue:eve", "read exchange:amq.topic")
         with self.pika("admin") as admin, self.pika("eve") as eve:
