@@ -121,7 +121,7 @@ class Bridge : public Pinned<TopicBridge::base> {
         const auto name = to_topic_name(message.routing_key);
         if (stream)
           add_to_stream(groups, stream, name, message, now, unit);
-        else if (source.stream.empty() && name && !name->starts_with(mqtt::kEventsPrefix))
+        else if (source.stream.empty() && name && mqtt::is_open_to_clients(*name))
           add_by_name(groups, *name, message, now, unit);
       }
     }

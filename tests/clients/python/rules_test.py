@@ -202,6 +202,15 @@ class RulesTest(SecuredCase):
             first = [next(channel.consume(queue, inactivity_timeout=PATIENCE_S))[0].routing_key for queue, channel in channels.items()]
             self.assertEqual(first, ["$app.x", "open"])
 
+    def test_amqp_does_not_speak_under_the_brokers_names(self):
+        for names in ("$SYS/forged", "last"):
+            self.root.subscribe(names)
+        with self.pika("admin") as admin:
+            channel = admin.channel()
+            for key in ("$SYS.forged", "last"):
+                channel.basic_publish("amq.topic", key, b"")
+            self.assertEqual(self.root.until("last"), [])
+
     def test_two_tenants_use_the_same_names_and_see_nothing_else(self):
         self.topic("outside")
         tenants = ("dev", "ops")
