@@ -142,6 +142,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void forget(ChannelNumber number);
   void close_channel(Channel& channel);
   void leave();
+  /// An exclusive queue may go before its connection, and its name may be another queue's then.
+  void forget_gone_exclusive_queues();
   void drop_exclusive_queues();
   void finish_leaving();
   void end();

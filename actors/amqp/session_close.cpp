@@ -145,7 +145,15 @@ void Session::leave() {
   if (flights_.empty()) drop_exclusive_queues();
 }
 
+void Session::forget_gone_exclusive_queues() {
+  std::erase_if(exclusive_queues_, [this](const std::string& queue) {
+    const QueuePlace* place = vhost_->find_queue(queue);
+    return vhost_->deleted() || !place || place->exclusive_to != connection_number(id());
+  });
+}
+
 void Session::drop_exclusive_queues() {
+  forget_gone_exclusive_queues();
   const auto left = std::make_shared<std::size_t>(exclusive_queues_.size());
   if (*left == 0) return finish_leaving();
   const auto one_less = [this, left] {

@@ -119,6 +119,7 @@ void Session::handle(Channel& channel, const QueueDeclare& method) {
         there, request, QueueDeclare::info.id, [this, exclusive, nowait](Channel& still, const QueueDefined& reply) {
           if (reply.refusal) return fail(still, *reply.refusal, QueueDeclare::info.id);
           still.last_queue = reply.name;
+          if (exclusive && exclusive_queues_.size() == exclusive_queues_.capacity()) forget_gone_exclusive_queues();
           if (exclusive &&
               std::find(exclusive_queues_.begin(), exclusive_queues_.end(), reply.name) == exclusive_queues_.end())
             exclusive_queues_.push_back(reply.name);

@@ -66,6 +66,16 @@ class Queues(AmqpTest):
         self.until_missing(queue)
         self.assertTrue(channel.is_open)
 
+    def test_a_connection_leaves_a_queue_that_has_the_name_of_an_exclusive_one_of_its_past(self):
+        owner, other = self.channel(), self.publisher()
+        queue = self.queue(owner, exclusive=True, auto_delete=True)
+        owner.basic_cancel(Consumer(owner, queue).tag)
+        self.until_missing(queue)
+        self.queue(other, queue, durable=True)
+        other.basic_publish("", queue, b"confirmed")
+        owner.connection.close()
+        self.assertEqual(self.drain(other, queue), [b"confirmed"])
+
     def until_missing(self, queue):
         """It has gone, or will have soon."""
         def missing():
