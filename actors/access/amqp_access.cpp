@@ -183,7 +183,7 @@ Granted<DefinitionsActor> Access::define(const DefineQueue& request) {
 Granted<DefinitionsActor> Access::define(const DropQueue& request) {
   // Its own would go with the connection anyway.
   if (const QueuePlace* place = vhost_->find_queue(request.name);
-      is_unlimited() || (place && place->exclusive_to == request.who))
+      is_unlimited() || (place && request.who != ConnectionNumber::none && place->exclusive_to == request.who))
     return definitions_if(true);
   const bool allowed = need(Verb::configure, Kind::queue, request.name) &&
                        (!is_stream(request.name) || need_topic(Verb::remove, request.name));

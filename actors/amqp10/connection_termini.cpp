@@ -151,7 +151,8 @@ void Connection::subscribe(const Node& topic) {
   // The same name for another topic is a new subscription.
   const std::vector<Node> before = bindings_of(request.name);
   if (before.size() != 1 || (before[0].exchange == topic.exchange && before[0].key == topic.key)) return declare({});
-  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true}, declare);
+  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true, false, amqp::connection_number(id())},
+                             declare);
 }
 
 void Connection::bind_subscription(const Node& topic, const std::string& queue) {

@@ -7,12 +7,12 @@ import os
 import shutil
 import time
 
-from proton import ConnectionException, Delivery, Message, SSLDomain, Timeout
+from proton import ConnectionException, Delivery, Message, SSLDomain, Timeout, symbol
 from proton.utils import ConnectionClosed
 
 import kafka_requests
 import login_sources_test
-from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, opening, sender, transfer
+from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, composite, frame, opening, sender, transfer
 from broker import HOST, eventually
 from proton_client import ProtonClients, drained, filtered, send_all
 from secured import PASSWORD, SecuredCase
@@ -80,6 +80,22 @@ class Access(SecuredCase, ProtonClients):
         self.assert_refused(refused, receiver.receive)
         self.admin("DELETE", "/api/v1/users/ada")
         self.assertRaises(ConnectionClosed, replies.receive)
+
+    def test_who_has_no_right_to_a_subscription_cannot_replace_it(self):
+        self.start()
+        self.user("ada", "read queue:mine")
+        queue = "subscription:container:name"
+        with self.pika("admin") as connection:
+            channel = connection.channel()
+            channel.queue_declare(queue, durable=True)
+            channel.queue_bind(queue, "amq.direct", "theirs")
+            ada = Wire((HOST, self.broker.ports["amqp"]),
+                       SASL_HEADER + frame("init", symbol("PLAIN"), f"\0ada\0{PASSWORD}".encode()) + AMQP_HEADER +
+                       frame("open", "container") + frame("begin", None, 0, 1, 1))
+            self.addCleanup(ada.close)
+            ada.send(frame("attach", "name", 0, True, None, None, composite("source", "/exchanges/amq.direct/other", 1)))
+            self.assertEqual(ada.condition("detach"), "amqp:unauthorized-access")
+            channel.queue_declare(queue, passive=True)
 
     def test_publishers_have_no_credit_while_the_disk_is_short(self):
         self.start("limits.disk_free_bytes=1024TiB")
