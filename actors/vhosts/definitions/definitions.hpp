@@ -181,6 +181,13 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   // definitions_streams.cpp
   void declare_stream(const Declaration& declaration, DeclareQueue to_host, Promise<QueueDefined> promise);
   void drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped);
+  /// Between these two no stream of that topic is declared: it would find a topic that is about to go.
+  void begin_stream_end(const std::string& topic) { ++stream_ends_[topic].under_way; }
+  void finish_stream_end(const std::string& topic);
+  struct StreamEnd {
+    std::size_t under_way = 0;
+    std::vector<std::function<void()>> declarations;
+  };
 
   VhostServices& services_;
   std::vector<DefinitionReplica> replicas_;  ///< of the other loops
@@ -192,6 +199,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::vector<QueueDescription> found_;
   std::map<std::string, std::size_t> declaring_;  ///< by virtual host: queues that hosts were asked to make
   std::set<std::string> own_topics_;              ///< that declarations of streams have made
+  std::map<std::string, StreamEnd> stream_ends_;  ///< by topic
   std::deque<OpenSearch> searches_;
   std::deque<Refresh> refreshes_;
   bool matching_ = false;

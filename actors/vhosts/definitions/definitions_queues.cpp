@@ -250,20 +250,25 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
                    "cannot delete " + named(request.name, request.vhost) + ". queue.delete operations with " +
                        (request.if_unused ? "if-unused" : "if-empty") + " flag set are not supported by " +
                        (place->type == QueueType::quorum ? "quorum" : "stream") + " queues"});
+  if (place->type == QueueType::stream) begin_stream_end(stream_topic(request.vhost, request.name));
   const auto held = std::make_shared<Promise<QueueDropped>>(std::move(promise));
   ask(
       this, services_.queues[place->loop], DeleteQueue{place->queue, request.if_unused, request.if_empty},
       [this, request, queue = place->queue, type = place->type, held](const QueueEmptied& answer) {
         removed(request, queue, type, answer, std::move(*held));
       },
-      [held](const caf::error&) {
+      [this, request, type = place->type, held](const caf::error&) {
+        if (type == QueueType::stream) finish_stream_end(stream_topic(request.vhost, request.name));
         held->deliver({host_is_gone(), 0});
       });
 }
 
 void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueType type, const QueueEmptied& answer,
                                 Promise<QueueDropped> promise) {
-  const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), 0}); };
+  const auto refuse = [&](TopologyError error) {
+    if (type == QueueType::stream) finish_stream_end(stream_topic(request.vhost, request.name));
+    promise.deliver({std::move(error), 0});
+  };
   const std::string text = named(request.name, request.vhost);
   if (answer.error == QueueErrc::in_use) return refuse({ReplyCode::precondition_failed, text + " in use"});
   if (answer.error == QueueErrc::not_empty) return refuse({ReplyCode::precondition_failed, text + " not empty"});
@@ -276,6 +281,7 @@ void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueTy
                  drop_own_topic(topic, [this, held](const Refusal& refusal) {
                    answer_later(std::move(*held), QueueDropped{refusal, 0});
                  });
+                 finish_stream_end(topic);
                });
 }
 

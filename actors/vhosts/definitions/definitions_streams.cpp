@@ -48,6 +48,11 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
     to.deliver({std::move(error), {}, {}, 0, 0});
   };
   const std::string topic_name = stream_topic(request.vhost, request.name);
+  if (const auto ending = stream_ends_.find(topic_name); ending != stream_ends_.end()) {
+    const auto waiting = std::make_shared<Promise<QueueDefined>>(std::move(promise));
+    ending->second.declarations.push_back([this, again = request, waiting] { declare(again, std::move(*waiting)); });
+    return;
+  }
   const VhostView* owner = services_.amqp.stream_owner(topic_name);
   if (owner && owner->name() != request.vhost)
     return refuse(promise, {ReplyCode::precondition_failed,
@@ -86,19 +91,30 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
 /// Its queue is gone; with it goes the topic that was made for it.
 void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped) {
   if (own_topics_.erase(topic) == 0) return dropped({});
+  begin_stream_end(topic);
   DeleteTopics drop;
   drop.topics.push_back({topic, {}});
   ask(
       this, services_.catalog, std::move(drop),
-      [topic, dropped](const TopicsApplied& applied) {
+      [this, topic, dropped](const TopicsApplied& applied) {
+        finish_stream_end(topic);
         Errc error = applied.error;
         if (error == Errc::none && !applied.topics.empty()) error = applied.topics.front().error;
         if (error == Errc::none || error == Errc::unknown_topic) return dropped({});
         dropped(topic_problem(topic, error, applied.reason));
       },
-      [dropped](const caf::error&) {
+      [this, topic, dropped](const caf::error&) {
+        finish_stream_end(topic);
         dropped(TopologyError{ReplyCode::internal_error, "the node is shutting down"});
       });
+}
+
+void DefinitionsKeeper::finish_stream_end(const std::string& topic) {
+  const auto ending = stream_ends_.find(topic);
+  if (--ending->second.under_way > 0) return;
+  const auto declarations = std::move(ending->second.declarations);
+  stream_ends_.erase(ending);
+  for (const auto& again : declarations) again();
 }
 
 }  // namespace braid::amqp

@@ -142,6 +142,21 @@ TEST_CASE("a message to a stream is in the topic of its name, over a power failu
   CHECK(world.route("amq.fanout", "any").empty());
 }
 
+TEST_CASE("a stream that is declared while one of its name is being deleted has a topic") {
+  const auto stream = [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); };
+  AmqpWorld world;
+  REQUIRE(world.queue("meters", stream) == "ok");
+  tell_from_outside(world.services(0).amqp_definitions, amqp::DropQueue{"/", "meters"});
+  REQUIRE(world.wait([&] { return !world.vhost().find_queue("meters"); }));
+  REQUIRE(world.queue("meters", stream) == "ok");
+  world.world.run_for(1000);
+  world.publish("", "meters", {.body = "confirmed"});
+  world.world.run_for(1000);
+  const auto topic = world.services(0).directory.find("meters");
+  REQUIRE(topic);
+  CHECK(world.ask_partition<OffsetFound>(topic->partitions.at(0).id, FindOffset{}).offset.value == 1);
+}
+
 TEST_CASE("a stream over a topic that was there leaves it there") {
   AmqpWorld world;
   CreateTopics create;
