@@ -192,7 +192,10 @@ void Connection::conclude(Link& link, const Arrival& arrival, const Node& node, 
   // A topic of JMS needs no subscribers.
   const bool is_taken = parts > 0 || (node.is_bare && !node.is_queue());
   answer(link, arrival, {is_taken ? Descriptor::accepted : Descriptor::released});
-  if (!is_taken && link.in.node && node.is_queue()) fail(link, {condition::resource_deleted, "the queue is deleted"});
+  if (is_taken || !link.in.node || !node.is_queue()) return;
+  if (Transaction* transaction = arrival.transaction ? find_transaction(*arrival.transaction) : nullptr)
+    transaction->is_doomed = true;
+  fail(link, {condition::resource_deleted, "the queue is deleted"});
 }
 
 void Connection::answer(Link& link, const Arrival& arrival, State state) {
