@@ -11,13 +11,14 @@
 
 namespace braid::amqp {
 
-/// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them.
+/// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host that has
+/// ended takes the node with it, and nothing is restored: the bindings of its queues would be dropped as left over.
 void DefinitionsKeeper::find_queues() {
   answers_missing_ = services_.queues.size() + 1;
   for (const auto& host : services_.queues)
     ask(
         this, host, DescribeQueues{}, [this](const QueuesDescribed& described) { found(described); },
-        [this](const caf::error&) { found({}); });
+        [](const caf::error&) {});
   found({});
 }
 

@@ -357,6 +357,16 @@ TEST_CASE("random definitions leave all loops alike, before and after power fail
   }
 }
 
+TEST_CASE("a start at which the hosts of queues have ended leaves the bindings for the next one") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  REQUIRE(world.bind("q", "amq.direct", "key") == "ok");
+  world.restart(false);
+  world.world.run_for(5000);
+  world.restart();
+  CHECK(world.route("amq.direct", "key") == Names{"q"});
+}
+
 TEST_CASE("what has very many bindings goes in parts, and is whole when it is declared again") {
   AmqpWorld world;
   constexpr int bindings = 1500;

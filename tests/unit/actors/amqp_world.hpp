@@ -101,11 +101,12 @@ class AmqpWorld {
     end();
     remove_catalog();
   }
-  void restart() {
+  /// Not `with_queues`: their hosts end before they are asked anything, and nothing can be defined.
+  void restart(bool with_queues = true) {
     end();
     world.run_for(100);
     machine.restart();
-    start();
+    start(with_queues);
   }
 
   QueueConsumer session(std::shared_ptr<AmqpNoted> noted = std::make_shared<AmqpNoted>()) {
@@ -286,7 +287,7 @@ class AmqpWorld {
   SimNode& machine;
 
  private:
-  void start() {
+  void start(bool with_queues = true) {
     auto store = CatalogStore::open({.path = catalog_file_, .defaults = settings_.topic_defaults});
     REQUIRE(store);
     NewTopic queue_states;
@@ -339,8 +340,13 @@ class AmqpWorld {
       each->set_routing(routers, {});
     }
     for (auto* each : all) each->delays = spawn_delays(*each);
+    if (!with_queues) {
+      world.run_for(1000);
+      for (const QueueHost& host : queues) caf::anon_send_exit(host, caf::exit_reason::user_shutdown);
+      world.run_for(50);
+    }
     amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()), std::move(*definitions));
-    REQUIRE(said(define<amqp::Defined>(amqp::OpenVhost{"/"}).refusal) == "ok");
+    if (with_queues) REQUIRE(said(define<amqp::Defined>(amqp::OpenVhost{"/"}).refusal) == "ok");
   }
   void end() {
     machine.crash();
