@@ -146,6 +146,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void take_begin(std::uint16_t channel, const Begin& begin);
   void take_end(Session& session);
   void fail(Session& session, const Error& error);
+  void give_back_unfinished(Session& session);
   void release(Session& session);
   Link* find(LinkNumber number);
   /// Null: the session has failed for that.

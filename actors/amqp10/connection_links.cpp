@@ -61,7 +61,20 @@ void Connection::fail(Session& session, const Error& error) {
   write(session.channel, Ending{Descriptor::end, &error});
 }
 
+/// The client never had it whole, so it goes back whatever the default outcome is.
+void Connection::give_back_unfinished(Session& session) {
+  session.unfinished.reset();
+  const std::uint64_t last = session.next_delivery - 1;
+  session.unsettled.take_between(last, last, [this](const amqp::Held& held) {
+    Outbound& of_link = find(held.consumer)->out;
+    of_link.unsettled -= held.count;
+    settle(held, of_link.default_outcome == Settlement::requeue ? Settlement::requeue : Settlement::requeue_uncounted);
+  });
+  write_unfinished(session);
+}
+
 void Connection::release(Session& session) {
+  if (session.unfinished) give_back_unfinished(session);
   // All at once, where each link would have to look for its own.
   session.unsettled.take_all([this](const amqp::Held& held) {
     Link* link = find(held.consumer);
@@ -148,6 +161,7 @@ void Connection::release(Link& link) {
   if (find_named(link.is_outbound, link.name) == &link) names_.erase({link.is_outbound, link.name});
   if (const auto at = reply_links_.find(link.out.reply_address); at != reply_links_.end() && at->second == link.number)
     reply_links_.erase(at);
+  if (session.unfinished && session.unfinished->link == link.number) give_back_unfinished(session);
   const Link::Kind kind = std::exchange(link.kind, Link::Kind::nothing);
   if (kind == Link::Kind::messages && link.is_outbound) stop_consuming(link);
   if (kind == Link::Kind::coordinator)
@@ -156,10 +170,6 @@ void Connection::release(Link& link) {
       if (is_its) roll_back(at->second);
       at = is_its ? transactions_.erase(at) : std::next(at);
     }
-  if (session.unfinished && session.unfinished->link == link.number) {
-    session.unfinished.reset();
-    write_unfinished(session);
-  }
   link.in.unfinished.reset();
   std::string().swap(link.in.unfinished_bytes);
   link.out.replies.clear();

@@ -67,6 +67,18 @@ class Transport(WireCase):
         wire.send(flow(seen=len(parts), window=1))
         self.assertEqual(wire.expect("transfer")[1], 1)
 
+    def test_half_a_message_goes_back_whatever_the_default_outcome_is(self):
+        for ending, fields in (("detach", (0, True)), ("end", ())):
+            queue, wire = self.queue(), self.wire(max_frame=512, window=2)
+            self.fill(queue, ["whole", "x" * 2000])
+            source = composite("source", f"/queues/{queue}", *[None] * 7, ACCEPTED)
+            wire.send(frame("attach", "half", 0, True, ubyte(0), None, source), flow(0, 0, 2, window=2))
+            self.assertEqual([wire.expect("transfer")[5] for _ in range(2)], [False, True])
+            wire.send(frame(ending, *fields))
+            wire.expect(ending)
+            self.await_ready(queue, 1)
+            self.assertEqual(bodies(drained(self.receiver(queue))), ["x" * 2000], ending)
+
     def test_credit_that_is_taken_back_leaves_the_messages_to_others(self):
         queue = self.queue()
         wire = self.wire()
