@@ -262,7 +262,8 @@ void Connection::count_kept(Link& link) {
   if (link.in.ledger) bytes += link.in.ledger->memory_bytes();
   kept_bytes_ += bytes - std::exchange(link.kept_bytes, bytes);
   Session& session = link.session;
-  bytes = session.unsettled.memory_bytes() + session.remembered.size() * Ledgers::entry_bytes;
+  bytes = session.unsettled.memory_bytes() + session.taken_back.memory_bytes() +
+          session.remembered.size() * Ledgers::entry_bytes;
   if (session.unfinished)
     for (const Bytes& piece : session.unfinished->pieces) bytes += piece.pinned();
   kept_bytes_ += bytes - std::exchange(session.kept_bytes, bytes);

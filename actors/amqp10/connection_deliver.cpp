@@ -407,8 +407,13 @@ void Connection::stop_consuming(Link& link) {
   --consumers_;
   --services_.metrics.amqp_consumers;
   give_back_parked(link);
+  const bool comes_again = out.holds() && (out.default_outcome == Settlement::requeue ||
+                                           out.default_outcome == Settlement::requeue_uncounted);
   if (std::exchange(out.unsettled, 0) > 0)
-    link.session.unsettled.take_of(link.number, [&](const amqp::Held& held) { settle(held, out.default_outcome); });
+    link.session.unsettled.take_of(link.number, [&](const amqp::Held& held) {
+      settle(held, out.default_outcome);
+      if (comes_again && link.is_detached) link.session.taken_back.put_back(held);
+    });
   if (out.stream) send(out.stream, amqp::StopStream{});
   if (!out.holds()) return;
   // What a transaction has retired stays the consumer's until that ends.

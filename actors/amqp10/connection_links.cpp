@@ -75,6 +75,7 @@ void Connection::give_back_unfinished(Session& session) {
 
 void Connection::release(Session& session) {
   if (session.unfinished) give_back_unfinished(session);
+  session.taken_back = amqp::Unacknowledged();
   // All at once, where each link would have to look for its own.
   session.unsettled.take_all([this](const amqp::Held& held) {
     Link* link = find(held.consumer);
@@ -183,6 +184,7 @@ void Connection::release(Link& link) {
 }
 
 void Connection::forget(Link& link) {
+  link.session.taken_back.take_of(link.number, [](const amqp::Held&) {});
   count_kept(link);
   kept_bytes_ -= link.kept_bytes;
   links_.erase(link.number);

@@ -38,6 +38,9 @@ void Connection::take_disposition(Session& session, const Disposition& dispositi
   // The last delivery that had this id.
   const std::uint32_t ago = static_cast<std::uint32_t>(session.next_delivery) - disposition.first;
   const std::uint64_t first = session.next_delivery - ago, last = first + (disposition.last - disposition.first);
+  // What the transaction has made of these would be there twice.
+  if (transaction)
+    session.taken_back.take_between(first, last, [transaction](const amqp::Held&) { transaction->is_doomed = true; });
   session.unsettled.take_between(first, last, [&](const amqp::Held& held) {
     Link& link = *find(held.consumer);
     link.out.unsettled -= held.count;
@@ -156,8 +159,9 @@ void Connection::coordinate(Link& link, const Arrival& arrival, const Message& r
     return commit(link, arrival, std::move(transaction));
   roll_back(transaction);
   if (fails) return answer(link, arrival, {Descriptor::accepted});
-  reject(link, arrival,
-         {condition::transaction_rollback, "a message of the transaction was rejected, or is not whole"});
+  reject(
+      link, arrival,
+      {condition::transaction_rollback, "a message of the transaction was rejected, is not whole, or has gone back"});
 }
 
 void Connection::commit(Link& link, const Arrival& arrival, Transaction transaction) {

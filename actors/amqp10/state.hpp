@@ -161,6 +161,8 @@ struct Session {
   /// Its lower half is the delivery-id. It never wraps, and every id of the past has its number.
   std::uint64_t next_delivery = std::uint64_t{1} << 32;
   amqp::Unacknowledged unsettled;
+  /// Back in their queues since the broker has detached their link; until the client is known to have heard of that.
+  amqp::Unacknowledged taken_back;
   /// Deliveries of links with a ledger that the client has not settled, by id.
   struct Remembered {
     LinkNumber link = 0;
@@ -190,7 +192,7 @@ struct Transaction {
   std::uint64_t retired = 0;         ///< messages
   std::uint64_t amended_bytes = 0;
   std::uint64_t partial = 0;  ///< deliveries that are not whole; one that ends with its link never is
-  bool is_doomed = false;     ///< a message of it was refused
+  bool is_doomed = false;     ///< a message of it was refused, or an outcome came too late
 };
 
 }  // namespace braid::amqp10

@@ -430,6 +430,20 @@ class Transactions(WireCase):
         self.assertEqual(self.outcome(wire), "rejected")
         self.await_ready(source, 1)
 
+    def test_one_whose_outcome_comes_behind_the_end_of_its_link_is_not_committed(self):
+        source, target, wire = self.queue(), self.queue(), self.wire()
+        self.fill(source, ["in"])
+        wire.send(sender(0, "coordinator"), sender(1, f"/queues/{target}"), receiver(2, f"/queues/{source}"), flow(2, 0, 1))
+        wire.expect("transfer")
+        name = self.declared(wire, 0)
+        wire.send(receiver(3, f"/queues/{source}", name="link-2"),  # steals it
+                  transfer(1, 1, message("out"), settled=True, state=in_transaction(name)),
+                  frame("disposition", True, 0, 0, True, in_transaction(name, ACCEPTED)),
+                  transfer(0, 2, message(composite("discharge", name, False))))
+        self.assertEqual(self.outcome(wire), "rejected")
+        self.await_ready(source, 1)
+        self.assertEqual(drained(self.receiver(target)), [])
+
     def test_one_that_lacks_a_message_is_not_committed(self):
         queue, whole = self.queue(), message("whole")
         for lack in ("unfinished", "ends with its link", "behind its link's end"):
