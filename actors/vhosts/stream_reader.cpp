@@ -135,7 +135,9 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     kept_.set(this, bytes, [this] {
       for (Source& source : sources_) {
         if (source.reading || source.ready.empty()) continue;
-        source.next = source.ready.front().first;
+        // Compaction leaves gaps, which `first` does not count.
+        RecordView record;
+        source.next = RunWalker(source.ready.front()).next(record) ? record.offset : source.ready.front().first;
         source.ready.clear();
       }
       count_kept();

@@ -5,6 +5,7 @@
 #include "actors/vhosts/stream_reader.hpp"
 #include "amqp_world.hpp"
 #include "mqtt_world.hpp"
+#include "persistence/compaction/batch_rewrite.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -18,6 +19,16 @@ Settings scarce() {
   Settings settings;
   settings.limits.memory_budget_bytes = kBudget;
   return settings;
+}
+
+/// As compaction leaves a batch of which every third record stays.
+Bytes with_gaps_between_offsets(const Bytes& batch) {
+  BatchHeader header = *read_batch_header(batch);
+  ByteWriter records;
+  for (compaction::RecordSlices each(batch.view().substr(kBatchHeaderBytes)); each.next();)
+    compaction::put_record(each.bytes(), each.record().timestamp_delta, 3 * each.record().offset_delta, records);
+  header.last_offset_delta *= 3;
+  return *compaction::close_batch(header, records.view());
 }
 
 }  // namespace
@@ -77,6 +88,7 @@ TEST_CASE("retained messages that take too much memory are refused until some ha
 
 TEST_CASE("what a stream's consumer has no credit for is counted, given up when memory is short, and read again") {
   const bool short_of_memory = GENERATE(true, false);
+  const bool is_compacted = GENERATE(false, true);
   Settings settings;
   settings.limits.memory_budget_bytes = short_of_memory ? 300'000 : kBudget;
   AmqpWorld world(test_seed(), settings);
@@ -102,7 +114,8 @@ TEST_CASE("what a stream's consumer has no credit for is counted, given up when 
                          .body = std::span(&body, 1)}));
   }
   AppendBatch append;
-  append.batch = batch.finish();
+  append.batch = is_compacted ? with_gaps_between_offsets(batch.finish()) : batch.finish();
+  append.trusted = is_compacted;
   REQUIRE(world.ask_partition<Appended>(topic->partitions[0].id, append).error == Errc::none);
   const auto noted = std::make_shared<AmqpNoted>();
   const MemoryBudget& budget = world.services(0).budget;
