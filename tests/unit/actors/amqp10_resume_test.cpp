@@ -1,0 +1,118 @@
+// Braid, Apache-2.0.
+//
+// A receiver of AMQP 1.0 resumes its link while the disk fails. All else of it: tests/clients/python/.
+#include <set>
+
+#include "actors/amqp10/delivery_tag.hpp"
+#include "codecs/amqp10/frames.hpp"
+#include "model/receive_buffer.hpp"
+#include "runtime/simulation/sim_disk.hpp"
+#include "unit/actors/kafka_world.hpp"
+
+namespace braid::test {
+
+namespace {
+
+/// A connection with a session; it notes which performatives it is sent.
+class ResumingClient final : public StreamHandler {
+ public:
+  ResumingClient(SimWorld& world, Loop& loop) : world_(world), loop_(loop) {
+    world_.on(loop_, [this] {
+      loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
+        REQUIRE(made);
+        stream_ = std::move(*made);
+        stream_->start(*this);
+        stream_->write(Bytes::copy(amqp10::amqp_header));
+      });
+    });
+    REQUIRE(world_.run_until([this] { return stream_ != nullptr; }, 30000));
+    amqp10::Open opening;
+    opening.container_id = "resuming";
+    say(opening);
+    say(amqp10::Begin{});
+    REQUIRE(hears(amqp10::Descriptor::begin));
+  }
+  ~ResumingClient() {
+    world_.on(loop_, [this] { stream_.reset(); });
+  }
+
+  template <class Performative>
+  void say(const Performative& performative, std::string_view payload = {}) {
+    ByteWriter out;
+    const std::size_t begun = amqp10::begin_frame(out, amqp10::FrameType::amqp, 0);
+    amqp10::Writer to(out);
+    amqp10::encode(to, performative);
+    if (!payload.empty()) out.raw(payload);
+    amqp10::end_frame(out, begun);
+    world_.on(loop_, [&] { stream_->write(out.finish()); });
+  }
+  /// To the queue "q".
+  void attach(bool is_receiver, amqp10::Value unsettled = {}) {
+    amqp10::Terminus terminus;
+    terminus.address = "q";
+    ByteWriter bytes;
+    amqp10::Writer to(bytes);
+    amqp10::encode(to, is_receiver ? amqp10::Descriptor::source : amqp10::Descriptor::target, terminus);
+    amqp10::Attach request;
+    request.name = "link";
+    request.is_receiver = is_receiver;
+    (is_receiver ? request.source : request.target) = amqp10::Value::of(bytes.view());
+    request.unsettled = unsettled;
+    say(request);
+  }
+  bool hears(amqp10::Descriptor kind) {
+    return world_.run_until([&] { return heard_.contains(kind); }, 5000);
+  }
+
+ private:
+  void on_read(ReceiveBuffer& buffer) override {
+    if (!has_header_ && buffer.size() < amqp10::amqp_header.size()) return;
+    if (!std::exchange(has_header_, true)) buffer.skip(amqp10::amqp_header.size());
+    for (amqp10::Frame frame;;) {
+      const amqp10::FrameStep step = amqp10::decode_frame(buffer.readable(), 1u << 20, frame);
+      if (step.status != amqp10::FrameStep::Status::frame) return;
+      heard_.insert(frame.performative.descriptor());
+      buffer.skip(step.bytes);
+    }
+  }
+  void on_drained() override {}
+  void on_closed(CloseReason) override {}
+
+  SimWorld& world_;
+  Loop& loop_;
+  std::unique_ptr<Stream> stream_;
+  std::set<amqp10::Descriptor> heard_;
+  bool has_header_ = false;
+};
+
+}  // namespace
+
+TEST_CASE("a receiver that resumes is not told that its outcomes hold while their queue cannot be read") {
+  KafkaWorld world([](Settings& settings) { settings.amqp_protocol.bare_addresses = true; });
+  Loop& clients = world.world().add_node("clients").loop();
+  {
+    ResumingClient sender(world.world(), clients);
+    sender.attach(false);
+    REQUIRE(sender.hears(amqp10::Descriptor::flow));
+    amqp10::Transfer transfer;
+    transfer.delivery_id = 0u;
+    transfer.tag = "tag";
+    // A header that says durable, and the value "x".
+    sender.say(transfer, std::string_view("\0\x53\x70\xc0\2\1\x41\0\x53\x77\xa1\1x", 13));
+    REQUIRE(sender.hears(amqp10::Descriptor::disposition));
+  }
+  world.restart();  // the message is on the disk only
+  world.world().run_for(1000);
+  ResumingClient receiver(world.world(), clients);
+  world.machine().disk().fail_by_chance(SimDisk::Operation::read, 1'000'000);
+  ByteWriter unsettled;
+  amqp10::Writer to(unsettled);
+  const auto entries = to.open_map();
+  amqp10::encode(to.binary(amqp10::DeliveryTag{}.view()), amqp10::State{amqp10::Descriptor::accepted});
+  to.close(entries);
+  receiver.attach(true, amqp10::Value::of(unsettled.view()));
+  CHECK(receiver.hears(amqp10::Descriptor::close));
+  CHECK_FALSE(receiver.hears(amqp10::Descriptor::attach));
+}
+
+}  // namespace braid::test
