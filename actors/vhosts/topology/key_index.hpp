@@ -18,6 +18,7 @@
 #include <span>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "actors/routing/index/edge_table.hpp"
@@ -47,10 +48,11 @@ class KeyIndex {
   void bind_all(Root root, Destination to) { put(root, to); }
   void unbind_all(Root root, Destination to) { remove(root, to); }
 
-  /// Each calls `each(Destination)`, for a topic pattern match perhaps several times with the same. The index must not
-  /// be changed meanwhile.
+  /// Each calls `each(Destination)`, for a topic pattern match perhaps several times with the same. A node that has
+  /// matched is passed over until end_matches(), so that many keys do not cost keys times destinations. The index must
+  /// not be changed before that.
   template <class Each>
-  void match_key(Root root, std::string_view key, Each&& each) const {
+  void match_key(Root root, std::string_view key, Each&& each) {
     const std::uint32_t node = child(root, key);
     if (node != none) visit(node, each);
   }
@@ -61,8 +63,12 @@ class KeyIndex {
     for (const std::uint32_t node : frontier_) visit(node, each);
   }
   template <class Each>
-  void match_all(Root root, Each&& each) const {
+  void match_all(Root root, Each&& each) {
     visit(root, each);
+  }
+  void end_matches() {
+    for (const std::uint32_t node : matched_) nodes_[node].has_matched = false;
+    matched_.clear();
   }
 
   std::size_t memory_bytes() const;
@@ -76,6 +82,7 @@ class KeyIndex {
     std::uint32_t hash = none;
     std::uint32_t edges = 0;    ///< children by word
     bool is_hash = false;       ///< stands for any number of words
+    bool has_matched = false;   ///< is in matched_
     std::uint64_t visited = 0;  ///< the step of the walk that met it last
     List here = routing::PostingLists::empty;
     bool unused() const { return star == none && hash == none && edges == 0 && here == routing::PostingLists::empty; }
@@ -88,9 +95,10 @@ class KeyIndex {
   };
 
   template <class Each>
-  void visit(std::uint32_t node, Each&& each) const {
+  void visit(std::uint32_t node, Each&& each) {
     const List list = nodes_[node].here;
-    if (list == routing::PostingLists::empty) return;
+    if (list == routing::PostingLists::empty || std::exchange(nodes_[node].has_matched, true)) return;
+    matched_.push_back(node);
     for (const routing::Posting& posting : postings_.view(list)) each(Destination::from_word(posting.subscriber()));
   }
   std::uint32_t child(std::uint32_t node, std::string_view word) const;
@@ -113,6 +121,7 @@ class KeyIndex {
   std::uint64_t step_ = 0;
   std::vector<std::uint32_t> frontier_;
   std::vector<std::uint32_t> next_;
+  std::vector<std::uint32_t> matched_;
   std::vector<std::string_view> pattern_;
   std::vector<PathStep> path_;
 };

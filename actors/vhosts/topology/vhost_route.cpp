@@ -71,6 +71,7 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
     }
     route_through(at, number, publication, first && publication.by_first_word);
   }
+  keys_.end_matches();
   return {routed_, delayed_};
 }
 

@@ -2,6 +2,7 @@
 //
 // Exchanges and bindings: what each request is refused with, in RabbitMQ's words, and where messages go.
 #include <catch2/catch.hpp>
+#include <ctime>
 #include <map>
 #include <set>
 #include <string>
@@ -56,6 +57,14 @@ BasicProperties with(const TableWriter& headers) {
   properties.set(PropertyFlag::headers);
   properties.headers = headers.table();
   return properties;
+}
+
+/// Of the processor, so that it does not matter how busy the machine is.
+template <class Work>
+std::clock_t processor_time_of(Work&& work) {
+  const std::clock_t before = std::clock();
+  work();
+  return std::clock() - before;
 }
 
 }  // namespace
@@ -337,6 +346,34 @@ TEST_CASE_METHOD(Fixture, "CC and BCC headers name more routing keys, and must b
   CHECK(said(check_sender_selected(with(headers))) == "ok");
   CHECK(said(check_sender_selected(with(TableWriter().put("CC", "b")))) ==
         "PRECONDITION_FAILED - invalid message: {unacceptable_type_in_header,\"CC\",longstr}");
+}
+
+TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, not their product") {
+  constexpr std::size_t count = 10'000;
+  const bool is_topic = GENERATE(false, true);
+  declare("x", is_topic ? "topic" : "direct");
+  TableWriter headers;
+  const std::clock_t to_bind = processor_time_of([&] {
+    headers.open_array("CC");
+    for (std::size_t i = 0; i < count; ++i) {
+      const std::string name = std::to_string(i);
+      queue(name);
+      bind(name, "x", is_topic ? "#" : "key");
+      headers.add(FieldValue::text(is_topic ? name : std::string("key")));
+    }
+    headers.close();
+  });
+  const BasicProperties properties = with(headers);
+  const auto from = vhost.publishable("x");
+  REQUIRE(from);
+  for (int publish = 0; publish < 2; ++publish) {
+    std::size_t reached = 0;
+    const std::clock_t to_route = processor_time_of([&] {
+      reached = vhost.route(*from, {"other", properties}).queues.size();
+    });
+    CHECK(reached == count);
+    CHECK(to_route < 3 * to_bind + CLOCKS_PER_SEC / 50);
+  }
 }
 
 TEST_CASE_METHOD(Fixture, "a consistent-hash exchange spreads by weight, and moves little when a queue comes") {
