@@ -3,6 +3,8 @@
 // See header_index.hpp.
 #include "actors/vhosts/topology/header_index.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <optional>
 
 #include "actors/routing/index/hash.hpp"
@@ -29,9 +31,17 @@ bool asks_for(std::string_view name, const Mode& mode) {
   return mode.with_x ? name != match_argument : !name.starts_with("x-");
 }
 
-bool satisfied(const Field& asked, const Table& headers) {
-  const auto value = headers.find(asked.name);
-  return value && (asked.value.type() == FieldType::none || same_value(asked.value, *value));
+/// `header(name)` is the value of the first header of that name, if there is one.
+template <class Header>
+bool satisfied(const Table& arguments, const Header& header) {
+  const Mode mode = mode_of(arguments);
+  for (const Field& asked : arguments) {
+    if (!asks_for(asked.name, mode)) continue;
+    const std::optional<FieldValue> value = header(asked.name);
+    const bool is_met = value && (asked.value.type() == FieldType::none || same_value(asked.value, *value));
+    if (is_met == mode.any) return mode.any;
+  }
+  return !mode.any;
 }
 
 }  // namespace
@@ -58,12 +68,39 @@ Refusal check_header_arguments(const Table& arguments) {
 }
 
 bool headers_match(const Table& arguments, const Table& headers) {
-  const Mode mode = mode_of(arguments);
-  for (const Field& asked : arguments) {
-    if (!asks_for(asked.name, mode)) continue;
-    if (satisfied(asked, headers) == mode.any) return mode.any;
+  return satisfied(arguments, [&headers](std::string_view name) { return headers.find(name); });
+}
+
+/// Leaves in `entries` those that match. A client chooses the size of both tables, and may repeat names: so a list is
+/// taken once, a binding is compared once, and a header is not searched for from the beginning.
+void HeaderIndex::collect(const Table& headers, Scratch& scratch) const {
+  auto& lists = scratch.lists;
+  auto& entries = scratch.entries;
+  auto& names = scratch.names;
+  lists.clear();
+  entries.clear();
+  names.clear();
+  scratch.values.clear();
+  for (const Field& field : headers) {
+    names.emplace_back(field.name, scratch.values.size());
+    scratch.values.push_back(field.value);
+    for (const std::uint64_t hash : {hash_of(field.name), hash_of(field)})
+      if (const auto found = entries_.find(hash); found != entries_.end()) lists.push_back(&found->second);
   }
-  return !mode.any;
+  if (lists.empty()) return;
+  std::sort(lists.begin(), lists.end(), std::less<>());
+  lists.erase(std::unique(lists.begin(), lists.end()), lists.end());
+  for (const auto* list : lists) entries.insert(entries.end(), list->begin(), list->end());
+  std::sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) { return a.binding < b.binding; });
+  const auto is_same = [](const Entry& a, const Entry& b) { return a.binding == b.binding; };
+  entries.erase(std::unique(entries.begin(), entries.end(), is_same), entries.end());
+  std::sort(names.begin(), names.end());
+  const auto header = [&](std::string_view name) -> std::optional<FieldValue> {
+    const auto at = std::lower_bound(names.begin(), names.end(), std::make_pair(name, std::size_t{0}));
+    if (at == names.end() || at->first != name) return std::nullopt;
+    return scratch.values[at->second];
+  };
+  std::erase_if(entries, [&header](const Entry& entry) { return !satisfied(entry.arguments, header); });
 }
 
 std::uint64_t HeaderIndex::hash_of(std::string_view name) const {

@@ -12,7 +12,9 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "actors/vhosts/topology/types.hpp"
@@ -30,6 +32,18 @@ bool headers_match(const Table& arguments, const Table& headers);
 
 class HeaderIndex {
  public:
+  struct Entry {
+    std::uint32_t binding;
+    Table arguments;
+  };
+  /// What a match works in; one serves all exchanges.
+  struct Scratch {
+    std::vector<const std::vector<Entry>*> lists;
+    std::vector<Entry> entries;
+    std::vector<FieldValue> values;
+    std::vector<std::pair<std::string_view, std::size_t>> names;  ///< with the place of the value
+  };
+
   explicit HeaderIndex(std::uint64_t seed) : seed_(seed) {}
 
   /// `binding` is a number of the owner's choice; `arguments` stay where they are until it is removed.
@@ -38,28 +52,16 @@ class HeaderIndex {
   /// About: a binding that asks for any of a thousand fields hangs at a thousand places.
   std::size_t memory_bytes() const { return hanging_ * (sizeof(Entry) + sizeof(decltype(entries_)::value_type)); }
 
-  /// Calls `each(binding)` for candidates that match, perhaps several times with the same.
+  /// Calls `each(binding)` once for each that matches.
   template <class Each>
-  void match(const Table& headers, Each&& each) const {
+  void match(const Table& headers, Scratch& scratch, Each&& each) const {
     for (const Entry& entry : unconditional_) each(entry.binding);
-    for (const Field& field : headers) {
-      visit(hash_of(field.name), headers, each);
-      visit(hash_of(field), headers, each);
-    }
+    collect(headers, scratch);
+    for (const Entry& entry : scratch.entries) each(entry.binding);
   }
 
  private:
-  struct Entry {
-    std::uint32_t binding;
-    Table arguments;
-  };
-  template <class Each>
-  void visit(std::uint64_t hash, const Table& headers, Each&& each) const {
-    const auto found = entries_.find(hash);
-    if (found == entries_.end()) return;
-    for (const Entry& entry : found->second)
-      if (headers_match(entry.arguments, headers)) each(entry.binding);
-  }
+  void collect(const Table& headers, Scratch&) const;
   std::uint64_t hash_of(std::string_view name) const;
   std::uint64_t hash_of(const Field& field) const;
   /// Calls `visit(hash)` for each field that the binding asks for.

@@ -256,6 +256,7 @@ class Vhost {
   std::uint64_t publish_ = 0;
   std::size_t found_ = 0;  ///< destinations of the exchange that is being routed through
   std::vector<std::string_view> routing_keys_;
+  HeaderIndex::Scratch header_scratch_;
   std::vector<ExchangeNumber> pending_;
   std::vector<QueueNumber> routed_;
   std::vector<ExchangeNumber> delayed_;

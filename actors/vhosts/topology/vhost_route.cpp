@@ -103,7 +103,7 @@ void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication
       for (const auto key : routing_keys_) keys_.match_pattern(at.root, key, each, by_first_word);
       break;
     case ExchangeType::headers:
-      at.header_index->match(publication.properties.headers,
+      at.header_index->match(publication.properties.headers, header_scratch_,
                              [this](std::uint32_t binding) { deliver(bindings_[binding].destination); });
       break;
     case ExchangeType::consistent_hash:

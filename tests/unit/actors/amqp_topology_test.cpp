@@ -376,6 +376,26 @@ TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, no
   }
 }
 
+TEST_CASE_METHOD(Fixture, "a large binding and many headers cost their sum, not their product") {
+  declare("x", "headers");
+  queue("a");
+  TableWriter arguments, headers;
+  arguments.put("x-match", "any");
+  for (int i = 0; i < 1000; ++i) arguments.put("absent" + std::to_string(i), true);
+  for (int i = 0; i < 1000; ++i) {
+    arguments.put(std::to_string(i), true);
+    headers.put(std::to_string(i), true);
+  }
+  REQUIRE(bind("a", "x", "", arguments.table()) == "ok");
+  std::string reached;
+  const std::clock_t to_route = processor_time_of([&] { reached = route("x", "", with(headers)); });
+  CHECK(reached == "a");
+  CHECK(to_route < CLOCKS_PER_SEC / 10);
+  // Of a name that is there twice the first counts.
+  CHECK(route("x", "", with(TableWriter().put("7", true).put("7", false))) == "a");
+  CHECK(route("x", "", with(TableWriter().put("7", false).put("7", true))).empty());
+}
+
 TEST_CASE_METHOD(Fixture, "a consistent-hash exchange spreads by weight, and moves little when a queue comes") {
   declare("c", "x-consistent-hash");
   queue("one");
