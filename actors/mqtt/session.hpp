@@ -403,6 +403,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::size_t routing_delayed_ = 0;                  ///< routers that are busy with what the client published
   bool said_goodbye_ = false;                        ///< the client sent DISCONNECT
   std::size_t topic_alias_bytes_ = 0;
+  /// Eight bytes with an alias stand for up to 64 KiB of name: behind this much of such names publishes wait for a
+  /// later turn, and so for back pressure.
+  static constexpr std::size_t kAliasedBytesPerTurn = 256u << 10;
+  std::size_t aliased_bytes_ = 0;
   struct Held {
     std::string packets;
     Timer timer;

@@ -23,6 +23,13 @@ bool Session::resolve_topic(const Publish& publish, std::string_view& topic) {
     return false;
   }
   topic = at->second;
+  if (aliased_bytes_ >= kAliasedBytesPerTurn) return true;
+  aliased_bytes_ += topic.size();
+  if (aliased_bytes_ >= kAliasedBytesPerTurn)
+    loop().post(guard([this] {
+      aliased_bytes_ = 0;
+      put_back_pressure();
+    }));
   return true;
 }
 

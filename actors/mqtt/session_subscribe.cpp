@@ -51,7 +51,8 @@ bool Session::waits(PacketType type) {
   if (takes_lines_) return true;
   switch (type) {
     case PacketType::publish:
-      return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back());
+      return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back()) ||
+             aliased_bytes_ >= kAliasedBytesPerTurn;
     case PacketType::unsubscribe:
       if (subscribing_ != 0 && !(lasting_ && is_stranded_)) return true;
       [[fallthrough]];

@@ -286,6 +286,19 @@ class Flood(unittest.TestCase):
 
 
 class Inflating(unittest.TestCase):
+    @unittest.skipUnless(OPTIMIZED, "sanitizers keep what is freed")
+    def test_an_alias_does_not_make_one_read_hundreds_of_megabytes(self):
+        client = self.enterContext(greedy.connect(MQTT))
+        hello = greedy.packet(0x10, greedy.text("MQTT") + bytes([5, 2, 0, 0, 0]) + greedy.text(unique("aliases")))
+        greedy.receive(client, greedy.exchange(client, hello, 2)[1])
+        name, alias = greedy.text(unique("aliased") + "x" * 65000), b"\3\x23\0\1"
+        pathlib.Path(f"/proc/{broker_pid()}/clear_refs").write_text("5")  # the peak begins anew
+        before = resident_peak_mib()
+        flood = greedy.packet(0x31, name + alias + b"x") + greedy.packet(0x31, greedy.text("") + alias + b"x") * 5000
+        clear = greedy.packet(0x33, greedy.text("") + b"\0\1" + alias)
+        self.assertEqual(greedy.exchange(client, flood + clear, 4)[0], 0x40)
+        self.assertLess(resident_peak_mib() - before, 300)
+
     def test_others_are_routed_while_a_batch_is_inflated(self):
         topic, ordinary = unique("inflated"), self.enterContext(greedy.mqtt())
         self.assertEqual(http("POST", "/api/v1/topics", {"name": topic})[0], 201)
