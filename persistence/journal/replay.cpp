@@ -117,6 +117,9 @@ Row& Replay::add(FileInfo& file, const EntryHeader& header, const SharedTarget& 
   Row& row = store_.partitions[store_.partitions.find_or_insert(target.partition, header.shard)];
   expect(row, file, target.base_offset, target.gap_before);
   if (row.producers && target.base_offset < row.end) row.producers->truncate(target.base_offset);
+  // What lay between was in memory. A checkpoint may know of a transaction there, and not of its marker.
+  // Before the start `disk_end` says too little: a footer has no batches that the start has passed.
+  if (row.producers && target.gap_before) row.producers->transactions().truncate(std::max(row.disk_end, row.log_start));
   const std::uint32_t prefix = header.sharing.prefix_bytes();
   add_batch(store_, row, file,
             {target.base_offset, header.max_timestamp, position, header.body_length - prefix, header.last_offset_delta,

@@ -275,6 +275,29 @@ TEST_CASE("a transaction in memory behind records on the disk is not open again 
   CHECK(place.last_stable_offset == place.high_watermark);
 }
 
+TEST_CASE("a transaction in memory that a checkpoint knew does not hold back what went to the disk behind it") {
+  KafkaWorld world([](Settings& settings) { settings.storage.checkpoint_interval_ms = 1000; });
+  world.create_topic("t");
+  TransactionalClient producer(world, "p", true);
+  const auto keep_in = [&](const std::string& durability) {
+    IncrementalAlterConfigsRequest alter;
+    alter.resources.push_back({2, Text("t"), {{Text("durability"), 0, Text(durability)}}});
+    REQUIRE(producer.client->call<IncrementalAlterConfigsResponse>(alter, 1).responses.at(0).error_code ==
+            ErrorCode::none);
+  };
+  producer.write("t", "before");
+  producer.finish(Marker::commit);
+  keep_in("memory");
+  producer.write("t", "in memory");
+  world.world().run_for(3100 - world.world().now_us() / 1000 % 1000);
+  producer.finish(Marker::commit);
+  keep_in("sync");
+  world.world().run_for(50);
+  REQUIRE(produce_one(*producer.client, produce_to("t", 0, make_batch({"behind"}))).error_code == ErrorCode::none);
+  world.restart();
+  CHECK(read_committed(world.client(), "t") == Values{"before", "behind"});
+}
+
 TEST_CASE("no more than sixteen transactions at once have an offset of one partition") {
   KafkaWorld world;
   world.create_topic("t");

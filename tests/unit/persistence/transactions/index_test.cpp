@@ -97,6 +97,24 @@ TEST_CASE("open and aborted transactions are those that the log has, whatever ha
   CHECK(aborted > 600);
 }
 
+TEST_CASE("a marker that the log's start has passed is not taken for one that was in memory") {
+  JournalFixture fixture(1, {.file_bytes = 4096});
+  fixture.open();
+  fixture.journal->create(kFirst, ShardId(1));
+  submit_transactional(fixture, ProducerId(1), std::nullopt);
+  fixture.loop.run();
+  REQUIRE(fixture.checkpoint() == Errc::none);
+  submit_transactional(fixture, ProducerId(1), Marker::abort);
+  fixture.loop.run();
+  REQUIRE(fixture.set_log_start(kFirst, 2) == Errc::none);
+  while (fixture.journal_files().size() < 3) REQUIRE(fixture.append(kSecond, plain_batch(0, 500)) == Errc::none);
+  REQUIRE(fixture.append(kFirst, plain_batch(2), 1, Durability::memory) == Errc::none);
+  REQUIRE(fixture.append(kFirst, plain_batch(3)) == Errc::none);
+  fixture.crash();
+  fixture.open();
+  CHECK_FALSE(fixture.journal->producers(kFirst).transactions().first_unstable().has_value());
+}
+
 TEST_CASE("a journal is not whole without a marker, since what it ended would pass for committed") {
   const std::size_t damaged = GENERATE(1, 2);
   JournalFixture fixture;
