@@ -351,7 +351,8 @@ void FetchWork::wake(std::size_t index) {
   call_.began_us = turn_began_us;
   quiet_ = false;
   source.asked_again = false;
-  if (!source.reading) read(index, bytes_ == 0);
+  // Many may be woken before any has answered, and only one may go beyond the limits.
+  if (!source.reading) read(index, bytes_ == 0 && reads_ == 0);
 }
 
 void FetchWork::hurry() {

@@ -262,6 +262,31 @@ TEST_CASE("a batch larger than every limit comes whole, and only the first one d
   CHECK(partitions.at(2).high_watermark == 1);
 }
 
+TEST_CASE("of partitions that wake a fetch together only one goes beyond its limits") {
+  constexpr std::int32_t count = 32;
+  KafkaWorld world;
+  world.create_topic("t", count);
+  auto& reader = world.client();
+  auto& writer = world.client();
+  const std::string large(1000, 'x');
+  std::vector<std::pair<std::int32_t, std::int64_t>> all{{0, 0}};
+  auto to_all = produce_to("t", 0, make_batch({large}));
+  for (std::int32_t i = 1; i < count; ++i) {
+    all.emplace_back(i, 0);
+    to_all.topic_data[0].partition_data.push_back({i, Records(make_batch({large}))});
+  }
+  auto request = fetch_from("t", all, 20000);
+  request.max_bytes = 100;
+  const auto waiting = reader.send(request, 12);
+  REQUIRE_FALSE(reader.wait(waiting, 1000));
+  REQUIRE(produce(writer, to_all).error_code == ErrorCode::none);
+  REQUIRE(reader.wait(waiting, 1000));
+  const auto response = reader.read<FetchResponse>(waiting, 12);
+  std::size_t records = 0;
+  for (const auto& partition : response.responses.at(0).partitions) records += values_of(partition).size();
+  CHECK(records == 1);
+}
+
 TEST_CASE("what empty partitions leave over is given to the later ones") {
   KafkaWorld world;
   world.create_topic("t", 8);
