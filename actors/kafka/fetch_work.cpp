@@ -310,14 +310,17 @@ void FetchWork::go_on() {
 }
 
 /// Partitions that have records but brought none, because others before them had reserved the room, get another read
-/// with what is left now. If nothing has come at all, the first of them yields a batch of whatever size.
+/// with what is left now. The first of them yields a batch of whatever size if nothing has come at all; or if none
+/// before it has anything and its own limit is too small, for then those behind it could keep it waiting for ever.
 bool FetchWork::offer_left_over() {
-  bool started = false;
+  bool started = false, is_first = true;
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     const Source& source = sources_[i];
     const bool starved = !source.failed && !source.parked && source.batches.empty() && source.next < source.end;
+    is_first = is_first && source.batches.empty();
     if (!starved) continue;
-    if (bytes_ == 0 && !source.asked_for_one) {
+    const bool never_fits = source.offered == source.max_bytes;
+    if ((bytes_ == 0 || (is_first && never_fits)) && !source.asked_for_one) {
       read(i, true);
       return true;
     }

@@ -287,6 +287,19 @@ TEST_CASE("of partitions that wake a fetch together only one goes beyond its lim
   CHECK(records == 1);
 }
 
+TEST_CASE("a large batch behind an empty partition comes whole though a later partition has small ones") {
+  KafkaWorld world;
+  world.create_topic("t", 3);
+  auto& client = world.client();
+  const std::string large(10000, 'x');
+  produce(client, produce_to("t", 1, make_batch({large})));
+  produce(client, produce_to("t", 2, make_batch({"small"})));
+  auto request = fetch_from("t", {{0, 0}, {1, 0}, {2, 0}});
+  for (auto& partition : request.topics[0].partitions) partition.partition_max_bytes = 1000;
+  const auto partitions = client.call<FetchResponse>(request, 12).responses.at(0).partitions;
+  CHECK(values_of(partitions.at(1)) == std::vector<std::string>{large});
+}
+
 TEST_CASE("what empty partitions leave over is given to the later ones") {
   KafkaWorld world;
   world.create_topic("t", 8);
