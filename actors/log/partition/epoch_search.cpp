@@ -27,11 +27,19 @@ class EpochSearch : public std::enable_shared_from_this<EpochSearch> {
   void step() {
     if (low_ >= high_) return found_(boundary_);
     const std::int64_t middle = low_ + (high_ - low_) / 2;
-    log_.read({.partition = partition_, .from = Offset(middle), .limit = limit_, .max_bytes = 1},
-              [self = shared_from_this(), middle](const ReadResult& read) { self->have(middle, read); });
+    look(middle, Offset(middle));
   }
 
  private:
+  /// What is damaged counts as a gap: a consumer that is long past it must not be held up.
+  void look(std::int64_t middle, Offset from) {
+    log_.read({.partition = partition_, .from = from, .limit = limit_, .max_bytes = 1},
+              [self = shared_from_this(), middle, from](const ReadResult& read) {
+                if (read.error == Errc::damaged && read.readable_from > from)
+                  return self->look(middle, read.readable_from);
+                self->have(middle, read);
+              });
+  }
   void have(std::int64_t middle, const ReadResult& read) {
     if (read.error == Errc::offset_out_of_range) {  // the log start has moved meanwhile
       low_ = middle + 1;

@@ -2,6 +2,7 @@
 //
 // Leader epochs: fencing, where an epoch ends, and what a reader whose last record is not there any more is told. And
 // the other requests about a partition's log: DeleteRecords, DescribeLogDirs, DescribeProducers.
+#include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {
@@ -66,6 +67,28 @@ TEST_CASE("every start is a new epoch, told everywhere, and requests with anothe
   REQUIRE(hinted.node_endpoints.size() == 1);
   CHECK(hinted.node_endpoints[0].port == world.settings().kafka.port);
   CHECK(client.call<FetchResponse>(fetch, 15).node_endpoints.empty());
+}
+
+TEST_CASE("the end of an epoch is found though a batch in the middle of the log is damaged") {
+  KafkaWorld world;
+  world.create_topic("t");
+  const std::int32_t before = world.leader_epoch("t");
+  const std::string rotting = "this one rots on the disk";
+  auto& writer = world.client();
+  for (const std::string& value : std::vector<std::string>{"a", "b", rotting, "d"})
+    REQUIRE(produce_one(writer, produce_to("t", 0, make_batch({value}))).error_code == ErrorCode::none);
+  world.restart();
+  auto& client = world.client();
+  REQUIRE(produce_one(client, produce_to("t", 0, make_batch({"e"}))).base_offset == 4);
+  SimDisk& disk = world.machine().disk();
+  for (const std::string& path : disk.paths())
+    if (const std::size_t at = disk.content(path).find(rotting); at != std::string::npos) disk.flip_bit(path, at, 0);
+  REQUIRE(fetch_one(client, fetch_from("t", {{0, 2}})).error_code == ErrorCode::corrupt_message);
+
+  const auto found = epoch_end(client, "t", before);
+  CHECK(found.error_code == ErrorCode::none);
+  CHECK(found.leader_epoch == before);
+  CHECK(found.end_offset == 4);
 }
 
 TEST_CASE("an epoch ends where the next one's first record is") {
