@@ -218,10 +218,11 @@ Endpoint Session::endpoint_of(std::int32_t node) const {
   return there ? Endpoint{there->host, there->port} : Endpoint{};
 }
 
-bool Session::has_gap_lasted() {
+bool Session::has_gap_lasted(const NumberedBatch& behind) {
   constexpr std::int64_t lasts_after_ms = 1000, forgotten_after_ms = 60'000;
-  if (!gap_found_ms_ || loop().now_ms() - *gap_found_ms_ > forgotten_after_ms) gap_found_ms_ = loop().now_ms();
-  return loop().now_ms() - *gap_found_ms_ >= lasts_after_ms;
+  const std::int64_t now_ms = loop().now_ms();
+  if (!gap_ || now_ms - gap_->found_ms > forgotten_after_ms) gap_ = SequenceGap{behind.series, now_ms};
+  return now_ms - gap_->found_ms >= lasts_after_ms;
 }
 
 /// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the

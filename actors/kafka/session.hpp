@@ -97,7 +97,12 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string_view client_id() const { return client_id_; }
   bool draining() const { return draining_; }
   /// Whether a gap in a producer's sequence that has just been found may be told (handlers/produce.cpp).
-  bool has_gap_lasted();
+  bool has_gap_lasted(const NumberedBatch& behind);
+  bool has_gap() const { return gap_.has_value(); }
+  /// If the gap was in this batch's series it is closed, and the next one has its own time.
+  void close_gap(const NumberedBatch& stored) {
+    if (gap_ && gap_->series == stored.series) gap_.reset();
+  }
   PutOffBatches& put_off_batches() { return put_off_batches_; }
 
   template <class Response>
@@ -301,7 +306,11 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   int share_fetches_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
-  std::optional<std::int64_t> gap_found_ms_;
+  struct SequenceGap {
+    std::uint64_t series;
+    std::int64_t found_ms;
+  };
+  std::optional<SequenceGap> gap_;  ///< the first of those that are open
   PutOffBatches put_off_batches_;
   bool registered_ = false;
   bool first_frame_ = true;

@@ -82,11 +82,15 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     place.base_offset = appended.base_offset.value;
     place.log_append_time_ms = appended.log_append_time.value;
     place.log_start_offset = appended.log_start.value;
-    if (appended.error != Errc::none) refused(place, partition, appended);
+    if (appended.error != Errc::none)
+      refused(place, partition, appended);
+    else if (const NumberedBatch* batch = session.has_gap() ? numbered_at(place) : nullptr)
+      session.close_gap(*batch);
     one_done();
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
-    if (appended.error == Errc::out_of_order_sequence && (would_overtake(numbered_at(place)) || may_gap_close()))
+    const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;
+    if (behind_gap && (would_overtake(behind_gap) || may_gap_close(*behind_gap)))
       answer_with(place, ErrorCode::kafka_storage_error, "the batch before it has not come yet");
     else
       fail(place, to_error_code(appended.error), appended.reason);
@@ -97,7 +101,9 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   }
   /// Told of a gap, librdkafka begins a new epoch in all partitions, and so doubles what a leader that is gone has left
   /// unanswered in any. Mostly the batch before was only refused for now: then both come again, in their order.
-  bool may_gap_close() { return session.access().member_status() && !session.has_gap_lasted(); }
+  bool may_gap_close(const NumberedBatch& behind) {
+    return session.access().member_status() && !session.has_gap_lasted(behind);
+  }
   void asked_all(std::int32_t timeout_ms) {
     if (acks != kNoAcks && timeout_ms > 0)
       session.set_deadline(call, timeout_ms, [self = shared_from_this()] { self->answer_late(); });

@@ -110,6 +110,8 @@ class Outliving(ShardsCase):
         produce = lambda sequence: found(ask(connection, "Produce", 9, name=name, acks=-1, records=numbered_batch(sequence)), "error_code")
         # A gap is told only when it lasts: librdkafka would begin a new epoch.
         self.assertEqual([produce(0), produce(2), produce(1)], [[0], [STORAGE_ERROR], [0]])
+        time.sleep(1.1)  # the next gap has a second of its own
+        self.assertEqual(produce(3), [STORAGE_ERROR])
         yield
         eventually(lambda: nodes[0] is not leader_of(name) is leader_of(name, nodes[2]))
         self.assertGreater(check(leader_of(name), nodes[1:]), first_epoch)
