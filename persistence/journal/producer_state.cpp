@@ -92,7 +92,17 @@ void ProducerStates::keep_at_most(std::size_t count) {
   for (const auto& [id, producer] : producers_) oldest.emplace_back(producer.last_used, id);
   // Some more than need be, so that this is not done for every batch.
   const std::size_t gone = producers_.size() - count + count / 8;
-  std::nth_element(oldest.begin(), oldest.begin() + static_cast<std::ptrdiff_t>(gone), oldest.end());
+  // Who is forgotten within a transaction cannot go on with it, so others go first. But of the older half only: one
+  // that has just written may yet send its batch again.
+  const auto half = oldest.begin() + static_cast<std::ptrdiff_t>(std::max(gone, oldest.size() / 2));
+  std::nth_element(oldest.begin(), half, oldest.end());
+  const auto idle_end =
+      std::partition(oldest.begin(), half, [this](const auto& each) { return !transactions_.open_from(each.second); });
+  const auto kept = oldest.begin() + static_cast<std::ptrdiff_t>(gone);
+  if (kept < idle_end)
+    std::nth_element(oldest.begin(), kept, idle_end);
+  else
+    std::nth_element(idle_end, kept, half);
   for (std::size_t i = 0; i < gone; ++i) producers_.erase(oldest[i].second);
 }
 

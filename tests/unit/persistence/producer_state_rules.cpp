@@ -123,6 +123,24 @@ TEST_CASE("Of too many producers the ones idle longest are forgotten") {
   for (int i = 960; i < 1000; ++i) CHECK(states.all().count(ProducerId(i)) == 1);
 }
 
+TEST_CASE("Of too many producers one with an open transaction is forgotten last") {
+  ProducerStates states;
+  states.transactions().note_batch(ProducerId(0), Offset(0));
+  for (int i = 0; i < 1000; ++i) {
+    states.appended(ProducerId(i), kEpoch, batch_at(0, i), Timestamp(i));
+    states.keep_at_most(100);
+  }
+  CHECK(states.all().count(ProducerId(0)) == 1);
+  // The limit holds whatever is open.
+  for (int i = 1000; i < 2000; ++i) {
+    states.transactions().note_batch(ProducerId(i), Offset(i));
+    states.appended(ProducerId(i), kEpoch, batch_at(0, i), Timestamp(i));
+    states.keep_at_most(100);
+    REQUIRE(states.all().size() <= 100);
+    REQUIRE(states.all().count(ProducerId(i)) == 1);
+  }
+}
+
 TEST_CASE("Producer states survive their encoding, without what lies behind the end") {
   ProducerStates states;
   for (int producer = 0; producer < 20; ++producer)
