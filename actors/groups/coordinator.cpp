@@ -336,7 +336,7 @@ void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit) 
   if (changes.empty()) return commit->promise.deliver(OffsetsCommitted{commit->errors});
   commit->add_tombstones_of_ended(shard.table.pending(), changes);
   const auto place = shard.in_flight.insert(shard.in_flight.end(), commit);
-  shard.log->put(this, std::move(changes), now, [this, &shard, commit, place](Errc result) {
+  append(shard, commit->request.group, std::move(changes), [this, &shard, commit, place](Errc result) {
     shard.in_flight.erase(place);
     const ErrorCode error = commit_error(result);
     if (error == ErrorCode::none) commit->erase_ended(shard.table.pending());
@@ -385,20 +385,19 @@ void GroupCoordinatorActor::end_some_pending(Shard& shard, const EndPendingOffse
   }
   commit->add_tombstones_of_ended(shard.table.pending(), changes);
   const auto place = shard.in_flight.insert(shard.in_flight.end(), commit);
-  shard.log->put(this, std::move(changes), loop().wall_clock(),
-                 [this, &shard, request, promise, commit, place](Errc result) {
-                   shard.in_flight.erase(place);
-                   if (result != Errc::none) return promise->deliver({commit_error(result)});
-                   for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
-                     const auto& [key, committed] = commit->request.offsets[i];
-                     if (!commit->taken_back[i])
-                       shard.table.commit(commit->request.group, key.topic, key.partition, committed);
-                   }
-                   commit->erase_ended(shard.table.pending());
-                   count_memory();
-                   end_some_pending(shard, request, promise);
-                   if (shard.log->snapshot_due()) snapshot(shard);
-                 });
+  append(shard, commit->request.group, std::move(changes),
+         [this, &shard, request, promise, commit, place](Errc result) {
+           shard.in_flight.erase(place);
+           if (result != Errc::none) return promise->deliver({commit_error(result)});
+           for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
+             const auto& [key, committed] = commit->request.offsets[i];
+             if (!commit->taken_back[i]) shard.table.commit(commit->request.group, key.topic, key.partition, committed);
+           }
+           commit->erase_ended(shard.table.pending());
+           count_memory();
+           end_some_pending(shard, request, promise);
+           if (shard.log->snapshot_due()) snapshot(shard);
+         });
 }
 
 CommittedOffset GroupCoordinatorActor::as_fetched(const Shard& shard, const std::string& group, const OffsetKey& key,

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -62,7 +63,9 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
     std::uint64_t old_records = 0;      ///< in the format of older versions
     /// Written and not known to be durable: not in the table yet, in the order of the log.
     std::list<std::shared_ptr<Commit>> in_flight;
-    Timer retry;
+    /// By group: keys that a request has taken out of the table, and whose tombstones the disk has refused.
+    std::map<std::string, std::set<std::string>> refused;
+    Timer retry, write_again;
     std::optional<std::string> restored;      ///< behind this group those with members may still have no actor
     std::optional<OffsetTable::Place> sweep;  ///< under way, and so far
     bool sweep_again = false;                 ///< something is due that it may have passed
@@ -108,7 +111,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   caf::result<GroupError> keep(const KeepConsumers& request);
   std::vector<StateChange> note_consumers(Shard& shard, const KeepConsumers& request);
   /// Answered when the changes are durable.
-  caf::result<GroupError> write(Shard& shard, std::vector<StateChange> changes);
+  caf::result<GroupError> write(Shard& shard, const std::string& group, std::vector<StateChange> changes);
   caf::result<GroupDescription> describe(const DescribeGroup& request);
   caf::result<ConsumersDescribed> describe(const DescribeConsumers& request);
   caf::result<GroupsListed> list();
@@ -132,7 +135,19 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
 
   std::shared_ptr<Commit> begin_commit(const CommitOffsets& request);
   /// Answered when the tombstones are durable.
-  caf::result<OffsetsDeleted> write_removals(Shard& shard, std::vector<StateChange> tombstones, OffsetsDeleted answer);
+  caf::result<OffsetsDeleted> write_removals(Shard& shard, const std::string& group,
+                                             std::vector<StateChange> tombstones, OffsetsDeleted answer);
+  /// Of what is out of the table already. `done` has an error while any tombstone of the group is refused.
+  void write_tombstones(Shard& shard, const std::string& group, const std::vector<StateChange>& tombstones,
+                        std::function<void(kafka::ErrorCode)> done);
+  /// Changes of one group, behind those of its tombstones that were refused.
+  void append(Shard& shard, const std::string& group, std::vector<StateChange> changes, StateLog::Done done);
+  /// Adds what does the work of these now, and undoes nothing that has come since; returns the keys that it is for.
+  static std::vector<std::string> add_refused(const Shard& shard, const std::string& group,
+                                              std::vector<StateChange>& to);
+  /// All that the table has of a group but its offsets.
+  static void add_group_records(const Shard& shard, const std::string& group, std::vector<StateChange>& to);
+  void write_refused_later(Shard& shard);
   void store(Shard& shard, std::shared_ptr<Commit> commit);
   void put(Shard& shard, std::vector<StateChange> changes);
   void snapshot(Shard& shard);

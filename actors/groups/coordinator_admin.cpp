@@ -12,7 +12,8 @@ using kafka::ErrorCode;
 
 namespace {
 /// A millisecond of work or less.
-constexpr std::size_t kListedAtOnce = 1000;
+constexpr std::size_t kListedAtOnce = 1000, kRemovedAgainAtOnce = 1000;
+constexpr std::int64_t kRemoveAgainMs = 1000;
 }  // namespace
 
 caf::result<GroupDescription> GroupCoordinatorActor::describe(const DescribeGroup& request) {
@@ -116,7 +117,7 @@ caf::result<GroupError> GroupCoordinatorActor::remove(const DeleteGroup& request
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
   refused.error = ErrorCode::group_id_not_found;
-  if (!entry && !shard->table.find(request.group)) return refused;
+  if (!entry && !shard->table.find(request.group) && !shard->refused.contains(request.group)) return refused;
   Promise<GroupError> promise(this);
   auto later = promise.later();
   if (!entry) {
@@ -142,9 +143,7 @@ void GroupCoordinatorActor::delete_group(Shard& shard, const std::string& group,
   tombstones.push_back(group_tombstone(group));  // in any case, so that the answer comes behind what is under way
   shard.table.forget_group(group);
   auto shared = std::make_shared<Promise<GroupError>>(std::move(promise));
-  shard.log->put(this, std::move(tombstones), loop().wall_clock(), [shared](Errc result) {
-    shared->deliver(GroupError{result == Errc::none ? ErrorCode::none : ErrorCode::coordinator_not_available});
-  });
+  write_tombstones(shard, group, tombstones, [shared](ErrorCode error) { shared->deliver(GroupError{error}); });
 }
 
 caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOffsets& request) {
@@ -172,19 +171,102 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   // One that is not there may have been taken by a request whose write is under way, or has failed.
   if (tombstones.size() < wanted.size())
     for (const OffsetKey& key : wanted) tombstones.push_back(offset_tombstone(request.group, key.topic, key.partition));
-  return write_removals(*shard, std::move(tombstones), std::move(answer));
+  return write_removals(*shard, request.group, std::move(tombstones), std::move(answer));
 }
 
-caf::result<OffsetsDeleted> GroupCoordinatorActor::write_removals(Shard& shard, std::vector<StateChange> tombstones,
+caf::result<OffsetsDeleted> GroupCoordinatorActor::write_removals(Shard& shard, const std::string& group,
+                                                                  std::vector<StateChange> tombstones,
                                                                   OffsetsDeleted answer) {
-  if (tombstones.empty()) return answer;
+  if (tombstones.empty() && !shard.refused.contains(group)) return answer;
   auto promise = std::make_shared<Promise<OffsetsDeleted>>(this);
   auto later = promise->later();
-  shard.log->put(this, std::move(tombstones), loop().wall_clock(), [promise, answer](Errc result) mutable {
-    if (result != Errc::none) answer.error = ErrorCode::coordinator_not_available;
+  write_tombstones(shard, group, tombstones, [promise, answer](ErrorCode error) mutable {
+    answer.error = error;
     promise->deliver(std::move(answer));
   });
   return later;
+}
+
+// -- tombstones that the disk has refused -----------------------------------------------------------------------------
+
+void GroupCoordinatorActor::write_tombstones(Shard& shard, const std::string& group,
+                                             const std::vector<StateChange>& tombstones,
+                                             std::function<void(ErrorCode)> done) {
+  append(shard, group, tombstones, [this, &shard, group, tombstones, done = std::move(done)](Errc result) {
+    if (result != Errc::none)
+      for (const StateChange& tombstone : tombstones) shard.refused[group].emplace(tombstone.key.view());
+    write_refused_later(shard);
+    done(result == Errc::none && !shard.refused.contains(group) ? ErrorCode::none
+                                                                : ErrorCode::coordinator_not_available);
+  });
+}
+
+void GroupCoordinatorActor::append(Shard& shard, const std::string& group, std::vector<StateChange> changes,
+                                   StateLog::Done done) {
+  if (!shard.refused.contains(group))
+    return shard.log->put(this, std::move(changes), loop().wall_clock(), std::move(done));
+  std::vector<StateChange> all;
+  const std::vector<std::string> keys = add_refused(shard, group, all);
+  all.insert(all.end(), changes.begin(), changes.end());
+  shard.log->put(
+      this, std::move(all), loop().wall_clock(), [this, &shard, group, keys, done = std::move(done)](Errc result) {
+        if (const auto left = shard.refused.find(group); result == Errc::none && left != shard.refused.end()) {
+          for (const std::string& key : keys) left->second.erase(key);
+          if (left->second.empty()) shard.refused.erase(left);
+        }
+        write_refused_later(shard);
+        done(result);
+      });
+}
+
+std::vector<std::string> GroupCoordinatorActor::add_refused(const Shard& shard, const std::string& group,
+                                                            std::vector<StateChange>& to) {
+  // Whether these still need their tombstones is known when their writes have ended.
+  std::set<OffsetKey> committing;
+  for (const auto& commit : shard.in_flight)
+    for (std::size_t i = 0; commit->request.group == group && i < commit->errors.size(); ++i)
+      if (commit->errors[i] == ErrorCode::none && !commit->taken_back[i])
+        committing.insert(commit->request.offsets[i].first);
+  std::vector<std::string> keys;
+  for (const std::string& key : shard.refused.at(group)) {
+    const StateChange tombstone{Bytes::copy(key), std::nullopt};
+    const OffsetsRecord record = read_offsets_record(tombstone.key, tombstone.value);
+    if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
+      const OffsetKey of{offset->topic, offset->partition};
+      const bool is_pending = offset->producer.value >= 0;
+      const bool is_back = is_pending ? shard.table.pending().contains({offset->producer, group, of})
+                                      : shard.table.find(group, of.topic, of.partition) != nullptr;
+      if (!is_back && !is_pending && committing.contains(of)) continue;
+      if (!is_back) to.push_back(tombstone);
+    } else {
+      to.push_back(tombstone);
+      add_group_records(shard, group, to);  // of one that has taken the name since
+    }
+    keys.push_back(key);
+  }
+  return keys;
+}
+
+void GroupCoordinatorActor::add_group_records(const Shard& shard, const std::string& group,
+                                              std::vector<StateChange>& to) {
+  const OffsetTable::Group* kept = shard.table.find(group);
+  if (!kept) return;
+  if (!kept->record.empty()) to.push_back(group_record(group, kept->record));
+  for (const auto& [member, record] : kept->consumers) to.push_back(member_record(group, member, record));
+}
+
+/// For groups that write nothing more.
+void GroupCoordinatorActor::write_refused_later(Shard& shard) {
+  if (shard.refused.empty() || shard.write_again) return;
+  shard.write_again = after(kRemoveAgainMs, [this, &shard] {
+    std::vector<std::string> groups;
+    std::size_t keys = 0;
+    for (auto at = shard.refused.begin(); at != shard.refused.end() && keys < kRemovedAgainAtOnce; ++at) {
+      groups.push_back(at->first);
+      keys += at->second.size();
+    }
+    for (const std::string& group : groups) append(shard, group, {}, [](Errc) {});
+  });
 }
 
 }  // namespace braid

@@ -81,7 +81,7 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteSh
   const std::set<std::string_view> topics(request.topics.begin(), request.topics.end());
   auto tombstones = take_offsets(*shard, request.group,
                                  [&](const std::string& topic, std::int32_t) { return topics.contains(topic); });
-  return write_removals(*shard, std::move(tombstones), std::move(answer));
+  return write_removals(*shard, request.group, std::move(tombstones), std::move(answer));
 }
 
 }  // namespace braid

@@ -130,14 +130,14 @@ caf::result<GroupError> GroupCoordinatorActor::keep(const KeepGroup& request) {
   GroupError refused;
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
-  return write(*shard, note_generation(*shard, request.group, request.generation, request.record));
+  return write(*shard, request.group, note_generation(*shard, request.group, request.generation, request.record));
 }
 
 caf::result<GroupError> GroupCoordinatorActor::keep(const KeepConsumers& request) {
   GroupError refused;
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
-  return write(*shard, note_consumers(*shard, request));
+  return write(*shard, request.group, note_consumers(*shard, request));
 }
 
 std::vector<StateChange> GroupCoordinatorActor::note_consumers(Shard& shard, const KeepConsumers& request) {
@@ -157,11 +157,12 @@ std::vector<StateChange> GroupCoordinatorActor::note_consumers(Shard& shard, con
   return changes;
 }
 
-caf::result<GroupError> GroupCoordinatorActor::write(Shard& shard, std::vector<StateChange> changes) {
+caf::result<GroupError> GroupCoordinatorActor::write(Shard& shard, const std::string& group,
+                                                     std::vector<StateChange> changes) {
   if (changes.empty()) return GroupError{};
   auto promise = std::make_shared<Promise<GroupError>>(this);
   auto later = promise->later();
-  shard.log->put(this, std::move(changes), loop().wall_clock(), [this, &shard, promise](Errc error) {
+  append(shard, group, std::move(changes), [this, &shard, promise](Errc error) {
     promise->deliver(
         GroupError{error == Errc::none ? kafka::ErrorCode::none : kafka::ErrorCode::coordinator_not_available});
     count_memory();

@@ -2,6 +2,7 @@
 //
 // Groups as administrators see them: listed, described, deleted, and robbed of offsets; in every version.
 #include "codecs/kafka/messages/consumer_protocol.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 
 namespace braid::test {
@@ -245,6 +246,28 @@ TEST_CASE("a commit that is overtaken by the deletion of its group leaves nothin
   CHECK(fetch(client, "g").committed_offset == -1);
   world.restart();
   CHECK(fetch(world.client(), "g").committed_offset == -1);
+}
+
+TEST_CASE("a deletion that the disk has refused is written later, and takes nothing that came behind it") {
+  const bool is_used_again = GENERATE(false, true);
+  KafkaWorld world;
+  world.create_topic("t", 2);
+  auto& client = world.client();
+  client.call<OffsetCommitResponse>(commit_request(world, "g", "t", {{0, 1}, {1, 1}}), 7);
+  REQUIRE(fetch(client, "g", 1).committed_offset == 1);
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  for (int tries = 0; tries < 2; ++tries) CHECK(remove(client, "g") == ErrorCode::coordinator_not_available);
+  world.machine().disk().heal();
+  if (is_used_again)
+    for (int tries = 0; commit(world, client, "g", 2) != ErrorCode::none; ++tries) {
+      REQUIRE(tries < 100);
+      world.world().run_for(50);
+    }
+  world.world().run_for(5000);
+  world.restart();
+  auto& later = world.client();
+  CHECK(fetch(later, "g", 0).committed_offset == (is_used_again ? 2 : -1));
+  CHECK(fetch(later, "g", 1).committed_offset == -1);
 }
 
 TEST_CASE("offsets are deleted unless a member subscribes to their topic") {
