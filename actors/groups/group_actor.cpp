@@ -202,6 +202,7 @@ void GroupActor::keep() {
 void GroupActor::kept(ErrorCode error) {
   keeping_ = must_keep();
   if (keeping_) return keep();
+  if (error != ErrorCode::none) --kept_version_;  // who asks again has it written again
   GroupAnswers answers = std::exchange(held_, {});
   for (auto& [ticket, answer] : answers.joins)
     if (error != ErrorCode::none) answer.error = error;

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Groups and committed offsets over the wire, in every version, and over a restart of the node.
+#include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 
@@ -359,6 +360,28 @@ TEST_CASE("an assignment is handed out only when the generation would survive") 
     CHECK(fetch(later, group).committed_offset == -1);
     CHECK(later.call<SyncGroupResponse>(sync, 3).assignment.view() == "kept");
   }
+}
+
+TEST_CASE("an assignment that the disk has refused is handed out only when it has been written after all") {
+  KafkaWorld world;
+  auto& client = world.client();
+  const auto joined = client.call<JoinGroupResponse>(join_request("g"), 3);
+  REQUIRE(joined.error_code == ErrorCode::none);
+  SyncGroupRequest sync;
+  sync.group_id = Text("g");
+  sync.generation_id = joined.generation_id;
+  sync.member_id = joined.member_id;
+  sync.assignments.push_back({joined.member_id, Bytes::copy("kept")});
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  for (int tries = 0; tries < 2; ++tries)
+    CHECK(client.call<SyncGroupResponse>(sync, 3).error_code == ErrorCode::coordinator_not_available);
+  world.machine().disk().heal();
+  world.world().run_for(2000);
+  CHECK(client.call<SyncGroupResponse>(sync, 3).error_code == ErrorCode::none);
+  world.restart();
+  auto& later = world.client();
+  CHECK(fetch(later, "g").committed_offset == -1);
+  CHECK(later.call<SyncGroupResponse>(sync, 3).assignment.view() == "kept");
 }
 
 TEST_CASE("offsets go with their topic, and one of the same name begins without") {
