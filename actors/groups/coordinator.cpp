@@ -298,8 +298,7 @@ std::shared_ptr<GroupCoordinatorActor::Commit> GroupCoordinatorActor::begin_comm
   return commit;
 }
 
-void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit) {
-  std::vector<StateChange> changes;
+void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit, std::vector<StateChange> changes) {
   const Timestamp now = loop().wall_clock();
   const std::uint64_t allowed = services_.settings.kafka_protocol.offset_metadata_max_bytes;
   const std::uint64_t most_metadata =

@@ -148,7 +148,8 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   /// All that the table has of a group but its offsets.
   static void add_group_records(const Shard& shard, const std::string& group, std::vector<StateChange>& to);
   void write_refused_later(Shard& shard);
-  void store(Shard& shard, std::shared_ptr<Commit> commit);
+  /// `changes` go before its own, in the same write.
+  void store(Shard& shard, std::shared_ptr<Commit> commit, std::vector<StateChange> changes = {});
   void put(Shard& shard, std::vector<StateChange> changes);
   void snapshot(Shard& shard);
   /// The record of a generation that has begun, or of a group that nobody is in any more; nothing when there is nothing

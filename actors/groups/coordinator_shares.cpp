@@ -65,7 +65,10 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::alter_share_offsets(const C
   end_shares(request.group);
   const auto commit = begin_commit(request);
   auto later = commit->promise.later();
-  store(*shard, commit);
+  // The disk may have refused them before, and without them these are the offsets of a classic group.
+  std::vector<StateChange> of_group;
+  add_group_records(*shard, request.group, of_group);
+  store(*shard, commit, std::move(of_group));
   return later;
 }
 

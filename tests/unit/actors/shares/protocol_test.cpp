@@ -132,6 +132,27 @@ TEST_CASE("a verdict that the disk refuses is not confirmed") {
   CHECK(member.fetch().responses.at(0).partitions.at(0).acknowledge_error_code == ErrorCode::kafka_storage_error);
 }
 
+TEST_CASE("a share group that is made by moving it stays one, though the disk refused the first try") {
+  ShareWorld world;
+  world.add(0, 10);
+  AlterShareGroupOffsetsRequest alter;
+  alter.group_id = Text("new");
+  alter.topics.resize(1);
+  alter.topics[0].topic_name = Text("t");
+  alter.topics[0].partitions.push_back({0, 3});
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  CHECK(world.admin->call<AlterShareGroupOffsetsResponse>(alter, 0).error_code == ErrorCode::coordinator_not_available);
+  world.machine().disk().heal();
+  world.world().run_for(2000);
+  REQUIRE(world.admin->call<AlterShareGroupOffsetsResponse>(alter, 0).error_code == ErrorCode::none);
+  world.restart();
+  world.world().run_for(500);
+  const DescribeShareGroupOffsetsRequest all{{{Text("new"), std::nullopt}}};
+  const auto described = world.client().call<DescribeShareGroupOffsetsResponse>(all, 1);
+  REQUIRE(described.groups.at(0).topics.size() == 1);
+  CHECK(described.groups[0].topics[0].partitions.at(0).start_offset == 3);
+}
+
 TEST_CASE("a share session outlives its topic, and goes on with one of the same name") {
   ShareWorld world;
   world.add(0, 1);
