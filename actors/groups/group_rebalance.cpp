@@ -108,7 +108,8 @@ void Group::take_protocols(Member& member, JoinGroup& request) {
 }
 
 void Group::count_bytes(Member& member) {
-  std::size_t bytes = kMemberBytes + member.assignment.pinned();
+  std::size_t bytes = kMemberBytes + member.client_id.size() + member.assignment.pinned();
+  if (member.instance) bytes += 2 * member.instance->size();
   for (const GroupProtocol& protocol : member.protocols)
     bytes += kProtocolBytes + protocol.name.size() + protocol.metadata.pinned();
   member_bytes_ += bytes - member.bytes;

@@ -32,6 +32,14 @@ TEST_CASE("a group counts what its members say of themselves and are told") {
   CHECK(harness.group.bytes() == 0);
 }
 
+TEST_CASE("a group counts the names that its members give themselves") {
+  GroupHarness harness;
+  const std::string member = harness.joined(harness.join({.member = "", .instance = std::string(30'000, 'i')})).member;
+  CHECK(harness.group.bytes() > 60'000);
+  harness.leave(member);
+  CHECK(harness.group.bytes() == 0);
+}
+
 TEST_CASE("a join that nobody waits for any more takes its member along, unless that was in a generation") {
   GroupHarness harness;
   const auto ids = harness.stable_group(2);
