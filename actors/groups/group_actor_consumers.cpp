@@ -85,7 +85,10 @@ ConsumerTold GroupActor::leave_classic(const ConsumerHeartbeat& request) {
 void GroupActor::return_to_classic(GroupSnapshot snapshot) {
   const bool has_members = !snapshot.members.empty();
   consumers_.reset();
-  unkept_.reset();
+  // Should it change again, the records of those that have left meanwhile have to go.
+  ConsumerChanges& gone = unkept_ ? *unkept_ : unkept_.emplace();
+  gone.erase(std::string());
+  for (const GroupSnapshot::Member& member : snapshot.members) gone[member.id] = std::nullopt;
   group_.restore(std::move(snapshot), loop().now_ms());
   GroupAnswers answers;
   // None of them knows that it leads, and has to watch the topics.

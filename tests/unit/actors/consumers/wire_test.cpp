@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Groups of KIP-848 through a whole node: their errors, their times, and what a restart leaves of them.
+#include "codecs/kafka/messages/consumer_protocol.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 #include "unit/actors/turns.hpp"
@@ -171,6 +172,36 @@ TEST_CASE("an empty group keeps its kind and its offsets until it is deleted, or
     alone(*consumer.client, "g");
   CHECK(kinds() == (is_deleted ? "" : "classic Stable"));
   CHECK(fetch(*consumer.client, "g").committed_offset == (is_deleted ? -1 : 5));
+}
+
+TEST_CASE("a classic member that leaves between two changes of protocol is not back after a restart") {
+  KafkaWorld world;
+  world.create_topic("t", 2);
+  auto& client = loaded_client(world);
+  WireConsumer first(client, "first"), second(client, "second");
+  REQUIRE(first.beat_and_count() == 2);
+  auto join = join_request("g");
+  ConsumerProtocolSubscription subscription;
+  subscription.topics = {Text("t")};
+  join.protocols[0].metadata = encode_subscription(subscription, 0);
+  join.member_id = client.call<JoinGroupResponse>(join, 3).member_id;
+  first.request.member_epoch = -1;
+  REQUIRE(first.beat() == ErrorCode::none);
+  SyncGroupRequest sync;
+  sync.group_id = Text("g");
+  sync.member_id = join.member_id;
+  sync.generation_id = client.call<JoinGroupResponse>(join, 3).generation_id;
+  client.call<SyncGroupResponse>(sync, 3);
+  REQUIRE(describe_consumers(client).error_code == ErrorCode::group_id_not_found);
+  // While an id is handed out the rebalance goes on, and no classic generation is written.
+  REQUIRE(client.call<JoinGroupResponse>(join_request("g"), 4).error_code == ErrorCode::member_id_required);
+  LeaveGroupRequest leave;
+  leave.group_id = Text("g");
+  leave.member_id = join.member_id;
+  REQUIRE(client.call<LeaveGroupResponse>(leave, 1).error_code == ErrorCode::none);
+  REQUIRE(second.beat_and_count() == 2);
+  world.restart();
+  CHECK(describe_consumers(loaded_client(world)).members.size() == 1);
 }
 
 TEST_CASE("subscriptions that are made to be awkward are no long handler") {
