@@ -6,6 +6,7 @@
 // group, a resource, a transaction or a partition three times at most.
 #pragma once
 
+#include "actors/kafka/long_names.hpp"
 #include "codecs/kafka/codec.hpp"
 #include "codecs/kafka/messages/consumer_group_describe.hpp"
 #include "codecs/kafka/messages/describe_configs.hpp"
@@ -37,6 +38,8 @@ Result<Request, DecodeError> decode_without_repeats(Bytes body, std::int16_t ver
   auto request = decode<Request>(std::move(body), version);
   if constexpr (MayRepeat<Request>)
     if (request) drop_repeats(*request);
+  if (request && LongNames::are_too_much(*request))
+    return Unexpected{DecodeError{DecodeError::Code::too_much_memory, "with their very long names"}};
   return request;
 }
 

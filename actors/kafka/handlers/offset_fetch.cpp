@@ -9,7 +9,6 @@
 
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
-#include "model/names.hpp"
 #include "model/portion.hpp"
 
 namespace braid::kafka {
@@ -95,52 +94,32 @@ std::vector<Topic> gather(Access& access, const OffsetsFetched& fetched, bool na
   return topics;
 }
 
-/// Answers for a name that is longer than any topic's, and so has no offsets: the key of each of its partitions would
-/// be a copy of it. False for other names.
-template <class Topic, class Asked>
-bool add_overlong(std::vector<Topic>& to, const Asked& asked) {
-  if (asked.name.size() <= kMaxTopicNameBytes) return false;
-  using Partition = typename decltype(Topic::partitions)::value_type;
-  Topic& topic = to.emplace_back();
-  topic.name = asked.name;
-  for (const std::int32_t index : asked.partition_indexes)
-    topic.partitions.push_back(describe<Partition>(index, CommittedOffset{}));
-  return true;
-}
-
 // -- one group, versions 1 to 7 ---------------------------------------------------------------------------------------
 
 void fetch_one(Session& session, const Call& call, OffsetFetchRequest request) {
   FetchOffsets fetch;
   fetch.all = !request.topics;
   fetch.stable_only = request.require_stable;
-  std::vector<OffsetFetchResponse::Topic> overlong;
-  std::size_t asked = 0;
   if (request.topics)
-    for (const OffsetFetchRequest::Topic& topic : *request.topics) {
-      asked += topic.partition_indexes.size();
-      if (add_overlong(overlong, topic)) continue;
+    for (const OffsetFetchRequest::Topic& topic : *request.topics)
       for (const std::int32_t index : topic.partition_indexes)
         fetch.keys.push_back({whole_name(session.access().tenant(), topic.name.view()), index});
-    }
   const std::vector<OffsetKey> keys = fetch.keys;
   ask_for(session, request.group_id, std::move(fetch), std::nullopt,
-          [&session, call, keys, asked, overlong = std::move(overlong)](const OffsetsFetched& fetched) {
+          [&session, call, keys](const OffsetsFetched& fetched) {
             OffsetFetchResponse response;
             response.error_code = fetched.error;
             if (fetched.error == ErrorCode::none) {
               response.topics = gather<OffsetFetchResponse::Topic>(session.access(), fetched, !keys.empty());
-              response.topics.insert(response.topics.end(), overlong.begin(), overlong.end());
             } else if (call.version < kFirstOffsetFetchWithGroupError) {
               // Version 1 has no place for the group's error but its partitions.
               OffsetsFetched failed;
               for (const OffsetKey& key : keys) failed.offsets.emplace_back(key, CommittedOffset{});
               response.topics = gather<OffsetFetchResponse::Topic>(session.access(), failed, true);
-              response.topics.insert(response.topics.end(), overlong.begin(), overlong.end());
               for (OffsetFetchResponse::Topic& topic : response.topics)
                 for (OffsetFetchResponse::Partition& partition : topic.partitions) partition.error_code = fetched.error;
             }
-            respond_with(session, call, std::max(asked, fetched.offsets.size()),
+            respond_with(session, call, fetched.offsets.size(),
                          [answer = std::move(response)]() mutable { return std::move(answer); });
           });
 }
@@ -184,10 +163,6 @@ void fetch_many(Session& session, const Call& call, OffsetFetchRequest request) 
     fetch.stable_only = request.require_stable;
     if (asked.topics) {
       for (const OffsetFetchRequest::GroupTopic& topic : *asked.topics) {
-        if (add_overlong(place.topics, topic)) {
-          work->offsets += topic.partition_indexes.size();
-          continue;
-        }
         const OpenTopic known = by_id ? session.access().open_topic(Verb::describe, topic.topic_id) : OpenTopic();
         if (by_id && !known) {
           add_unknown(place, topic, known.error());

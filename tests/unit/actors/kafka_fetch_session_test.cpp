@@ -205,7 +205,7 @@ TEST_CASE("what a session remembers is counted, and when memory is short the lar
   std::deque<SessionConsumer> large;
   const auto begin = [&] {
     large.push_back({world.client()});
-    large.back().fetch(wanting(std::string(30'000, 'x'), many));
+    large.back().fetch(wanting(std::string(1000, 'x'), many));
   };
   begin();
   const std::uint64_t each = kept() - before;

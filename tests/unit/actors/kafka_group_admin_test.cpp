@@ -4,7 +4,6 @@
 #include "codecs/kafka/messages/consumer_protocol.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_group_support.hpp"
-#include "unit/actors/turns.hpp"
 
 namespace braid::test {
 
@@ -230,37 +229,6 @@ TEST_CASE("more groups than one answer of a coordinator holds are all listed") {
     sent.push_back(client.send(commit_request(world, "group-" + std::to_string(i), "t", {{0, 1}}), 7));
   REQUIRE(client.wait(sent.back(), 600000));
   CHECK(listed(client).size() == 5000);
-}
-
-TEST_CASE("a long name is not copied for each partition whose offset is asked for") {
-  const bool has_groups = GENERATE(false, true);
-  KafkaWorld world;
-  world.world().run_for(500);
-  auto& client = world.client();
-  const Text name(std::string(32'000, 'n'));
-  std::vector<std::int32_t> partitions;
-  for (std::int32_t i = 0; i < 3000; ++i) partitions.push_back(i);
-  OffsetFetchRequest request;
-  if (has_groups) {
-    request.groups.resize(1);
-    request.groups[0].group_id = Text("g");
-    request.groups[0].topics->push_back({name, TopicId{}, partitions});
-  } else {
-    request.group_id = Text("g");
-    request.topics->push_back({name, partitions});
-  }
-  const std::int16_t version = has_groups ? std::int16_t{8} : std::int16_t{5};
-  watch_turns(world.machine());
-  const auto response = client.call<OffsetFetchResponse>(request, version);
-  check_turns(world.machine());
-  const auto check_answered = [&](const auto& topics) {
-    REQUIRE(topics.at(0).partitions.size() == partitions.size());
-    CHECK(topics[0].partitions.back().committed_offset == -1);
-  };
-  if (has_groups)
-    check_answered(response.groups.at(0).topics);
-  else
-    check_answered(response.topics);
 }
 
 TEST_CASE("a commit that is overtaken by the deletion of its group leaves nothing behind") {

@@ -2,6 +2,8 @@
 //
 // Each request may name very many topics, partitions, groups or members. None of them holds up the loop, whatever
 // becomes of it, and each has its whole answer.
+#include <numeric>
+
 #include "turns.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 #include "unit/actors/kafka_log.hpp"
@@ -201,6 +203,50 @@ TEST_CASE("requests that change very many topics hold up nobody") {
   REQUIRE(removed.size() == kNamed);
   CHECK(removed[kTopics - 1].error_code == ErrorCode::none);
   CHECK(removed[kTopics].error_code == ErrorCode::unknown_topic_or_partition);
+}
+
+TEST_CASE("a very long name goes for a few elements of a request, and not for thousands") {
+  const std::size_t count = GENERATE(std::size_t{10}, std::size_t{2000});
+  CAPTURE(count);
+  KafkaWorld world;
+  world.create_topic("t");
+  const Text name(std::string(32'000, 'n'));
+  const auto check_fate = [&](const auto& request, std::int16_t version) {
+    INFO(std::remove_cvref_t<decltype(request)>::info.name);
+    KafkaClient& client = world.client();
+    const std::int32_t id = client.send(request, version);
+    REQUIRE(world.world().run_until([&] { return client.answered(id) || client.is_closed(); }, 60'000));
+    CHECK(client.answered(id) == (count == 10));
+  };
+  const auto check_group = [&](auto request, std::int16_t version) {
+    request.group_id = name;
+    auto& topic = request.topics.emplace_back();
+    if constexpr (std::is_same_v<decltype(request), AlterShareGroupOffsetsRequest>)
+      topic.topic_name = Text("t");
+    else
+      topic.name = Text("t");
+    topic.partitions.resize(count);
+    check_fate(request, version);
+  };
+  check_group(AlterShareGroupOffsetsRequest{}, 0);
+  check_group(OffsetCommitRequest{}, 8);
+  check_group(TxnOffsetCommitRequest{}, 3);
+  check_group(OffsetDeleteRequest{}, 0);
+
+  std::vector<std::int32_t> partitions(count);
+  std::iota(partitions.begin(), partitions.end(), 0);
+  OffsetFetchRequest of_one, of_several;
+  of_one.group_id = Text("g");
+  of_one.topics->push_back({name, partitions});
+  check_fate(of_one, 5);
+  of_several.groups.emplace_back().group_id = Text("g");
+  of_several.groups[0].topics->push_back({name, TopicId{}, partitions});
+  check_fate(of_several, 8);
+
+  IncrementalAlterConfigsRequest change;
+  change.resources.push_back({2, name, {}});
+  change.resources[0].configs.resize(count, {Text("cleanup.policy"), 2, Text("compact")});
+  check_fate(change, 1);
 }
 
 TEST_CASE("a batch that inflates to megabytes is refused for its times, or searched by time, and holds up nobody") {
