@@ -18,47 +18,8 @@ namespace {
 constexpr std::int16_t kFirstOffsetFetchWithGroupError = 2, kFirstOffsetFetchWithGroups = 8,
                        kFirstOffsetFetchWithIds = 10;
 
-using Fetched = std::function<void(const OffsetsFetched&)>;
-
-/// A millisecond or two of work for the coordinator; more is asked for in parts.
-constexpr std::size_t kFetchedAtOnce = 2000;
-
-struct FetchInParts {
-  Session& session;
-  OpenGroup group;
-  FetchOffsets wanted;
-  Fetched done;
-  std::size_t asked = 0;
-  OffsetsFetched fetched = {};
-};
-
-void ask_next(const std::shared_ptr<FetchInParts>& parts) {
-  const auto& keys = parts->wanted.keys;
-  const std::size_t from = std::exchange(parts->asked, std::min(parts->asked + portion(kFetchedAtOnce), keys.size()));
-  FetchOffsets part{{}, parts->wanted.all, {}, parts->wanted.stable_only};
-  for (std::size_t i = from; i < parts->asked; ++i) part.keys.push_back(keys[i]);
-  parts->session.ask_coordinator(
-      parts->group, std::move(part), OffsetsFetched{}, [parts](const OffsetsFetched& fetched) {
-        if (parts->wanted.keys.size() <= portion(kFetchedAtOnce) || fetched.error != ErrorCode::none)
-          return parts->done(fetched);
-        auto& offsets = parts->fetched.offsets;
-        offsets.insert(offsets.end(), fetched.offsets.begin(), fetched.offsets.end());
-        if (parts->asked < parts->wanted.keys.size()) return ask_next(parts);
-        parts->done(parts->fetched);
-      });
-}
-
-/// `fetcher`: nothing for who does not say that it is a member.
-void ask_for(Session& session, const Text& group, FetchOffsets fetch, std::optional<CheckFetcher> fetcher,
-             Fetched done) {
-  const auto parts = std::make_shared<FetchInParts>(FetchInParts{
-      session, session.access().open_group(Verb::describe, group.view()), std::move(fetch), std::move(done)});
-  if (!fetcher) return ask_next(parts);
-  session.ask_coordinator(parts->group, *std::move(fetcher), GroupError{}, [parts](const GroupError& checked) {
-    if (checked.error != ErrorCode::none) return parts->done({checked.error, {}});
-    ask_next(parts);
-  });
-}
+/// A millisecond or two of work, here and for the coordinator; more is asked for in parts.
+constexpr std::size_t kFetchedAtOnce = 1000;
 
 template <class Partition>
 Partition describe(std::int32_t index, const CommittedOffset& committed) {
@@ -71,57 +32,122 @@ Partition describe(std::int32_t index, const CommittedOffset& committed) {
   return place;
 }
 
-/// The offsets of a reply in the topics of a response; they come sorted by topic. Of a topic that the client may not
-/// describe it gets an error if it has `named` it, and else nothing.
 template <class Topic>
-std::vector<Topic> gather(Access& access, const OffsetsFetched& fetched, bool named) {
-  std::vector<Topic> topics;
-  const std::string* last = nullptr;
-  bool allowed = false;
+Topic& add_failed(std::vector<Topic>& to, const std::vector<std::int32_t>& indexes, ErrorCode error) {
   using Partition = typename decltype(Topic::partitions)::value_type;
-  for (const auto& [key, committed] : fetched.offsets) {
-    if (!last || *last != key.topic) {
-      last = &key.topic;
-      const auto said = name_within(access.tenant(), key.topic);
-      allowed = said && (named ? access.allow(Verb::describe, {Kind::topic, *said})
-                               : access.may(Verb::describe, {Kind::topic, *said}));
-      if (allowed || named) topics.emplace_back().name = Text(said.value_or(""));
-    }
-    if (!allowed && !named) continue;
-    topics.back().partitions.push_back(describe<Partition>(key.partition, allowed ? committed : CommittedOffset{}));
-    if (!allowed) topics.back().partitions.back().error_code = ErrorCode::topic_authorization_failed;
+  Topic& topic = to.emplace_back();
+  for (const std::int32_t index : indexes) {
+    topic.partitions.push_back(describe<Partition>(index, CommittedOffset{}));
+    topic.partitions.back().error_code = error;
   }
-  return topics;
+  return topic;
 }
+
+/// The offsets of one group, as topics of a response. A key has its topic's name, so there are only those of one part
+/// at a time.
+template <class Topic>
+struct FetchInParts : std::enable_shared_from_this<FetchInParts<Topic>> {
+  struct Wanted {
+    std::string name;  ///< the whole one
+    std::vector<std::int32_t> indexes;
+  };
+
+  FetchInParts(Session& its_session, const Text& name, bool wants_all, bool wants_stable)
+      : session(its_session),
+        group(its_session.access().open_group(Verb::describe, name.view())),
+        all(wants_all),
+        stable_only(wants_stable) {}
+
+  Session& session;
+  const OpenGroup group;
+  const bool all, stable_only;
+  std::size_t at_once = kFetchedAtOnce;
+  std::vector<Wanted> wanted;
+  std::function<void(ErrorCode, FetchInParts&)> done;
+  std::vector<Topic> topics;
+  std::size_t offsets = 0;
+
+  void want(std::string name, std::vector<std::int32_t> indexes) {
+    if (!indexes.empty()) wanted.push_back({std::move(name), std::move(indexes)});
+  }
+
+  /// For who says that it is a member.
+  void check_first(CheckFetcher fetcher) {
+    session.ask_coordinator(group, std::move(fetcher), GroupError{},
+                            [self = this->shared_from_this()](const GroupError& checked) {
+                              if (checked.error != ErrorCode::none) return self->done(checked.error, *self);
+                              self->ask_next();
+                            });
+  }
+
+  void ask_next() {
+    FetchOffsets part{{}, all, {}, stable_only};
+    while (topic_ < wanted.size() && part.keys.size() < portion(at_once)) {
+      part.keys.push_back({wanted[topic_].name, wanted[topic_].indexes[index_]});
+      if (++index_ < wanted[topic_].indexes.size()) continue;
+      ++topic_;
+      index_ = 0;
+    }
+    session.ask_coordinator(group, std::move(part), OffsetsFetched{},
+                            [self = this->shared_from_this()](const OffsetsFetched& fetched) { self->take(fetched); });
+  }
+
+ private:
+  void take(const OffsetsFetched& fetched) {
+    if (fetched.error != ErrorCode::none) return done(fetched.error, *this);
+    offsets += fetched.offsets.size();
+    for (const auto& [key, committed] : fetched.offsets) add(key, committed);
+    if (topic_ < wanted.size()) return ask_next();
+    done(ErrorCode::none, *this);
+  }
+
+  /// They come sorted by topic. Of a topic that the client may not describe it gets an error if it has named it, and
+  /// else nothing.
+  void add(const OffsetKey& key, const CommittedOffset& committed) {
+    using Partition = typename decltype(Topic::partitions)::value_type;
+    if (!last_ || *last_ != key.topic) {
+      last_ = key.topic;
+      Access& access = session.access();
+      const auto said = name_within(access.tenant(), key.topic);
+      allowed_ = said && (all ? access.may(Verb::describe, {Kind::topic, *said})
+                              : access.allow(Verb::describe, {Kind::topic, *said}));
+      if (allowed_ || !all) topics.emplace_back().name = Text(said.value_or(""));
+    }
+    if (!allowed_ && all) return;
+    topics.back().partitions.push_back(describe<Partition>(key.partition, allowed_ ? committed : CommittedOffset{}));
+    if (!allowed_) topics.back().partitions.back().error_code = ErrorCode::topic_authorization_failed;
+  }
+
+  std::size_t topic_ = 0, index_ = 0;  ///< of the next key
+  std::optional<std::string> last_;    ///< the topic of the last offset
+  bool allowed_ = false;
+};
 
 // -- one group, versions 1 to 7 ---------------------------------------------------------------------------------------
 
 void fetch_one(Session& session, const Call& call, OffsetFetchRequest request) {
-  FetchOffsets fetch;
-  fetch.all = !request.topics;
-  fetch.stable_only = request.require_stable;
+  using Parts = FetchInParts<OffsetFetchResponse::Topic>;
+  const auto parts = std::make_shared<Parts>(session, request.group_id, !request.topics, request.require_stable);
   if (request.topics)
-    for (const OffsetFetchRequest::Topic& topic : *request.topics)
-      for (const std::int32_t index : topic.partition_indexes)
-        fetch.keys.push_back({whole_name(session.access().tenant(), topic.name.view()), index});
-  const std::vector<OffsetKey> keys = fetch.keys;
-  ask_for(session, request.group_id, std::move(fetch), std::nullopt,
-          [&session, call, keys](const OffsetsFetched& fetched) {
-            OffsetFetchResponse response;
-            response.error_code = fetched.error;
-            if (fetched.error == ErrorCode::none) {
-              response.topics = gather<OffsetFetchResponse::Topic>(session.access(), fetched, !keys.empty());
-            } else if (call.version < kFirstOffsetFetchWithGroupError) {
-              // Version 1 has no place for the group's error but its partitions.
-              OffsetsFetched failed;
-              for (const OffsetKey& key : keys) failed.offsets.emplace_back(key, CommittedOffset{});
-              response.topics = gather<OffsetFetchResponse::Topic>(session.access(), failed, true);
-              for (OffsetFetchResponse::Topic& topic : response.topics)
-                for (OffsetFetchResponse::Partition& partition : topic.partitions) partition.error_code = fetched.error;
-            }
-            respond_with(session, call, fetched.offsets.size(),
-                         [answer = std::move(response)]() mutable { return std::move(answer); });
-          });
+    for (OffsetFetchRequest::Topic& topic : *request.topics)
+      parts->want(whole_name(session.access().tenant(), topic.name.view()), std::move(topic.partition_indexes));
+  parts->done = [&session, call](ErrorCode error, Parts& fetched) {
+    OffsetFetchResponse response;
+    response.error_code = error;
+    if (error == ErrorCode::none) {
+      response.topics = std::move(fetched.topics);
+    } else if (call.version < kFirstOffsetFetchWithGroupError) {
+      // Version 1 has no place for the group's error but its partitions.
+      for (const Parts::Wanted& topic : fetched.wanted) {
+        add_failed(response.topics, topic.indexes, error).name =
+            Text(name_within(session.access().tenant(), topic.name).value_or(""));
+        fetched.offsets += topic.indexes.size();
+      }
+    }
+    respond_with(session, call, fetched.offsets,
+                 [answer = std::move(response)]() mutable { return std::move(answer); });
+  };
+  parts->ask_next();
 }
 
 // -- several groups, from version 8 -----------------------------------------------------------------------------------
@@ -139,60 +165,48 @@ struct GroupsWork {
   }
 };
 
-/// Topics that were asked for by an id that cannot be opened: their partitions say so.
-void add_unknown(OffsetFetchResponse::Group& place, const OffsetFetchRequest::GroupTopic& asked, ErrorCode error) {
-  OffsetFetchResponse::GroupTopic topic;
-  topic.topic_id = asked.topic_id;
-  for (const std::int32_t index : asked.partition_indexes) {
-    topic.partitions.push_back(describe<OffsetFetchResponse::GroupPartition>(index, CommittedOffset{}));
-    topic.partitions.back().error_code = error;
-  }
-  place.topics.push_back(std::move(topic));
-}
-
 void fetch_many(Session& session, const Call& call, OffsetFetchRequest request) {
+  using Parts = FetchInParts<OffsetFetchResponse::GroupTopic>;
   const bool by_id = call.version >= kFirstOffsetFetchWithIds;
   const auto work = std::make_shared<GroupsWork>(GroupsWork{session, call, {}});
   work->response.groups.resize(request.groups.size());
   for (std::size_t g = 0; g < request.groups.size(); ++g) {
-    const OffsetFetchRequest::Group& asked = request.groups[g];
+    OffsetFetchRequest::Group& asked = request.groups[g];
     OffsetFetchResponse::Group& place = work->response.groups[g];
     place.group_id = asked.group_id;
-    FetchOffsets fetch;
-    fetch.all = !asked.topics;
-    fetch.stable_only = request.require_stable;
+    const auto parts = std::make_shared<Parts>(session, asked.group_id, !asked.topics, request.require_stable);
+    // All groups are asked at once.
+    parts->at_once = std::max<std::size_t>(kFetchedAtOnce / request.groups.size(), 1);
     if (asked.topics) {
-      for (const OffsetFetchRequest::GroupTopic& topic : *asked.topics) {
+      for (OffsetFetchRequest::GroupTopic& topic : *asked.topics) {
         const OpenTopic known = by_id ? session.access().open_topic(Verb::describe, topic.topic_id) : OpenTopic();
         if (by_id && !known) {
-          add_unknown(place, topic, known.error());
+          add_failed(place.topics, topic.partition_indexes, known.error()).topic_id = topic.topic_id;
+          work->offsets += topic.partition_indexes.size();
           continue;
         }
-        const std::string name = by_id ? known->name : whole_name(session.access().tenant(), topic.name.view());
-        for (const std::int32_t index : topic.partition_indexes) fetch.keys.push_back({name, index});
+        parts->want(by_id ? known->name : whole_name(session.access().tenant(), topic.name.view()),
+                    std::move(topic.partition_indexes));
       }
     }
-    std::optional<CheckFetcher> fetcher;
-    if (asked.member_id || asked.member_epoch >= 0)
-      fetcher = {{}, asked.member_id.value_or(Text()).str(), asked.member_epoch};
     ++work->left;
-    ask_for(session, asked.group_id, std::move(fetch), std::move(fetcher),
-            [work, g, by_id, named = asked.topics.has_value()](const OffsetsFetched& fetched) {
-              OffsetFetchResponse::Group& answered = work->response.groups[g];
-              work->offsets += fetched.offsets.size();
-              answered.error_code = fetched.error;
-              Access& access = work->session.access();
-              auto topics = gather<OffsetFetchResponse::GroupTopic>(access, fetched, named);
-              for (OffsetFetchResponse::GroupTopic& topic : topics)
-                if (const OpenTopic known = by_id ? access.open_topic(Verb::describe, topic.name.view()) : OpenTopic())
-                  topic.topic_id = known->id;
-              if (fetched.error != ErrorCode::none)
-                answered.topics.clear();
-              else
-                answered.topics.insert(answered.topics.end(), std::make_move_iterator(topics.begin()),
-                                       std::make_move_iterator(topics.end()));
-              work->one_done();
-            });
+    parts->done = [work, g, by_id](ErrorCode error, Parts& fetched) {
+      OffsetFetchResponse::Group& answered = work->response.groups[g];
+      work->offsets += fetched.offsets;
+      answered.error_code = error;
+      Access& access = work->session.access();
+      for (OffsetFetchResponse::GroupTopic& topic : fetched.topics) {
+        if (const OpenTopic known = by_id ? access.open_topic(Verb::describe, topic.name.view()) : OpenTopic())
+          topic.topic_id = known->id;
+        answered.topics.push_back(std::move(topic));
+      }
+      if (error != ErrorCode::none) answered.topics.clear();
+      work->one_done();
+    };
+    if (asked.member_id || asked.member_epoch >= 0)
+      parts->check_first({{}, asked.member_id.value_or(Text()).str(), asked.member_epoch});
+    else
+      parts->ask_next();
   }
   work->one_done();
 }

@@ -205,6 +205,31 @@ TEST_CASE("requests that change very many topics hold up nobody") {
   CHECK(removed[kTopics].error_code == ErrorCode::unknown_topic_or_partition);
 }
 
+TEST_CASE("who asks for the offsets of very many partitions of one topic holds up nobody") {
+  KafkaWorld world;
+  world.world().run_for(500);
+  KafkaClient& client = world.client();
+  const Text name(std::string(1000, 'n'));
+  std::vector<std::int32_t> partitions(20'000);
+  std::iota(partitions.begin(), partitions.end(), 0);
+  const auto check_answered = [&](const auto& topics) {
+    REQUIRE(topics.size() == 1);
+    REQUIRE(topics[0].partitions.size() == partitions.size());
+    CHECK(topics[0].partitions.back().partition_index == partitions.back());
+    check_turns(world.machine());
+  };
+  OffsetFetchRequest of_one, of_several;
+  of_one.group_id = Text("g");
+  of_one.topics->push_back({name, partitions});
+  for (const char* group : {"g", "h"}) {
+    of_several.groups.emplace_back().group_id = Text(group);
+    of_several.groups.back().topics->push_back({name, TopicId{}, partitions});
+  }
+  watch_turns(world.machine());
+  check_answered(client.call<OffsetFetchResponse>(of_one, 5).topics);
+  check_answered(client.call<OffsetFetchResponse>(of_several, 8).groups.at(1).topics);
+}
+
 TEST_CASE("a very long name goes for a few elements of a request, and not for thousands") {
   const std::size_t count = GENERATE(std::size_t{10}, std::size_t{2000});
   CAPTURE(count);
