@@ -10,8 +10,6 @@ namespace braid::kafka {
 
 namespace {
 
-constexpr int kMostRepeats = 3;
-
 /// How often each thing was named. Ordered, since a client chooses the keys and could make their hashes alike; they
 /// are views of the request's bytes, which what is kept of it holds.
 class Named {

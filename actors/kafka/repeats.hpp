@@ -19,6 +19,8 @@
 
 namespace braid::kafka {
 
+inline constexpr int kMostRepeats = 3;
+
 void drop_repeats(MetadataRequest&);
 void drop_repeats(OffsetFetchRequest&);
 void drop_repeats(DescribeGroupsRequest&);

@@ -127,9 +127,11 @@ void delete_acls(Session& session, const Call& call, DeleteAclsRequest request) 
                       if (has_unknown(request.filters[i])) places[i].error_code = ErrorCode::invalid_request;
                     accounts.each_rule([&](const std::string& subject, const Rule& rule) {
                       const auto acl = acl_of(subject, rule);
-                      for (std::size_t i = 0; acl && i < places.size(); ++i) {
+                      int told = 0;  // ten bytes are another filter that matches all rules
+                      for (std::size_t i = 0; acl && i < places.size() && told < kMostRepeats; ++i) {
                         if (!is_matched(request.filters[i], *acl)) continue;
                         places[i].matching_acls.push_back(*acl);
+                        ++told;
                         unwanted[subject].insert(rule);
                       }
                     });

@@ -191,6 +191,17 @@ class Repeats(OperatorsCase):
                 answer = kafka_groups.exchange(client, request, 1, length + b"\2g" * (names - 1) + b"\2h\0")
                 self.assertEqual(answer[9] - 1, 3 + 1, (request, names))
 
+    def test_nor_by_filters_that_match_the_same_rule(self):
+        self.start()
+        client = self.kafka("admin")
+        rule = dict(operation=3, permission_type=3)
+        created = ask(client, "CreateAcls", 2, resource_type=2, resource_name="r", resource_pattern_type=3, principal="User:u", host="*", **rule)
+        self.assertEqual(found(created, "error_code"), [0])
+        message = filled(MESSAGES["DeleteAclsRequest"], 2, dict(resource_type_filter=2, resource_name_filter="r", pattern_type_filter=3,
+                                                                principal_filter=None, host_filter=None, **rule))
+        message.filters = message.filters * 5
+        self.assertEqual([len(each.matching_acls) for each in exchange(client, "DeleteAcls", 2, message).filter_results], [1, 1, 1, 0, 0])
+
     def test_nor_by_groups_that_nobody_has(self):
         self.start()
         message = filled(MESSAGES["DescribeConfigsRequest"], 4, {})
