@@ -3,6 +3,7 @@
 // IncrementalAlterConfigs: single settings of a resource, set, put back to their default, or (lists) with items more or
 // fewer (KIP-339). The others stay as they are.
 #include <algorithm>
+#include <set>
 
 #include "actors/kafka/handlers/config_changes.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
@@ -52,12 +53,14 @@ ConfigRefusal translate(Session& session, const DefaultConfig& defaults,
   const auto present = present_list(session, defaults, change, name);
   if (!present) return {ErrorCode::invalid_config, "setting \"" + name + "\" is not a list"};
   std::vector<std::string> items = split_config_list(*present);
-  for (std::string& item : split_config_list(config.value->view())) {
-    const auto known = std::find(items.begin(), items.end(), item);
-    if (operation == Operation::append && known == items.end())
-      items.push_back(std::move(item));
-    else if (operation == Operation::subtract && known != items.end())
-      items.erase(known);
+  const std::vector<std::string> named = split_config_list(config.value->view());
+  if (operation == Operation::append) {
+    std::set<std::string> known(items.begin(), items.end());
+    for (const std::string& item : named)
+      if (known.insert(item).second) items.push_back(item);
+  } else {
+    const std::set<std::string> unwanted(named.begin(), named.end());
+    std::erase_if(items, [&](const std::string& item) { return unwanted.contains(item); });
   }
   change.edits.push_back({name, join_config_list(items)});
   return {};

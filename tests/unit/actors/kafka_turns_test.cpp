@@ -274,6 +274,20 @@ TEST_CASE("a very long name goes for a few elements of a request, and not for th
   check_fate(change, 1);
 }
 
+TEST_CASE("who appends thousands of items to a list holds up nobody") {
+  KafkaWorld world;
+  world.create_topic("t");
+  KafkaClient& client = world.client();
+  std::string items = "compact";
+  for (int i = 1000; i < 6000; ++i) items += "," + std::to_string(i);
+  IncrementalAlterConfigsRequest change;
+  change.resources.push_back({2, Text("t"), {{Text("cleanup.policy"), 2, Text(items)}}});
+  watch_turns(world.machine());
+  CHECK(client.call<IncrementalAlterConfigsResponse>(change, 1).responses.at(0).error_code ==
+        ErrorCode::invalid_config);
+  check_turns(world.machine());
+}
+
 TEST_CASE("a batch that inflates to megabytes is refused for its times, or searched by time, and holds up nobody") {
   KafkaWorld world;
   KafkaClient& client = world.client();
