@@ -29,6 +29,16 @@ void drop_logs(ShardLog& shard, PartitionId partition) {
   shard.drop(partition, [](Errc) {});
   if (shard.knows(reservations_of(partition))) shard.drop(reservations_of(partition), [](Errc) {});
 }
+
+/// An append sees to its own. But nothing was reserved while the node was alone, or beside an older version.
+void reserve_given_offsets(LogServices& services, ShardId shard, PartitionId partition) {
+  if (!services.is_replicated() || !services.serves(shard) ||
+      services.lane->options().version.is_before(cluster::version_of_reservations))
+    return;
+  // If it is refused, the next sweep tries again.
+  if (const auto state = services.journal_of(shard).state(partition); state.disk_end < state.end)
+    (void)reserve_offsets(services.log_of(shard), partition, Offset(state.end.value - 1));
+}
 }  // namespace
 
 PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, LogServices& services)
@@ -275,6 +285,8 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   }
   if (!services_.has_partitions_of(shard) || is_tiers) return;  // the leader says where logs begin
   if (services_.loans->of(shard).borrower && !needs_only_its_log(settings)) return;
+  if (settings.durability == Durability::memory && !place->topic->internal)
+    reserve_given_offsets(services_, shard, partition);
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;
   const Offset start = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   const Offset before = journal.state(partition).log_start;

@@ -104,6 +104,17 @@ class Forming(ClusterCase):
         self.assertEqual(len(nodes[1].topics()), len(sent) + 1)
         self.assertEqual(nodes[2].braid("topic", "create", "late")["partitions"], 2)
 
+    def test_offsets_that_a_node_gave_out_alone_do_not_come_again_when_it_has_grown(self):
+        one, = self.start(self.node(1, "storage.retention_check_interval=100ms"))
+        one.braid("topic", "create", "brief", "--partitions", 1, "--config", "durability=memory")
+        self.kcat(one, "-P", "-t", "brief", input="a\nb")
+        token = one.braid("cluster", "join-token")["token"]
+        _, *others = self.whole(one, *self.start(*(self.node(number, f"cluster.join_token={token}") for number in (2, 3))))
+        self.assertEqual(one.stop(), 0)
+        successor = self.serving(*others)
+        self.kcat(successor, "-P", "-t", "brief", input="c")
+        self.assertEqual(self.kcat(successor, "-C", "-e", "-q", "-t", "brief", "-f", "%o %s"), "1000000 c")
+
     def test_dev_cluster_does_what_it_says(self):
         held = [launch.Ports() for _ in range(5)]
         ports = " ".join(str(each.numbers[0]) for each in held)
