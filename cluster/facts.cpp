@@ -13,7 +13,7 @@ namespace {
 using FactTexts = std::map<std::string, std::string>;
 constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
                      *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes",
-                     *loans_key = "loans", *borrowers_key = "borrowers";
+                     *loans_key = "loans", *borrowers_key = "borrowers", *departure_key = "departure";
 
 std::optional<Json> read_fact(const FactTexts& texts, const std::string& key) {
   if (!texts.contains(key)) return std::nullopt;
@@ -276,6 +276,19 @@ Bytes Facts::note(const std::vector<Invitation>& invitations) const {
   for (const Invitation& it : invitations)
     all.push_back(Json::Object{{"id", it.id}, {"secret", it.secret}, {"until", it.until_ms}});
   return replace_fact(texts_, invitations_key, {{"all", std::move(all)}});
+}
+
+std::optional<NodeDeparture> Facts::departure() const {
+  const auto it = read_fact(texts_, departure_key);
+  if (!it) return std::nullopt;
+  return NodeDeparture{{NodeId{number_in<std::int32_t>(*it, "node")}, number_in<std::uint64_t>(*it, "incarnation")},
+                       number_in<std::uint64_t>(*it, "nonce")};
+}
+Bytes Facts::note(const NodeDeparture& it) const {
+  return replace_fact(texts_, departure_key,
+                      {{"node", it.replica.node.value},
+                       {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
+                       {"nonce", static_cast<std::int64_t>(it.nonce)}});
 }
 
 }  // namespace braid::cluster

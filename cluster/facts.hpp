@@ -58,6 +58,13 @@ struct Invitation {
   std::int64_t until_ms = 0;  ///< wall clock
 };
 
+/// The removal of a node that was begun last. Noting it is how removals take turns.
+struct NodeDeparture {
+  raft::ReplicaId replica;
+  std::uint64_t nonce = 0;  ///< another with each try
+  friend bool operator==(const NodeDeparture&, const NodeDeparture&) = default;
+};
+
 class Facts {
  public:
   void follow(const CatalogChange& change);
@@ -73,6 +80,7 @@ class Facts {
   std::vector<Borrower> borrowers() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
+  std::optional<NodeDeparture> departure() const;
 
   /// Commands. Each is refused if another node has changed that fact meanwhile.
   Bytes note(const DataNode& node) const;
@@ -82,6 +90,7 @@ class Facts {
   Bytes note(const Loans& loans) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
+  Bytes note(const NodeDeparture& departure) const;
   /// Of these each node writes its own row. From `version_of_rows` on only a change of the same row is in the way.
   Bytes note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const;
   Bytes note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const;

@@ -97,6 +97,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     of_loans_ = followers_of_loans(*loans_, borrowers_);
     guests_in_sync_ = guests_in_sync(*loans_, borrowers_, data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
+    if (const auto departure = facts_.departure(); departure != departure_) {
+      departure_ = departure;
+      departure_given_up_at_ms_ = loop().now_ms() + options_.place.request_timeout_ms;
+    }
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     look_soon();
@@ -488,9 +492,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     look_soon();
   }
 
+  /// One at a time in the whole cluster: of two that are judged side by side, each counts on the other's node.
   void remove_node(NodeId node, bool by_force, Done reply) override {
     replica_->read(guard([=, this](const ApplyResult& read) {
       if (read.error != Errc::none) return reply({read.error, read.reason});
+      const std::function<void()> again = [=, this] { remove_node(node, by_force, reply); };
+      if (is_another_departing(node)) return void(loop().after(kRoundMs, guard(again)));
       if (!by_force && may_lose_messages_with(node))
         return reply({Errc::invalid_setting,
                       fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
@@ -501,11 +508,25 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             {Errc::invalid_setting,
              fmt::format("without node {} too few are in reach for a majority: first remove those that are gone",
                          node.value)});
-      replica_->propose(cluster::RemoveNode{node}, guard([=, this](const ApplyResult& result) {
-                          result.error == Errc::none ? await_leaving(node, kRoundsToLeave, reply)
-                                                     : reply({result.error, result.reason});
-                        }));
+      const cluster::NodeCard* card = status_.roster.card_of(node);
+      const cluster::NodeDeparture departure{card ? card->replica : cluster::ReplicaId{}, loop().random()};
+      const Done in_turn = [=, this](const cluster::MemberAnswer& answer) {
+        answer.error == Errc::none ? propose_removal(node, reply) : reply(answer);
+      };
+      replica_->propose(facts_.note(departure), unless_overtaken(again, in_turn));
     }));
+  }
+
+  bool is_another_departing(NodeId node) const {
+    return departure_ && departure_->replica.node != node && status_.roster.is_enrolled(departure_->replica) &&
+           loop().now_ms() < departure_given_up_at_ms_;
+  }
+
+  void propose_removal(NodeId node, const Done& reply) {
+    replica_->propose(cluster::RemoveNode{node}, guard([=, this](const ApplyResult& result) {
+                        result.error == Errc::none ? await_leaving(node, kRoundsToLeave, reply)
+                                                   : reply({result.error, result.reason});
+                      }));
   }
 
   bool may_lose_messages_with(NodeId node) const {
@@ -646,7 +667,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::optional<cluster::Followers> of_loans_;
   cluster::Guests guests_in_sync_;
   bool has_authority_ = false;
-  security::Accounts accounts_;  ///< only while the node waits
+  std::optional<cluster::NodeDeparture> departure_;
+  std::int64_t departure_given_up_at_ms_ = 0;  ///< who has noted it may have died
+  security::Accounts accounts_;                ///< only while the node waits
 
   std::optional<Administrator>
       first_administrator_;  ///< the same in each round: any of them may be the one that counts

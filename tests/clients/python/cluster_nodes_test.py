@@ -1,6 +1,8 @@
 # Braid, Apache-2.0.
 #
 # Real processes form a cluster, go on without one, take new ones, and refuse who does not belong (docs/cluster.md).
+import contextlib
+import http.client
 import itertools
 import os
 import pathlib
@@ -219,6 +221,23 @@ class GoingOn(ClusterCase):
         self.serving(heir)
         eventually(lambda: "lost" in heir.tries("health").stderr)
         self.assertEqual(self.records(heir, "kept"), ["before", "later"])
+
+    def test_two_removals_at_once_give_up_no_majority_of_the_copies(self):
+        one, two, three = self.formed()
+        asking = {node: http.client.HTTPConnection(three.host, three.ports["http"], timeout=PATIENCE_S) for node in (two, one)}
+        three.process.send_signal(signal.SIGSTOP)  # so that it finds both together
+        for node, connection in asking.items():
+            self.addCleanup(connection.close)
+            connection.request("DELETE", f"/api/v1/nodes/{node.id}")
+        three.process.send_signal(signal.SIGCONT)
+        removed = []
+        for node, connection in asking.items():
+            with contextlib.suppress(ConnectionError):  # a node that has served and is left alone starts anew
+                removed += [node] if connection.getresponse().status == 200 else []
+        self.assertTrue(removed)
+        for node in removed:
+            node.ends_with("was removed from the cluster")
+        self.assertNotIn("a majority that was given up", self.serving(one, two, three).text())
 
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
         nodes, made, over = self.formed(SECRET), [], threading.Event()
