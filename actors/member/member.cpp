@@ -9,7 +9,7 @@
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/directions.hpp"
-#include "actors/member/join_token.hpp"
+#include "actors/member/errands.hpp"
 #include "actors/member/lender.hpp"
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
@@ -32,8 +32,7 @@ constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr std::int64_t kDistrustDiskMs = 30'000;
 /// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
 constexpr std::int64_t kGuestLacksRoomMs = 5000;
-constexpr int kRoundsToLeave = 100, kRoundsToMakeWay = 10;
-constexpr std::size_t kMostInvitations = 100;
+constexpr int kRoundsToMakeWay = 10;
 
 class Member final : public Pinned<caf::event_based_actor>, cluster::MemberRequests {
  public:
@@ -97,10 +96,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     of_loans_ = followers_of_loans(*loans_, borrowers_);
     guests_in_sync_ = guests_in_sync(*loans_, borrowers_, data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
-    if (const auto departure = facts_.departure(); departure != departure_) {
-      departure_ = departure;
-      departure_given_up_at_ms_ = loop().now_ms() + options_.place.request_timeout_ms;
-    }
+    errands_.follow_facts();
     if (before && noted_ && before->replica != noted_->replica)
       data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     look_soon();
@@ -492,115 +488,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     look_soon();
   }
 
-  /// One at a time in the whole cluster: of two that are judged side by side, each counts on the other's node.
   void remove_node(NodeId node, bool by_force, Done reply) override {
-    replica_->read(guard([=, this](const ApplyResult& read) {
-      if (read.error != Errc::none) return reply({read.error, read.reason});
-      const std::function<void()> again = [=, this] { remove_node(node, by_force, reply); };
-      if (is_another_departing(node)) return void(loop().after(kRoundMs, guard(again)));
-      if (!by_force && may_lose_messages_with(node))
-        return reply({Errc::invalid_setting,
-                      fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
-                                  "another node goes on with what it has of them, and the rest is lost",
-                                  node.value)});
-      if (!can_do_without(node))
-        return reply(
-            {Errc::invalid_setting,
-             fmt::format("without node {} too few are in reach for a majority: first remove those that are gone",
-                         node.value)});
-      const cluster::NodeCard* card = status_.roster.card_of(node);
-      const cluster::NodeDeparture departure{card ? card->replica : cluster::ReplicaId{}, loop().random()};
-      const Done in_turn = [=, this](const cluster::MemberAnswer& answer) {
-        answer.error == Errc::none ? propose_removal(node, reply) : reply(answer);
-      };
-      replica_->propose(facts_.note(departure), unless_overtaken(again, in_turn));
-    }));
+    errands_.remove_node(node, by_force, std::move(reply));
   }
-
-  bool is_another_departing(NodeId node) const {
-    return departure_ && departure_->replica.node != node && status_.roster.is_enrolled(departure_->replica) &&
-           loop().now_ms() < departure_given_up_at_ms_;
-  }
-
-  void propose_removal(NodeId node, const Done& reply) {
-    replica_->propose(cluster::RemoveNode{node}, guard([=, this](const ApplyResult& result) {
-                        result.error == Errc::none ? await_leaving(node, kRoundsToLeave, reply)
-                                                   : reply({result.error, result.reason});
-                      }));
-  }
-
-  bool may_lose_messages_with(NodeId node) const {
-    if (!noted_ || has_majority_of_copies(status_.roster, *noted_, node)) return false;
-    if (node == data_node()) return true;
-    // Who has served last has all that was committed.
-    return noted_->copies.contains(node) &&
-           !(served_ && served_->node == data_node() && status_.roster.is_enrolled(noted_->replica));
-  }
-
-  bool can_do_without(NodeId node) const {
-    int lead = 0;  // of the living
-    for (const auto each : status_.roster.enrolled())
-      if (each.node != node)
-        lead += each == status_.replica || status_.peers.contains(each.node) ? 1 : -status_.members.is_voter(each);
-    return lead > 0;
-  }
-
-  /// Who is told "removed" switches the machine off.
-  void await_leaving(NodeId node, int rounds, const Done& reply) {
-    const auto all = status_.members.everybody();
-    const bool counts = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == node; });
-    if (!counts && (!all.empty() || node == options_.place.node)) return reply({});
-    if (rounds == 0)
-      return reply(
-          {Errc::unknown_outcome, "it still counts: keep it running until `braid node list` does not show it"});
-    loop().after(kRoundMs, guard([=, this] { await_leaving(node, rounds - 1, reply); }));
-  }
-
   void direct(cluster::Direction direction, Done reply) override {
-    replica_->read(guard([=, this](const ApplyResult& read) {
-      if (read.error != Errc::none) return reply({read.error, read.reason});
-      const auto command = command_for(direction, own_status(), facts_);
-      if (!command) return reply({Errc::invalid_setting, command.error()});
-      const auto answer = unless_overtaken([=, this] { direct(direction, reply); }, reply);
-      // A data node that passes the lead on starts anew at once: it would be gone before all have that in force.
-      if (options_.duty == Duty::data && direction.kind == cluster::Direction::Kind::lead)
-        return replica_->propose(*command, answer);
-      change_fact(*command, answer);
-    }));
+    errands_.direct(std::move(direction), std::move(reply));
   }
-
-  using FactChanged = std::function<void(const ApplyResult&)>;
-  /// `again` if another node has changed the fact first.
-  FactChanged unless_overtaken(std::function<void()> again, Done reply) {
-    return guard([=, this, before = state_.digest](const ApplyResult& result) {
-      (result.error == Errc::overloaded) && state_.digest != before ? again() : reply({result.error, result.reason});
-    });
-  }
-
-  void change_fact(Bytes command, FactChanged answer) {
-    replica_->apply({std::move(command)}, [=](const std::vector<ApplyResult>& results) { answer(results.front()); });
-  }
-
   void make_join_token(std::int64_t lifetime_ms, Done reply) override {
-    replica_->read(guard([=, this](const ApplyResult& read) {
-      if (read.error != Errc::none) return reply({read.error, read.reason});
-      // A node that has just grown founds its cluster first.
-      if (!served_) return void(loop().after(kRoundMs, guard([=, this] { make_join_token(lifetime_ms, reply); })));
-      const std::int64_t now_ms = loop().wall_clock().value;
-      auto all = facts_.invitations();
-      std::erase_if(all, [&](const cluster::Invitation& each) { return each.until_ms <= now_ms; });
-      if (all.size() >= kMostInvitations) return reply({Errc::overloaded, "a hundred join tokens hold already"});
-      JoinToken token{
-          state_.cluster_id, {options_.place.address}, security::random_word().substr(0, 8), security::random_word()};
-      for (const auto each : status_.roster.enrolled())
-        if (each.node != options_.place.node && token.nodes.size() < cluster::max_seeds)
-          token.nodes.push_back(status_.roster.find(each)->card.address);
-      all.push_back({token.id, token.secret, now_ms + lifetime_ms});
-      const auto tell = [=](const cluster::MemberAnswer& answer) {
-        reply(answer.error == Errc::none ? cluster::MemberAnswer{.text = token.text()} : answer);
-      };
-      change_fact(facts_.note(all), unless_overtaken([=, this] { make_join_token(lifetime_ms, reply); }, tell));
-    }));
+    errands_.make_join_token(lifetime_ms, std::move(reply));
   }
 
   void hurry() override {
@@ -667,9 +562,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::optional<cluster::Followers> of_loans_;
   cluster::Guests guests_in_sync_;
   bool has_authority_ = false;
-  std::optional<cluster::NodeDeparture> departure_;
-  std::int64_t departure_given_up_at_ms_ = 0;  ///< who has noted it may have died
-  security::Accounts accounts_;                ///< only while the node waits
+  security::Accounts accounts_;  ///< only while the node waits
 
   std::optional<Administrator>
       first_administrator_;  ///< the same in each round: any of them may be the one that counts
@@ -686,6 +579,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::map<std::string, int> problems_;  ///< and how often in a row they were seen
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
+  Errands errands_{*this, options_, replica_, status_, state_, facts_, [this] { return own_status(); }};
 };
 
 }  // namespace

@@ -1,0 +1,139 @@
+// Braid, Apache-2.0.
+#include "actors/member/errands.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "actors/member/appointment.hpp"
+#include "actors/member/directions.hpp"
+#include "actors/member/join_token.hpp"
+#include "security/crypto.hpp"
+
+namespace braid::member {
+namespace {
+
+constexpr std::int64_t kLookAgainMs = 100;
+constexpr int kRoundsToLeave = 100;
+constexpr std::size_t kMostInvitations = 100;
+
+}  // namespace
+
+void Errands::follow_facts() {
+  const auto departure = facts_.departure();
+  if (departure == departure_) return;
+  departure_ = departure;
+  departure_given_up_at_ms_ = member_.loop().now_ms() + options_.place.request_timeout_ms;
+}
+
+/// One at a time in the whole cluster: of two that are judged side by side, each counts on the other's node.
+void Errands::remove_node(NodeId node, bool by_force, Done reply) {
+  replica_->read(member_.guard([=, this](const ApplyResult& read) {
+    if (read.error != Errc::none) return reply({read.error, read.reason});
+    const std::function<void()> again = [=, this] { remove_node(node, by_force, reply); };
+    if (is_another_departing(node)) return void(member_.loop().after(kLookAgainMs, member_.guard(again)));
+    if (!by_force && may_lose_messages_with(node))
+      return reply({Errc::invalid_setting,
+                    fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
+                                "another node goes on with what it has of them, and the rest is lost",
+                                node.value)});
+    if (!can_do_without(node))
+      return reply({Errc::invalid_setting,
+                    fmt::format("without node {} too few are in reach for a majority: first remove those that are gone",
+                                node.value)});
+    const cluster::NodeCard* card = status_.roster.card_of(node);
+    const cluster::NodeDeparture departure{card ? card->replica : cluster::ReplicaId{}, member_.loop().random()};
+    const Done in_turn = [=, this](const cluster::MemberAnswer& answer) {
+      answer.error == Errc::none ? propose_removal(node, reply) : reply(answer);
+    };
+    replica_->propose(facts_.note(departure), unless_overtaken(again, in_turn));
+  }));
+}
+
+bool Errands::is_another_departing(NodeId node) const {
+  return departure_ && departure_->replica.node != node && status_.roster.is_enrolled(departure_->replica) &&
+         member_.loop().now_ms() < departure_given_up_at_ms_;
+}
+
+void Errands::propose_removal(NodeId node, const Done& reply) {
+  replica_->propose(cluster::RemoveNode{node}, member_.guard([=, this](const ApplyResult& result) {
+    result.error == Errc::none ? await_leaving(node, kRoundsToLeave, reply) : reply({result.error, result.reason});
+  }));
+}
+
+bool Errands::may_lose_messages_with(NodeId node) const {
+  const auto noted = facts_.data_node();
+  if (!noted || has_majority_of_copies(status_.roster, *noted, node)) return false;
+  if (node == noted->replica.node) return true;
+  // Who has served last has all that was committed.
+  const auto served = facts_.kafka();
+  return noted->copies.contains(node) &&
+         !(served && served->node == noted->replica.node && status_.roster.is_enrolled(noted->replica));
+}
+
+bool Errands::can_do_without(NodeId node) const {
+  int lead = 0;  // of the living
+  for (const auto each : status_.roster.enrolled())
+    if (each.node != node)
+      lead += each == status_.replica || status_.peers.contains(each.node) ? 1 : -status_.members.is_voter(each);
+  return lead > 0;
+}
+
+/// Who is told "removed" switches the machine off.
+void Errands::await_leaving(NodeId node, int rounds, const Done& reply) {
+  const auto all = status_.members.everybody();
+  const bool counts = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == node; });
+  if (!counts && (!all.empty() || node == options_.place.node)) return reply({});
+  if (rounds == 0)
+    return reply({Errc::unknown_outcome, "it still counts: keep it running until `braid node list` does not show it"});
+  member_.loop().after(kLookAgainMs, member_.guard([=, this] { await_leaving(node, rounds - 1, reply); }));
+}
+
+void Errands::direct(cluster::Direction direction, Done reply) {
+  replica_->read(member_.guard([=, this](const ApplyResult& read) {
+    if (read.error != Errc::none) return reply({read.error, read.reason});
+    const auto command = command_for(direction, own_status_(), facts_);
+    if (!command) return reply({Errc::invalid_setting, command.error()});
+    const auto answer = unless_overtaken([=, this] { direct(direction, reply); }, reply);
+    // A data node that passes the lead on starts anew at once: it would be gone before all have that in force.
+    if (options_.duty == cluster::Duty::data && direction.kind == cluster::Direction::Kind::lead)
+      return replica_->propose(*command, answer);
+    change_fact(*command, answer);
+  }));
+}
+
+Errands::FactChanged Errands::unless_overtaken(std::function<void()> again, Done reply) {
+  return member_.guard([=, this, before = state_.digest](const ApplyResult& result) {
+    (result.error == Errc::overloaded) && state_.digest != before ? again() : reply({result.error, result.reason});
+  });
+}
+
+void Errands::change_fact(Bytes command, FactChanged answer) {
+  replica_->apply({std::move(command)}, [=](const std::vector<ApplyResult>& results) { answer(results.front()); });
+}
+
+void Errands::make_join_token(std::int64_t lifetime_ms, Done reply) {
+  replica_->read(member_.guard([=, this](const ApplyResult& read) {
+    if (read.error != Errc::none) return reply({read.error, read.reason});
+    // A node that has just grown founds its cluster first.
+    if (!facts_.kafka())
+      return void(
+          member_.loop().after(kLookAgainMs, member_.guard([=, this] { make_join_token(lifetime_ms, reply); })));
+    const std::int64_t now_ms = member_.loop().wall_clock().value;
+    auto all = facts_.invitations();
+    std::erase_if(all, [&](const cluster::Invitation& each) { return each.until_ms <= now_ms; });
+    if (all.size() >= kMostInvitations) return reply({Errc::overloaded, "a hundred join tokens hold already"});
+    JoinToken token{
+        state_.cluster_id, {options_.place.address}, security::random_word().substr(0, 8), security::random_word()};
+    for (const auto each : status_.roster.enrolled())
+      if (each.node != options_.place.node && token.nodes.size() < cluster::max_seeds)
+        token.nodes.push_back(status_.roster.find(each)->card.address);
+    all.push_back({token.id, token.secret, now_ms + lifetime_ms});
+    const auto tell = [=](const cluster::MemberAnswer& answer) {
+      reply(answer.error == Errc::none ? cluster::MemberAnswer{.text = token.text()} : answer);
+    };
+    change_fact(facts_.note(all), unless_overtaken([=, this] { make_join_token(lifetime_ms, reply); }, tell));
+  }));
+}
+
+}  // namespace braid::member
