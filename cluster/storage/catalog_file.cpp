@@ -92,6 +92,11 @@ CatalogUpdate CatalogFile::note_published(CatalogChange change) {
   return {std::make_shared<const CatalogChange>(std::move(change)), state(), store_->settings()};
 }
 
+Outcome<IoError> CatalogFile::skip_ids() {
+  if (const auto skipped = store_->skip_ids(); !skipped) return storage_error(skipped.error().what);
+  return ok;
+}
+
 IoResult<Bytes> CatalogFile::take_image() {
   const CatalogState before = state();
   close();

@@ -45,6 +45,8 @@ class CatalogFile {
   /// Nothing while the file is behind the directories.
   IoResult<std::optional<CatalogContents>> load_published();
   IoResult<Bytes> take_image();
+  /// As in CatalogStore.
+  Outcome<IoError> skip_ids();
 
  private:
   WholeFile beside(const char* suffix) const { return {place_.disk, place_.directory, place_.name + suffix}; }

@@ -159,6 +159,8 @@ Outcome<IoError> ReplicaFiles::secede() {
   if (const auto done = catalog_.apply(commands, RaftIndex{applied + commands.size()}); !done)
     return Unexpected{done.error()};
   if (auto forgotten = forget_facts(catalog_); !forgotten) return forgotten;
+  // The journals may be ahead of the log. Then the start takes what they have of unknown topics for deleted.
+  if (auto skipped = catalog_.skip_ids(); !skipped) return skipped;
   catalog_.close();
   const auto removed = log_.place().remove();
   return removed ? votes_.place().remove() : removed;

@@ -244,6 +244,17 @@ Result<AppliedCommands, CatalogError> CatalogStore::apply(std::span<const Bytes>
   return applied;
 }
 
+Outcome<CatalogError> CatalogStore::skip_ids() {
+  constexpr std::uint32_t skipped = 1'000'000'000;
+  const CatalogState before = state_;
+  state_.next_partition_id += skipped;
+  state_.next_producer_id += skipped;
+  const auto written = apply(std::span<const Bytes>());
+  if (written) return ok;
+  state_ = before;
+  return Unexpected{written.error()};
+}
+
 /// After a failure: back to what was there before.
 CatalogError CatalogStore::undo(bool failed_in_commit) {
   auto error = catalog_error(database_.error(), options_.path);

@@ -44,6 +44,10 @@ class CatalogStore {
   Result<AppliedCommands, CatalogError> apply(std::span<const Bytes> commands,
                                               const std::vector<bool>& beside_version_4 = {});
 
+  /// For a catalog that goes on alone from an earlier state: the ids of partitions and producers that a later one may
+  /// have given out count as used. Never on a replica, since no log has this.
+  Outcome<CatalogError> skip_ids();
+
   /// Every topic, in the order of creation, each checked against its checksum, and all of them against the digest.
   Result<std::vector<TopicRef>, CatalogError> load_topics();
 

@@ -76,6 +76,23 @@ class Forming(ClusterCase):
             node.settings.append(f"cluster.join_token={token}")
         self.whole(one, *self.start(*others))
 
+    def test_a_node_whose_journals_are_ahead_of_its_catalog_can_go_on_alone(self):
+        one, = self.start(self.node(1))
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        one.braid("cluster", "join-token")
+        self.assertEqual(one.stop(), 0)
+        earlier = {path: path.read_bytes() for path in one.data.glob("catalog.*")}
+        self.serving(*self.start(one))
+        self.kcat(one, "-P", "-t", "unheard", input="lost")
+        self.assertEqual(one.stop(), 0)
+        for path, content in earlier.items():  # as if its writes had hung since
+            path.write_bytes(content)
+        self.assertEqual(one.on_data("cluster", "recover", "--force").returncode, 0)
+        one.start()
+        self.assertEqual(one.topics(), {"kept"})
+        self.kcat(one, "-P", "-t", "new", input="after")
+        self.assertEqual((self.records(one, "kept"), self.records(one, "new")), (["before"], ["after"]))
+
     def test_one_node_grows_to_three_while_a_client_works(self):
         one = self.node(1, "kafka.default_partitions=2")
         one.start()
