@@ -106,4 +106,14 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings) {
   return reset ? store_administrator(*directory, *reset) : ok;
 }
 
+Outcome<std::string> skip_lost_ids(const Settings& settings) {
+  NodeRuntime runtime({.loops = 1});
+  const auto directory = lock_stopped(runtime.loop(0).disk(), settings);
+  if (!directory) return Unexpected{directory.error()};
+  const auto catalog = directory->open_catalog();
+  if (!catalog) return Unexpected{catalog.error()};
+  if (const auto skipped = (*catalog)->skip_ids(); !skipped) return Unexpected{skipped.error().what};
+  return ok;
+}
+
 }  // namespace braid

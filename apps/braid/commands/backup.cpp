@@ -174,7 +174,8 @@ void restore(Call& call) {
     for (const Json& file : manifest.items("files")) restore_file(directory, file, data);
   }
   const bool was_in_cluster = exists(data + "/catalog.log");
-  if (const auto left = was_in_cluster ? leave_lost_cluster(settings) : ok; !left) fail(left.error());
+  if (const auto left = was_in_cluster ? leave_lost_cluster(settings) : skip_lost_ids(settings); !left)
+    fail(left.error());
   NewFile(data + "/" + std::string(objects::kBackupMark)).sync();
   sync_directory(data);
   remove_path(mark);

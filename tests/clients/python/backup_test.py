@@ -4,6 +4,7 @@
 import itertools
 import json
 import os
+import socket
 import threading
 
 import confluent_kafka
@@ -11,6 +12,7 @@ import confluent_kafka
 from broker import eventually
 from cluster_case import SECRET, ClusterCase
 from command_case import CommandCase
+from kafka_requests import ask
 
 
 class Backup(CommandCase):
@@ -145,6 +147,17 @@ class Backup(CommandCase):
         broker.start()
         self.ask(broker)
         self.assertEqual(self.all_that_it_has(), original)
+
+    def test_a_new_producer_is_not_taken_for_one_that_has_outlived_the_restore(self):
+        def new_producer_id():
+            with socket.create_connection((self.broker.host, self.broker.ports["kafka"])) as connection:
+                return ask(connection, "InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id
+
+        self.start()
+        self.sh("braid backup copy")
+        living = new_producer_id()
+        self.restored()
+        self.assertGreater(new_producer_id(), living)
 
     def test_directories_of_others_are_left_alone(self):
         self.start()
