@@ -15,7 +15,7 @@ constexpr raft::Limits answers_soon{.election_ticks = 4}, answers_at_all{.electi
 constexpr std::uint32_t offer_ticks = 8;
 /// Behind a loan's move a follower that has not answered yet is not taken to be behind.
 constexpr std::uint32_t first_ticks = 4;
-/// A follower asks twice a second, and a disk may only be busy.
+/// In a row. A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
 
 }  // namespace
@@ -117,6 +117,8 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
       BRAID_LOG_LIMITED(error, "damage", {{"node", from.node.value}},
                         "partition {}, offsets {} to {} cannot be read here: the copy is made without them",
                         piece.wanted.partition.value, piece.wanted.start.value, piece.lost_until.value - 1);
+    } else {
+      open->second.failed_reads = 0;
     }
     send_piece(from, std::move(piece));
   });

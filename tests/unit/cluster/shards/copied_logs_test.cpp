@@ -10,6 +10,17 @@
 namespace braid::cluster::test {
 namespace {
 
+void submit_record(Keeper& at, PartitionId partition, std::size_t bytes, Durability durability, AppendDone done) {
+  ShardLog& log = at.logs.at(0);
+  const Offset end = log.state(partition).end;
+  BatchBuilder builder;
+  builder.add(Timestamp(1), std::nullopt, std::string(bytes, 'x'));
+  Bytes batch = builder.finish();
+  stamp_batch(batch, end, LeaderEpoch(0));
+  log.append({.partition = partition, .batch = batch, .base_offset = end, .last_offset = end, .durability = durability},
+             std::move(done));
+}
+
 struct Copying {
   static constexpr PartitionId partition{901};
   ShardWorld shards{{.seed = test_seed()}, 3, 1 << 10};  // so little history that who was away needs a copy
@@ -19,15 +30,8 @@ struct Copying {
     int answered = 0;
     for (int i = 0; i < batches; ++i) {
       shards.on(shards.appointed(), [&] {
-        ShardLog& log = shards.appointed().logs.at(0);
-        const Offset end = log.state(partition).end;
-        BatchBuilder builder;
-        builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
-        Bytes batch = builder.finish();
-        stamp_batch(batch, end, LeaderEpoch(0));
-        log.append(
-            {.partition = partition, .batch = batch, .base_offset = end, .last_offset = end, .durability = durability},
-            [&](Errc error) { answered += error == Errc::none; });
+        submit_record(shards.appointed(), partition, 200, durability,
+                      [&](Errc error) { answered += error == Errc::none; });
       });
       REQUIRE(shards.run_until([&] { return answered > i; }));
     }
@@ -70,6 +74,34 @@ TEST_CASE_METHOD(Copying, "a copy does not go on behind offsets that were in mem
   append(100);
   bring_back(former);
   CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
+}
+
+TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards]") {
+  ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
+  Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
+  const PartitionId first(1), second(2), last(10);  // the others push these two out of the cache
+  for (std::uint64_t id = first.value; id <= last.value; ++id) {
+    shards.on(leader, [&leader, id] { submit_record(leader, PartitionId(id), 20'000, Durability::sync, [](Errc) {}); });
+    shards.run_for(100);
+  }
+  shards.order = {.generation = 7, .leader = leader.id, .founds = true};
+  shards.tell_order();
+  REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
+  shards.order.founds = false;
+  shards.order.keepers = {leader.id, joining.id};
+  shards.tell_order();
+
+  for (const PartitionId partition : {first, second}) {
+    const std::uint64_t failed = leader.journal->statistics().failed_reads;
+    leader.node.disk().fail_by_chance(SimDisk::Operation::read, 1'000'000);
+    REQUIRE(shards.run_until([&] { return leader.journal->statistics().failed_reads > failed; }));
+    shards.run_for(3200);  // seven tries, of the ten that a place has
+    leader.node.disk().heal();
+    REQUIRE(shards.run_until([&] { return joining.journal->knows(partition); }));
+  }
+  REQUIRE(shards.run_until([&] { return joining.journal->knows(last); }));
+  for (const PartitionId partition : {first, second})
+    CHECK(shards.read(joining, partition).value().records.size() == 1);
 }
 
 }  // namespace braid::cluster::test
