@@ -31,6 +31,13 @@ void refresh_max_timestamp(Row& row) {
     }
 }
 
+/// The log's start, if it has none.
+Offset end_of_stored_batches(const Row& row) {
+  for (std::size_t i = row.segments.size(); i-- > 0;)
+    if (!row.segments[i].is_memory()) return row.segment_end(i);
+  return row.log_start;
+}
+
 /// Of one batch, or of several.
 struct Weight {
   std::uint32_t bytes = 0, stored_bytes = 0;
@@ -235,7 +242,7 @@ void add_segment(Store& store, Row& row, const Segment& segment, Offset end) {
 }
 
 void truncate(Store& store, Row& row, Offset end) {
-  if (end >= row.end) return;
+  if (end > row.end) return;
   bool changed = false;
   while (!row.segments.empty()) {
     const std::size_t last = row.segments.size() - 1;
@@ -269,6 +276,8 @@ void truncate(Store& store, Row& row, Offset end) {
   }
   row.end = end;
   row.disk_end = std::min(row.disk_end, end);
+  // What lay before the batches that went may have been in memory only. A gap that compaction has left does count.
+  if (!row.erased) row.disk_end = std::min(row.disk_end, end_of_stored_batches(row));
   if (changed) refresh_max_timestamp(row);
 }
 

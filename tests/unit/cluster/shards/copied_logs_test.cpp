@@ -104,4 +104,24 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
     CHECK(shards.read(joining, partition).value().records.size() == 1);
 }
 
+TEST_CASE_METHOD(Copying, "a copy does not go on behind a gap whose next batch was cut off", "[shards]") {
+  Keeper& former = shards.appointed();
+  append(10);
+  // Else a start does not know that these are committed, and they are cut off too.
+  shards.on(former, [&] { former.journal->checkpoint([](Errc) {}); });
+  shards.run_for(1000);
+  append(40, Durability::memory);
+  shards.loss_per_million = 1'000'000;
+  shards.on(former, [&] { submit_record(former, partition, 200, Durability::sync, [](Errc) {}); });
+  shards.run_for(200);
+  REQUIRE(former.journal->state(partition).disk_end == Offset(51));
+  shards.crash(former, false);
+  shards.loss_per_million = 0;
+  shards.appoint(shards.keepers[1]);
+  REQUIRE(shards.run_until([&] { return shards.appointed().serves(); }));
+  append(100);
+  bring_back(former);
+  CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
+}
+
 }  // namespace braid::cluster::test
