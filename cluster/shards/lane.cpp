@@ -9,6 +9,17 @@
 namespace braid::cluster {
 namespace {
 
+const raft::Append* append_in(const ShardMessage& message) {
+  const auto* frame = std::get_if<RaftFrame>(&message.body);
+  return frame ? std::get_if<raft::Append>(&frame->payload) : nullptr;
+}
+
+ShardMessage with_own_entries(ShardMessage message) {
+  for (raft::Entry& entry : std::get<raft::Append>(std::get<RaftFrame>(message.body).payload).entries)
+    entry.body = entry.body.compact();
+  return message;
+}
+
 constexpr std::int64_t lane_tick_ms = 250;
 /// A lane that has sent nothing but heartbeats for so long, and missed none, rests: its ticks are `rest_tick_ms` apart.
 constexpr std::uint32_t ticks_until_rest = 8;
@@ -155,8 +166,20 @@ LaneFigures Lane::figures() const {
 
 void Lane::hear(NodeId from, const Parcel& parcel) {
   if (!order_ || parcel.generation != order_->generation) return;
+  // Entries are counted by their sizes, and keep what they came in. That may be mostly for other lanes, or of a copy.
+  std::size_t own_bytes = 0, pinned_bytes = 0;
   for (const ShardMessage& message : parcel.messages)
-    if (has(message.shard)) by_shard_[message.shard.value]->hear(from, message);
+    if (const auto* append = has(message.shard) ? append_in(message) : nullptr)
+      for (const raft::Entry& entry : append->entries) {
+        own_bytes += entry.size_bytes();
+        pinned_bytes = std::max(pinned_bytes, entry.body.pinned());
+      }
+  const bool is_wasteful = pinned_bytes > 2 * own_bytes;
+  for (const ShardMessage& message : parcel.messages) {
+    if (!has(message.shard)) continue;
+    ShardReplica& replica = *by_shard_[message.shard.value];
+    is_wasteful && append_in(message) ? replica.hear(from, with_own_entries(message)) : replica.hear(from, message);
+  }
 }
 
 bool Lane::serve() {

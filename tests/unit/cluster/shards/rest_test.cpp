@@ -85,4 +85,28 @@ TEST_CASE_METHOD(Resting, "a leader that falls silent during the rest is replace
   CHECK(shards.run_until([&] { return terms_won() > before; }, 9000));
 }
 
+TEST_CASE_METHOD(Resting, "history does not keep the whole frame that an entry came in", "[shards]") {
+  const ShardId shard(0);
+  Keeper &leader = shards.appointed(), &follower = shards.keepers.back();
+  const ShardPosition own = follower.journal->shard_position(shard);
+  const std::uint64_t from = decode_mark(leader.journal->shard_position(shard).mark).value().incarnation;
+  const ReplicaMark mark = decode_mark(own.mark).value();
+  shards.crash(leader);
+
+  // The rest of it is for other lanes, as from a node with fewer loops.
+  const Bytes change = encode_change(DropLog{PartitionId(77)});
+  const Bytes frame = Bytes::copy(std::string(change.view()) + std::string(1 << 20, 'x'));
+  const raft::Position position{mark.vote.term, raft::index_after(own.last)};
+  shards.on(follower, [&] {
+    raft::Append sent{{own.term, own.last}, position.index, {}};
+    sent.entries.push_back({position, frame.slice(0, change.size())});
+    Parcel parcel{shards.order.generation, {}};
+    parcel.messages.push_back({shard, from, mark.incarnation, RaftFrame{position.term, std::move(sent)}});
+    follower.lane->hear(leader.id, parcel);
+  });
+  shards.run_for(500);
+  REQUIRE(follower.journal->shard_position(shard).committed == position.index);
+  CHECK(frame.sharers() == 1);
+}
+
 }  // namespace braid::cluster::test
