@@ -55,6 +55,12 @@ void write_past_batches(const std::vector<CopiedBatch>& batches, const LogRange&
   }
 }
 
+/// A log that was dropped since its offer is as one whose start has passed all, also when something has made it again.
+Offset start_for(const Journal& journal, const LogRange& wanted) {
+  const LogState log = journal.state(wanted.partition);
+  return journal.knows(wanted.partition) && wanted.start <= log.end ? log.log_start : wanted.end;
+}
+
 }  // namespace
 
 std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
@@ -71,8 +77,7 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
 
 void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
                 std::function<void(CopyPiece)> done) {
-  // A log that was dropped since is as one whose start has passed all.
-  const Offset start = journal.knows(wanted.partition) ? journal.state(wanted.partition).log_start : wanted.end;
+  const Offset start = start_for(journal, wanted);
   if (start > wanted.start)
     return done({wanted, start, {}, past_batches(journal, wanted.partition, std::min(start, wanted.end))});
   journal.read({.partition = wanted.partition,
@@ -82,8 +87,7 @@ void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_byt
                 .with_base_offsets = true},
                [&journal, wanted, most_bytes, start, done = std::move(done)](ReadResult read) {
                  // The start has moved meanwhile; a read that is cut short by that does not look like an end.
-                 if (!journal.knows(wanted.partition) || journal.state(wanted.partition).log_start > wanted.start)
-                   return read_piece(journal, wanted, most_bytes, done);
+                 if (start_for(journal, wanted) > wanted.start) return read_piece(journal, wanted, most_bytes, done);
                  CopyPiece piece{wanted, start, {}, {}};
                  for (std::size_t i = 0; i < read.batches.size(); ++i)
                    piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});

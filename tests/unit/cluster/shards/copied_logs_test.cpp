@@ -3,6 +3,7 @@
 // A replica that got a log by a copy has what the leader has, also where the log is not a plain row of batches.
 #include <catch2/catch.hpp>
 
+#include "cluster/shards/copy.hpp"
 #include "model/batch_builder.hpp"
 #include "shard_world.hpp"
 #include "support/seed.hpp"
@@ -122,6 +123,20 @@ TEST_CASE_METHOD(Copying, "a copy does not go on behind a gap whose next batch w
   append(100);
   bring_back(former);
   CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
+}
+
+TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to a copy", "[shards]") {
+  Keeper& leader = shards.appointed();
+  append(10);
+  shards.on(leader, [&] { (void)leader.logs.at(0).drop(partition, [](Errc) {}); });
+  REQUIRE(shards.run_until([&] { return !leader.journal->knows(partition); }));
+  append(1);
+  const LogRange wanted{partition, Offset(5), Offset(10)};
+  std::optional<CopyPiece> piece;
+  shards.on(leader, [&] { read_piece(*leader.journal, wanted, 1024, [&](CopyPiece got) { piece = std::move(got); }); });
+  REQUIRE(shards.run_until([&] { return piece.has_value(); }));
+  CHECK(piece->lost_until <= wanted.start);
+  CHECK(piece->log_start == wanted.end);
 }
 
 }  // namespace braid::cluster::test
