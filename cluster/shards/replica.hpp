@@ -123,6 +123,8 @@ class ShardReplica final : public Quorum {
   struct Offer {
     bool is_made = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
+    LogRange sent{};            ///< what the last piece was for
+    std::uint32_t repeats = 0;  ///< of the fetch for that
   };
 
   raft::ReplicaId id() const;

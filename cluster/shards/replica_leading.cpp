@@ -2,6 +2,8 @@
 //
 // What a leader does beside appending: it brings the members to what the catalog wants, gives copies to those who need
 // one, and makes way for the node that is to lead.
+#include <bit>
+
 #include "cluster/nodes/steering.hpp"
 #include "cluster/shards/lane.hpp"
 #include "cluster/shards/replica.hpp"
@@ -17,6 +19,12 @@ constexpr std::uint32_t offer_ticks = 8;
 constexpr std::uint32_t first_ticks = 4;
 /// In a row. A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
+
+/// A piece that is asked for again may only be slow, and each double of it holds up the next one. So it is sent ever
+/// more seldom, down to once in eight seconds.
+bool is_sent_again(std::uint32_t repeats) {
+  return std::has_single_bit(repeats) || repeats % 16 == 0;
+}
 
 }  // namespace
 
@@ -102,6 +110,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (!fetch) return end_offer(from);
   offer->second.silent_ticks = 0;
   if (fetch->wanted.start == fetch->wanted.end) return;
+  if (fetch->wanted == offer->second.sent && !is_sent_again(++offer->second.repeats)) return;
   const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
   read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece) {
     const auto open = offers_.find(from);
@@ -120,6 +129,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
     } else {
       open->second.failed_reads = 0;
     }
+    if (std::exchange(open->second.sent, piece.wanted) != piece.wanted) open->second.repeats = 0;
     send_piece(from, std::move(piece));
   });
 }

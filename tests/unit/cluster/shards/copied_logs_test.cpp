@@ -139,4 +139,22 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   CHECK(piece->log_start == wanted.end);
 }
 
+TEST_CASE_METHOD(Copying, "a piece that is slow to arrive is not sent for each fetch", "[shards]") {
+  Keeper& away = shards.keepers[2];
+  shards.crash(away);
+  append(100);
+  std::size_t& copied = shards.tally["batches copied"];
+  copied = 0;
+  shards.start(away);
+  REQUIRE(shards.run_until([&] { return copied > 0; }));
+  away.deaf_to.insert(shards.appointed().id);
+  const std::size_t in_piece = copied;
+  shards.run_for(8000);
+  CHECK(copied <= 8 * in_piece);
+  shards.heal();
+  shards.run_for(1000);
+  REQUIRE(shards.run_until([&] { return shards.is_whole(); }));
+  CHECK(shards.read(away, partition) == shards.read(shards.appointed(), partition));
+}
+
 }  // namespace braid::cluster::test
