@@ -129,7 +129,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
     Offset flush_to{0};
     std::optional<Offset> ahead_end;  ///< of what was written ahead; nothing: all that was there before may be
     bool has_references = false;
-    bool is_marking = false;  ///< that is being changed
+    bool is_marking = false;          ///< that is being changed, or the last of them is looked for
+    bool is_ahead_end_exact = false;  ///< right behind the last reference; else records of the disks may lie before it
     bool is_in_round = false;
     bool is_measured = false;  ///< `waiting_bytes` has what was there before the tier began
     bool is_uploading = false;
@@ -238,6 +239,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// Of the journal, with the batches in the place of references. storage_failed when the first cannot be had.
   void read_local(const ReadRequest& request, std::function<void(ReadResult)> reply);
   void resolve(const ReadRequest& request, const ReadResult& read, std::function<void(ReadResult)> reply);
+  /// Brings `ahead_end` down to the end of the last reference; `found`: that of those before `from`.
+  void narrow_ahead_end(PartitionId partition, Offset from, Offset found);
   std::uint32_t forgettings(PartitionId partition) const;
   void read_referred(const ReadRequest& request, std::function<void(ColdBatches)> reply);
 

@@ -138,6 +138,7 @@ void Tier::end_round(const Ahead& round, bool has_worked) {
     if (member.batches == 0) continue;
     Log& log = logs_.at(member.partition);
     log.is_in_round = false;
+    log.is_ahead_end_exact = false;
     log.ahead_end = services.log_of(log.shard).state(member.partition).end;
   }
   Line& line = lines_[round.errand.store];

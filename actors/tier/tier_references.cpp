@@ -85,6 +85,29 @@ void Tier::resolve(const ReadRequest& request, const ReadResult& read, std::func
     });
 }
 
+void Tier::narrow_ahead_end(PartitionId partition, Offset from, Offset found) {
+  Log& log = logs_.at(partition);
+  const Offset limit = ahead_end(partition, log);
+  log.is_marking = from < limit;
+  if (!log.is_marking) {
+    log.ahead_end = found;
+    log.is_ahead_end_exact = true;
+    return;
+  }
+  const auto go_on = [this, partition, from, found](const ReadResult& got) {
+    Offset next = got.error == Errc::damaged ? got.readable_from : from, last = found;
+    if (got.error == Errc::none && got.batches.empty()) next = Offset{INT64_MAX};
+    for (const Bytes& some : got.batches)
+      for (BatchSequence each(some); each.next();) {
+        next = each.header().next_offset();
+        if (objects::is_reference(each.header())) last = next;
+      }
+    if (next > from) return later(0, [this, partition, next, last] { narrow_ahead_end(partition, next, last); });
+    logs_.at(partition).is_marking = false;  // the next sweep begins anew
+  };
+  services.log_of(log.shard).read({partition, from, limit, kReferencesAtOnceBytes}, guard(go_on));
+}
+
 std::uint32_t Tier::forgettings(PartitionId partition) const {
   const Log* log = find_log(partition);
   const TransactionIndex* transactions = log ? services.log_of(log->shard).transactions(partition) : nullptr;

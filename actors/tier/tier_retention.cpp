@@ -18,8 +18,11 @@ void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
   const bool is_tiered = topic && topic->settings.is_tiered();
   const Offset local = local_start(partition, log);
   const bool has_left_store = topic && topic->settings.storage != TopicStorage::object;
-  if (log.has_references && !log.is_in_round && has_left_store)
+  if (log.has_references && !log.is_in_round && has_left_store) {
     log.ahead_end = log.flush_to = ahead_end(partition, log);
+    if (!is_tiered && !log.is_ahead_end_exact && services.log_of(log.shard).committed_end(partition) >= log.flush_to)
+      return narrow_ahead_end(partition, local, Offset{0});
+  }
   if (log.has_references && !log.is_in_round && (!topic || (has_left_store && local >= log.flush_to)))
     return mark_references(partition, log, false);
   const bool is_over = !is_tiered && log.extents.empty() && !log.is_uploading && !log.has_references &&

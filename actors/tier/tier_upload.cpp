@@ -58,11 +58,15 @@ std::uint64_t Tier::ripe_bytes(const Log& log) const {
 /// while durability was `memory` are given out again unless the disks have a later one.
 Offset Tier::uploadable_end(PartitionId partition, const Log& log) const {
   ShardLog& local = services.log_of(log.shard);
-  const Offset end = std::min(local.committed_end(partition), local.state(partition).disk_end);
-  TransactionIndex* transactions = local.transactions(partition);
-  if (!transactions) return end;
-  transactions->settle(end);
-  return std::min(end, transactions->first_unstable().value_or(end));
+  Offset end = std::min(local.committed_end(partition), local.state(partition).disk_end);
+  if (TransactionIndex* transactions = local.transactions(partition)) {
+    transactions->settle(end);
+    end = std::min(end, transactions->first_unstable().value_or(end));
+  }
+  // A topic that is tiered no more gives up what it uploads: that must not be what it has got for the disks since.
+  const auto place = services.directory.find_partition(partition);
+  if (!place || place->topic->settings.is_tiered()) return end;
+  return log.is_ahead_end_exact ? std::min(end, ahead_end(partition, log)) : Offset{0};
 }
 
 void Tier::note_appended(PartitionId partition, std::size_t bytes) {
