@@ -1,6 +1,8 @@
 # Braid, Apache-2.0.
 #
 # Topics that leave their store, and logs that still have references to one (docs/storage.md).
+import re
+
 from broker import eventually
 from tier_case import TierCase
 
@@ -21,3 +23,19 @@ class Leaving(TierCase):
             self.set_mood("well")
             eventually(lambda: self.offset(topic, -2) > 0)
             self.assertReads(topic, [b"on the disks"])
+
+
+class References(TierCase):
+    def test_they_are_not_taken_for_records_when_a_damaged_manifest_has_lost_word_of_them(self):
+        node = self.alone("tier.upload_interval=1h", "storage.file_bytes=64MiB")
+        self.create("t", {"storage": "object"})
+        self.produce("t", [b"kept"])
+        self.assertEqual(node.stop(), 0)
+        word = re.compile(rb"(\x12r.{8}\x02)1", re.S)  # actors/tier/records.hpp
+        for file in (node.data / "journal").rglob("*"):
+            if file.is_file() and word.search(content := file.read_bytes()):
+                file.write_bytes(word.sub(rb"\g<1>2", content))
+        self.start(node)
+        eventually(lambda: "a manifest is damaged" in self.problems(node), lambda: self.problems(node))
+        node.braid("storage", "check", "--mend", "--yes")
+        self.assertReads("t", [b"kept"])
