@@ -21,6 +21,13 @@ StateChange object_record(PartitionId partition, const objects::Extent& extent, 
   return {key.finish(), state == ObjectState::gone ? std::nullopt : std::optional(value.finish())};
 }
 
+std::array<std::string, 2> object_prefixes(PartitionId partition) {
+  ByteWriter out(16);
+  out.u64(partition.value);
+  const std::string number = out.finish().str();
+  return {'o' + number, 'p' + number};
+}
+
 StateChange start_record(PartitionId partition, std::optional<Offset> start) {
   ByteWriter key(16), value(8);
   key.u8('s');

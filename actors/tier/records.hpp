@@ -10,6 +10,8 @@
 // That of shard 0 also has what concerns the cluster: a key for each Hold that lasts.
 #pragma once
 
+#include <array>
+
 #include "actors/log/state_log.hpp"
 #include "objects/extents.hpp"
 
@@ -18,6 +20,8 @@ namespace braid::tier {
 enum class ObjectState : std::uint8_t { loose, live, gone };
 
 StateChange object_record(PartitionId partition, const objects::Extent& extent, ObjectState state);
+/// The keys of a partition's objects begin with one of these.
+std::array<std::string, 2> object_prefixes(PartitionId partition);
 /// Without a start it takes that back.
 StateChange start_record(PartitionId partition, std::optional<Offset> start);
 

@@ -206,6 +206,7 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// Objects that end by `loose_until` go.
   void move_start(PartitionId partition, Offset start, Offset loose_until, Then then);
   void trim_disk(PartitionId partition);
+  bool has_loose(PartitionId partition) const;
   void remove_loose();
   Inventory::Fate judge_loose(const Extent& extent);
 

@@ -28,8 +28,9 @@ void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
   }
   if (log.has_references && !log.is_in_round && (!topic || (has_left_store && local >= log.flush_to)))
     return mark_references(partition, log, false);
+  // Without its start what it has given up would look like something that it lacks, and be spared (judge_loose).
   const bool is_over = !is_tiered && log.extents.empty() && !log.is_uploading && !log.has_references &&
-                       !log.is_in_round && (!topic || local >= log.start);
+                       !log.is_in_round && (!topic || (local >= log.start && !has_loose(partition)));
   if (is_over && !(folder_ && manifests_.at(log.shard).records.contains(start_record(partition, {}).key.str()))) {
     logs_.erase(partition);
     leave_lines(partition);
@@ -114,6 +115,12 @@ void Tier::trim_disk(PartitionId partition) {
     start = std::max(start, std::min(wanted, uploaded_end(partition, *log)));
   }
   if (start > local_start(partition, *log)) services.log_of(log->shard).set_log_start(partition, start, [](Errc) {});
+}
+
+bool Tier::has_loose(PartitionId partition) const {
+  for (const std::string& prefix : object_prefixes(partition))
+    if (const auto at = loose_.lower_bound(prefix); at != loose_.end() && at->first.starts_with(prefix)) return true;
+  return false;
 }
 
 Inventory::Fate Tier::judge_loose(const Extent& extent) {

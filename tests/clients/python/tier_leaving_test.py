@@ -2,6 +2,7 @@
 #
 # Topics that leave their store, and logs that still have references to one (docs/storage.md).
 import re
+import time
 
 from broker import eventually
 from tier_case import TierCase
@@ -23,6 +24,21 @@ class Leaving(TierCase):
             self.set_mood("well")
             eventually(lambda: self.offset(topic, -2) > 0)
             self.assertReads(topic, [b"on the disks"])
+
+    def test_objects_that_were_given_up_are_deleted_though_the_topic_is_tiered_again_before(self):
+        node = self.alone()
+        self.create("t")
+        self.produce("t", [b"given up"])
+        self.wait_until_cold("t")
+        self.set_mood("failing")
+        self.configure("t", GIVES_UP | {"remote.storage.enable": "false"})
+        eventually(lambda: self.offset("t", -2) == 1 and node.tells("storage", "status")["loose_objects"])
+        time.sleep(0.5)  # five sweeps
+        self.configure("t", {"remote.storage.enable": "true"})
+        time.sleep(0.3)
+        self.set_mood("well")
+        eventually(lambda: not node.tells("storage", "status")["loose_objects"])
+        self.assertEqual(self.objects(), [])
 
 
 class References(TierCase):
