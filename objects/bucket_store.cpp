@@ -75,6 +75,9 @@ class BucketStore final : public Store {
         found.push_back({std::string(key.substr(setting_.prefix.size())), static_cast<std::uint64_t>(*bytes)});
       }
       const std::string before = std::exchange(more, next_element(xml, words.more).value_or(""));
+      // One that knows only the lists of version 1: what it leaves out would look lost.
+      if (more.empty() && answer->body.view().find("<IsTruncated>true<") != xml.npos)
+        return Unexpected{StoreError{"its list is cut short, and does not say how it goes on"}};
       if (!more.empty() && more == before) return Unexpected{StoreError{"its list has no end"}};
     } while (!more.empty());
     return found;

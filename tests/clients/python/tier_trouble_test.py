@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # A store that fails, hangs and answers late, and nodes that die meanwhile. BRAID_STORE says which store it is.
+import http.server
 import json
 import os
 import random
@@ -10,7 +11,7 @@ import time
 
 import confluent_kafka
 
-from broker import eventually
+from broker import HOST, eventually
 from tier_case import HASTY, TierCase, bytes_below, values
 from tls_case import PATIENCE_S
 
@@ -40,6 +41,18 @@ class Trouble(TierCase):
         self.assertReads("quick", [b"first", b"second"])
         self.wait_until_cold("t")
         eventually(lambda: "written" not in self.problems(node))
+
+    def test_a_list_that_is_cut_short_is_not_taken_for_whole(self):
+        class OfVersion1(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>")
+
+        server = http.server.HTTPServer((HOST, 0), OfVersion1)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        self.stores = f"tier.stores=[{{name: cold, kind: s3, url: 'http://{HOST}:{server.server_port}/old', user: a, secret: b}}]"
+        self.assertIn("its list is cut short", self.alone().tries("restore", "--store", "cold", "--dry-run").stderr)
 
     def test_an_upload_that_fails_waits_longer_each_time(self):
         node = self.alone()
