@@ -165,6 +165,7 @@ class SourceTask final : public RunningTask {
   /// `conclude` adds to the last transaction.
   void store(std::function<void(ext::Transaction&)> conclude) {
     conclude_ = std::move(conclude);
+    most_items_ = kItemsAtOnce;  // whatever the last haul was narrowed down to
     count_memory(static_cast<std::int64_t>(haul_->bytes));
     store_from(0);
   }

@@ -331,6 +331,17 @@ class Sources(RuntimeCase):
         self.assertEqual([json.loads(each.value())["n"] for each in self.records("lines", 3)], [1, 2, 3])
         self.assertRegex(str([reason for _, reason in self.dead_letters("lines", 2)]), "schema.*too large")
 
+    def test_the_lines_behind_a_refused_one_are_one_transaction_again(self):
+        self.start()
+        schema = {"schemaType": "JSON", "schema": json.dumps({"type": "object", "required": ["n"]})}
+        self.assertEqual(self.http("POST", "/subjects/lines-value/versions", schema)[0], 200)
+        self.topic("lines", 1, **{"confluent.value.schema.validation": "true", "schema.payload.format": "bare"})
+        self.apply(self.tail(**{"to.topic": "lines"}))
+        self.write(["{}"])
+        self.dead_letters("lines", 1)
+        self.write(['{"n": 1}'] * 20)
+        self.assertEqual([each.offset() for each in self.records("lines", 20)], list(range(20)))  # a marker would take one
+
     def test_what_not_even_a_dead_letter_can_hold_is_not_acknowledged(self):
         self.start("topic_defaults.max_message_bytes=2KiB")
         self.apply({"name": "hook", "type": "webhook-source", "to.topic": "calls"})
