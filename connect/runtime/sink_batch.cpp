@@ -32,12 +32,28 @@ void take_record(SinkBatch& batch, const Worker& worker, const ext::Record& reco
   } catch (const Refused& refusal) {
     return batch.dead.push_back({*item_for(batch, *worker.plan, record), worker.harmless(refusal.what())});
   }
-  // Dead letters are of any topic, and a driver gets those of one.
-  if (batch.items.empty() || batch.items.back().topic != item->topic)
-    batch.to_write.emplace_back(batch.items.size(), batch.items.size());
-  ++batch.to_write.back().second;
   batch.items.push_back(std::move(*item));
   batch.origins.push_back(&record);
+}
+
+/// Dead letters are of any topic, and a driver gets those of one: all at once, since it knows a batch that comes again
+/// only by the beginning of its last write.
+void divide_by_topic(SinkBatch& batch) {
+  if (batch.items.empty()) return;
+  if (!batch.input.is_replay) return void(batch.to_write.emplace_back(std::size_t{0}, batch.items.size()));
+  std::map<std::string, std::vector<std::size_t>> places;
+  for (std::size_t i = 0; i < batch.items.size(); ++i) places[batch.items[i].topic].push_back(i);
+  std::vector<Item> items;
+  std::vector<const ext::Record*> origins;
+  for (const auto& of_topic : places) {
+    batch.to_write.emplace_back(items.size(), items.size() + of_topic.second.size());
+    for (const std::size_t place : of_topic.second) {
+      items.push_back(std::move(batch.items[place]));
+      origins.push_back(batch.origins[place]);
+    }
+  }
+  batch.items = std::move(items);
+  batch.origins = std::move(origins);
 }
 
 /// Nothing when all of several were refused because of some.
@@ -59,6 +75,7 @@ void SinkBatch::write(Worker& worker) {
         take_record(*this, worker, record, decoded.empty() ? ext::Decoded() : decoded[taken]);
         ++taken;
       }
+    divide_by_topic(*this);
     has_items = true;
     decoded = std::vector<ext::Decoded>();
     std::ranges::reverse(to_write);

@@ -71,6 +71,25 @@ class Sinks(FilesCase):
             written.seek(limit - 100)
             self.assertEqual(written.read(), "".join(f"device-{n % 16} {n} {n}\n" for n in range(50)))
 
+    def test_a_replay_of_several_topics_that_is_begun_again_repeats_nothing(self):
+        self.begin()
+        sink = {"name": "out", "type": "file", "from.topics": "a,b,c", "directory": "out", "batch.time": "10ms"}
+        self.apply(sink | {"transform": "${1 div 0}"})
+        for topic in "abc":
+            self.topic(topic)
+        for n, topic in enumerate("abac"):
+            self.produce(topic, [str(n)])
+            self.dead_letters("out", n + 1)
+        (self.out / "c").touch()  # in the way of the batch's last folder
+        self.apply(sink | {"batch.time": "1h"})
+        self.braid("connect", "replay", "out")
+        self.wait_for("out", lambda status: status["error"])
+        self.braid("connect", "pause", "out")
+        (self.out / "c").unlink()
+        self.braid("connect", "resume", "out")
+        self.drained("out")
+        self.assertEqual([each.read_text().split() for each in sorted(self.out.rglob("*.txt"))], [["0", "2"], ["1"], ["3"]])
+
     def test_parquet_has_types_nulls_and_bounds(self):
         self.begin()
         rows = [{"n": n - 5, "t": n if n % 2 else n / 4, "ok": n % 3 == 0 if n % 4 else None, "text": "é" * n, "deep": {"a": [n]}, "mixed": n or "none",
