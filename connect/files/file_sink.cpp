@@ -48,12 +48,12 @@ class FileSink final : public Sink {
 
   void replace_part(const File& directory, const Layout::Part& part, std::span<const Item> items,
                     std::vector<Rejection>& rejected) const {
-    const Bytes content = layout_.content_of(part, items, true, rejected);
-    if (content.empty()) return;
+    const Layout::Whole whole = layout_.whole_of(part, items, rejected);
+    if (whole.content.empty()) return;
     const File folder = directory.folder(part.folder, true);
-    const std::string name = own(layout_.name_of(items[part.indexes[0]])), unfinished = '.' + name + ".part";
+    const std::string name = own(whole.name), unfinished = '.' + name + ".part";
     const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_TRUNC);
-    file.write_at(0, content.view());
+    file.write_at(0, whole.content.view());
     file.sync();
     if (::renameat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str()) != 0) folder.fail(name);
     folder.sync();

@@ -74,8 +74,8 @@ class SftpSink final : public Sink {
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
     for (const formats::Layout::Part& part : layout_.parts_of(items, rejected))
-      if (const Bytes content = layout_.content_of(part, items, true, rejected); !content.empty())
-        upload(directory_ + part.folder, layout_.name_of(items[part.indexes[0]]), content.view());
+      if (const formats::Layout::Whole whole = layout_.whole_of(part, items, rejected); !whole.content.empty())
+        upload(directory_ + part.folder, whole.name, whole.content.view());
     return rejected;
   }
 

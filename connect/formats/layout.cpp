@@ -93,8 +93,15 @@ std::string Layout::extension() const {
                                                                                        : "");
 }
 
-std::string Layout::name_of(const Item& first) const {
-  return stem_of(first) + padded(first.offset, 19) + extension();
+/// It is named by the first item that is in it: a shorter batch may have only rejected ones, and write nothing there.
+Layout::Whole Layout::whole_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const {
+  const std::size_t before = rejected.size();
+  Bytes content = content_of(part, items, true, rejected);
+  if (content.empty()) return {};
+  std::size_t skipped = 0;
+  while (before + skipped < rejected.size() && rejected[before + skipped].index == part.indexes[skipped]) ++skipped;
+  const Item& first = items[part.indexes[skipped]];
+  return {stem_of(first) + padded(first.offset, 19) + extension(), std::move(content)};
 }
 
 /// What a message says cannot lead to another level.

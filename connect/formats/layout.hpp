@@ -31,8 +31,12 @@ class Layout {
   bool can_append() const { return format_ != "parquet"; }
   /// Such as ".jsonl.gz".
   std::string extension() const;
-  /// Of the part that begins with this item, where each is a file of its own.
-  std::string name_of(const Item& first) const;
+  /// Where each part is a file of its own. Both are empty when all are rejected.
+  struct Whole {
+    std::string name;
+    Bytes content;
+  };
+  Whole whole_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const;
 
  private:
   std::string folder_of(const Item& item) const;

@@ -36,9 +36,9 @@ class ObjectSink final : public Sink {
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
     for (const formats::Layout::Part& part : layout_.parts_of(items, rejected)) {
-      const Bytes content = layout_.content_of(part, items, true, rejected);
-      if (content.empty()) continue;
-      const auto put = store_->put(part.folder + layout_.name_of(items[part.indexes[0]]), {&content, 1});
+      const formats::Layout::Whole whole = layout_.whole_of(part, items, rejected);
+      if (whole.content.empty()) continue;
+      const auto put = store_->put(part.folder + whole.name, {&whole.content, 1});
       if (!put) throw Unavailable(put.error().text);
     }
     return rejected;

@@ -90,6 +90,17 @@ class Sinks(FilesCase):
         self.drained("out")
         self.assertEqual([each.read_text().split() for each in sorted(self.out.rglob("*.txt"))], [["0", "2"], ["1"], ["3"]])
 
+    def test_a_shorter_batch_replaces_a_file_whose_first_message_was_refused(self):
+        self.begin()
+        self.produce("sensors", [("a", "no JSON"), ("a", '{"n": 1}'), ("b", '{"n": 2}')])
+        (self.out / "b").touch()  # in the way of the batch's last folder
+        sink = {"name": "out", "type": "parquet-file", "from.topics": "sensors", "directory": "out", "path": "${key}"}
+        self.wait_for(self.apply(sink | {"batch.count": 3}), lambda status: status["error"])
+        self.apply(sink | {"batch.count": 1})
+        (self.out / "b").unlink()
+        self.drained("out")
+        self.assertEqual(query(f"SELECT n FROM '{self.out}/*/*.parquet' ORDER BY n"), [(1,), (2,)])
+
     def test_parquet_has_types_nulls_and_bounds(self):
         self.begin()
         rows = [{"n": n - 5, "t": n if n % 2 else n / 4, "ok": n % 3 == 0 if n % 4 else None, "text": "é" * n, "deep": {"a": [n]}, "mixed": n or "none",
