@@ -32,9 +32,11 @@ void add_records(BatchWalker& walker, Offset from, const ext::Record& like, Exte
   }
 }
 
-/// For another thread.
+/// For another thread. A fetch ends before a batch that inflates to too much: its position would pass sound records.
 void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t partition, std::size_t most_bytes,
-                 std::size_t enough_records, ExtensionAgent::RecordsRead& into) {
+                 bool is_fetch, ExtensionAgent::RecordsRead& into) {
+  const std::size_t enough_records = is_fetch ? kEnoughFetchedRecords : kEnoughRecords;
+  const Offset asked = into.next;
   const ext::Record like{into.memory.emplace_back(Bytes::copy(topic)).view(), {}, {}, {}, -1, partition};
   for (const Bytes& some : read.batches)
     for (BatchSequence batches(some); batches.next();) {
@@ -43,6 +45,15 @@ void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t p
       const Offset from = std::exchange(into.next, std::max(into.next, header.next_offset()));
       if (header.is_control() || is_aborted(read.aborted, header)) continue;
       const auto records = batch_records(batches.batch(), header, most_bytes);
+      if (!records && is_fetch && records.error() == BatchError::inflates_too_large) {
+        into.next = from;
+        if (from == asked)
+          into.status = {
+              ext::Status::Code::invalid,
+              fmt::format("offsets {} to {} of partition {} inflate to over {} bytes: raise max.message.bytes",
+                          header.base_offset.value, header.next_offset().value - 1, partition, most_bytes)};
+        return;
+      }
       if (!records) {
         BRAID_LOG_LIMITED(warning, "extension", {{"topic", topic}}, "the batch at {} is passed over: {}",
                           header.base_offset.value, to_string(records.error()));
@@ -239,9 +250,9 @@ void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
     return void(start_timer(kLookAgainMs, [this, reading] { read_on(reading); }));
   }
   const std::size_t most = max_inflated_bytes(reading.topic->settings, services.budget);
-  const std::size_t enough = reading.fetch != 0 ? kEnoughFetchedRecords : kEnoughRecords;
+  const bool is_fetch = reading.fetch != 0;
   loop().offload([=, said = reading.said,
-                  partition = reading.partition] { decode_read(read, said, partition, most, enough, *result); },
+                  partition = reading.partition] { decode_read(read, said, partition, most, is_fetch, *result); },
                  guard([this, reading, result]() mutable {
                    reading.from = result->next;
                    result->records.empty() && reading.fetch == 0 ? read_on(reading) : reading.then(result);

@@ -265,6 +265,19 @@ class Sinks(RuntimeCase):
         self.braid("connect", "resume", "out")
         self.wait_for("out", lambda it: (it["missed"], it["notes"]) == (4, []))
 
+    def test_it_stops_before_a_batch_that_inflates_to_too_much(self):
+        self.start()
+        self.topic("in", **{"max.message.bytes": "50000"})
+        producer = confluent_kafka.Producer(self.kafka() | {"compression.type": "gzip", "message.max.bytes": 3_000_000})
+        for value in ("a", "x" * 1_500_000, "bc"):
+            producer.produce("in", value)
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.apply(self.target.sink())
+        self.assertEqual(self.wait_for("out", lambda it: it["lag"] == 0 or it["lag"] == 2 and "max.message.bytes" in it["error"])["lag"], 2)
+        self.braid("topic", "alter", "in", "--config", "max.message.bytes=200000")
+        self.drained("out")
+        self.assertEqual(list(map(len, self.target.values())), [1, 1_500_000, 2])
+
     def test_a_log_that_has_lost_its_end_is_read_again(self):
         self.start()
         self.topic("in", durability="memory")
