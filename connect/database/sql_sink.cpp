@@ -86,9 +86,10 @@ class SqlSink final : public Sink {
   std::vector<Rejection> write(std::span<const Item> items) override {
     rejections_.clear();
     const std::vector<Change> changes = changes_of(items);
+    const Statement commit{"COMMIT"};
     try {
       if (options_.text("positions").empty())
-        run({"BEGIN"}, changes, {"COMMIT"});
+        run({"BEGIN"}, changes, {&commit, 1});
       else
         write_once(items, changes);
     } catch (const Refused&) {
@@ -114,21 +115,34 @@ class SqlSink final : public Sink {
   }
 
   void run(const Statement& statement) { session_->run({&statement, 1}); }
-  void run(const Statement& before, std::span<const Change> changes, const Statement& behind) {
+  void run(const Statement& before, std::span<const Change> changes, std::span<const Statement> behind) {
     std::vector<Statement> statements{before};
     target_->add_statements(changes, statements);
-    statements.push_back(behind);
+    statements.insert(statements.end(), behind.begin(), behind.end());
     session_->run(statements);
   }
 
+  /// A deferred constraint refuses at COMMIT. If the runtime found that row, the position would pass it without a note.
   void write_once(std::span<const Item> items, std::span<const Change> changes) {
+    const std::size_t known = rejections_.size();
+    try {
+      return write_with_position(items, changes, false);
+    } catch (const Refused&) {
+      if (session_->dialect != Dialect::postgresql) throw;
+    }
+    run({"ROLLBACK"});
+    rejections_.resize(known);
+    write_with_position(items, changes, true);
+  }
+
+  void write_with_position(std::span<const Item> items, std::span<const Change> changes, bool checks_deferred) {
     PositionRow row(*session_, options_, items.front(), std::exchange(is_first_, false));
     const std::size_t written = row.position.count_written(items);
     for (; !changes.empty() && changes.front().index < written; changes = changes.subspan(1))
       if (std::count(row.refused.begin(), row.refused.end(), items[changes.front().index].offset))
         rejections_.push_back({changes.front().index, "the server refused it, at a try that was interrupted"});
     const std::size_t known = rejections_.size();
-    if (!changes.empty()) write_what_is_taken(changes);
+    if (!changes.empty()) write_what_is_taken(changes, checks_deferred);
     for (const Rejection& each : std::span(rejections_).subspan(known)) row.refused.push_back(items[each.index].offset);
     row.position.pass(items.subspan(written));
     const Statement last[] = {row.update(), {"COMMIT"}};
@@ -136,16 +150,18 @@ class SqlSink final : public Sink {
   }
 
   /// By halving, as the runtime would, but within the one transaction that moves the position.
-  void write_what_is_taken(std::span<const Change> changes) {
+  void write_what_is_taken(std::span<const Change> changes, bool checks_deferred) {
     try {
-      return run({"SAVEPOINT braid"}, changes, {"RELEASE SAVEPOINT braid"});
+      const Statement behind[] = {
+          {"SET CONSTRAINTS ALL IMMEDIATE"}, {"SET CONSTRAINTS ALL DEFERRED"}, {"RELEASE SAVEPOINT braid"}};
+      return run({"SAVEPOINT braid"}, changes, std::span(behind).last(checks_deferred ? 3u : 1u));
     } catch (const Refused& error) {
       const Statement back[] = {{"ROLLBACK TO SAVEPOINT braid"}, {"RELEASE SAVEPOINT braid"}};
       session_->run(back);
       if (changes.size() == 1) return rejections_.push_back({changes[0].index, error.what()});
     }
-    write_what_is_taken(changes.first(changes.size() / 2));
-    write_what_is_taken(changes.subspan(changes.size() / 2));
+    write_what_is_taken(changes.first(changes.size() / 2), checks_deferred);
+    write_what_is_taken(changes.subspan(changes.size() / 2), checks_deferred);
   }
 
   std::unique_ptr<SqlSession> session_;

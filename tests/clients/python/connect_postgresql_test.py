@@ -29,6 +29,13 @@ class Sink(SqlSinkTests, DatabaseCase):
             self.sink(f"ways-{copy}".lower(), [json.dumps({"n": int(copy)})] * 100, table="ways", copy=copy)
         self.assertEqual(self.sql("SELECT DISTINCT n, way FROM ways ORDER BY n"), [("0", "INSE"), ("1", "COPY")])
 
+    def test_a_row_that_is_refused_at_the_commit_has_its_dead_letter_after_a_crash(self):
+        self.sql("CREATE TABLE late (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+        self.sink("late", [json.dumps({"n": n}) for n in (1, 2, 1, 3)], table="late", positions="positions")
+        self.read_again("late")
+        self.assertCountEqual(self.numbers("late"), [1, 2, 3])
+        self.assertEqual(self.status("late")["dead_letters"], 2)
+
     def test_each_is_there_once_though_the_broker_is_killed(self):
         self.sql("CREATE TABLE crashed (n INT)")
         self.produce(self.topic("crashed", 2), map(reading, range(8000)))
