@@ -71,10 +71,13 @@ bool ExtensionAgent::pass_hooks(Sending& sending) {
     return send_now(sending), true;  // which says why not
   if (!in_gate_) in_gate_ = make_gate(*this, services, has_stream() ? Gate::Way::in : Gate::Way::from_extension);
   const CallerView client(caller_);
+  // As it will be stored.
+  std::string_view key;
+  if (is_by_name || said.key) key = is_by_name ? said.topic : *said.key;
   Bytes room;
   HookedMessage message(client, {.named = is_by_name ? HookedMessage::Named::by_mqtt : HookedMessage::Named::by_topic,
                                  .topic = said.topic,
-                                 .key = said.key ? *said.key : said.topic,
+                                 .key = key,
                                  .value = said.value,
                                  .headers = encode_headers(headers_of(said), room),
                                  .is_retained = said.retain});

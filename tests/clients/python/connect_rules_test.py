@@ -272,6 +272,15 @@ class Hostile(RulesCase):
             channel.basic_publish("", "in", body)
         self.assertEqual((self.rows("small", 1), self.braid("rule", "show", "r")["failed"]), ([9], 1))
 
+    def test_an_output_without_a_key_passes_where_keys_are_checked(self):
+        self.start()
+        self.topic("in")
+        self.topic("keyed", **{"confluent.key.schema.validation": "true"})
+        self.put(rule("r", 'SELECT * FROM "in"', {"publish": {"topic": "keyed", "key": "${payload.missing}"}}))
+        self.produce("in", ["{}"])
+        self.assertEqual(self.braid("rule", "show", "r")["failed"], 0)
+        self.assertEqual([each.key() for each in self.records("keyed", 1)], [None])
+
     def test_no_way_around_a_rule_that_drops(self):
         self.start()
         self.put(rule("guard", 'SELECT * FROM "in/#" WHERE payload.secret', "drop", on_failure="refuse"),
