@@ -31,9 +31,11 @@ void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_fi
     if (const auto said = given.find(name); said != given.end() && said->second == shown)
       said->second = before.at(name);
   for (const auto& [name, text] : given)
-    if (hides_secret(text))
+    if (hides_secret(text)) {
+      if (!exists()) gone_();
       return respond(
           refusal_of(std::vector{Mistake{name, "what is hidden is kept only while the option is unchanged"}}));
+    }
   if (exists() && must_be_new)
     return respond(problem(409, "exists", "there is a connector '" + ground_.name + "' already"));
   if (is_at_rest() && exists() && given == before) return respond(result_of(ground_.name, "unchanged"));

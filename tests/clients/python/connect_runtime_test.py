@@ -423,6 +423,12 @@ class Settings(RuntimeCase):
                          [f"http://ada:[hidden]@{HOST}:1", "/in?db=a&token=[hidden]", "[hidden]"])
         self.assertIn("what is hidden", self.post_file("apply", shown | {"path": "/in?db=b&token=[hidden]"})[1]["detail"])
 
+    def test_a_connector_that_is_refused_for_a_hidden_secret_keeps_no_place(self):
+        self.start("extensions.connect.shards=1")
+        put = lambda name, token: self.http("PUT", f"/ext/connect/v1/connectors/{name}", self.target.sink(token=token) | {"name": name})[0]
+        self.assertEqual({put(f"copy-{n}", "[hidden]") for n in range(250)}, {400})
+        eventually(lambda: put("out", "said") == 201)
+
     def test_only_administrators_change_connectors_and_a_role_limits_them(self):
         self.as_admin = basic("admin")
         self.start("security.authentication=required", f"security.admin_password={PASSWORD}", "extensions.connect.role=connectors")
