@@ -47,6 +47,7 @@ void Compactor::consider(const Topic& topic, const PartitionPlacement& partition
   const Log log = known(partition.id);
   const Offset dirty_from = std::max(log.compacted_to, state.log_start);
   if (state.end <= dirty_from || now < log.not_before) return;
+  if (log.young_since && log.young_since->value > now.value - topic.settings.min_compaction_lag_ms) return;
   const std::uint64_t clean_bytes = std::min(log.compacted_bytes, state.bytes), dirty_bytes = state.bytes - clean_bytes;
   const bool overdue = is_overdue(topic.settings, partition, dirty_from, now);
   const auto urgency = [&](Offset limit) {
@@ -116,15 +117,20 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   const TopicSettings& settings = topic.settings;
   const Timestamp now = services_.expiry_clock.now();
   const LogState state = journal.state(partition.id);
+  const Log log = known(partition.id);
   compaction::RunOptions options;
   options.seed = {host_.loop().random(), host_.loop().random()};
-  options.dirty_from = std::max(state.log_start, known(partition.id).compacted_to);
-  options.tried_to = known(partition.id).tried_to;
+  options.dirty_from = std::max(state.log_start, log.compacted_to);
+  options.tried_to = log.tried_to;
   options.limit = journal.rewritable_end(partition.id, false);
   options.by_key = by_key;
   const TransactionIndex* transactions = journal.transactions(partition.id);
   const Offset stable = transactions ? transactions->first_unstable().value_or(state.end) : state.end;
   options.limit = std::min(options.limit, stable);
+  // What has been here for min.compaction.lag.ms is old enough, whatever date its producer has given it.
+  const bool has_waited = by_key && log.young_since && log.seen_to > options.dirty_from &&
+                          log.young_since->value <= now.value - settings.min_compaction_lag_ms;
+  if (has_waited) options.limit = std::min(options.limit, log.seen_to);
   if (transactions) {
     options.aborted = transactions->as_of(state.end).aborted;
     for (const auto& [_, producer] : journal.producers(partition.id).all())
@@ -146,7 +152,7 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
                                          static_cast<std::uint64_t>(options.limit.value - options.dirty_from.value))}));
   options.now = now;
   options.tombstones_stay_ms = settings.tombstones_stay_ms;
-  if (settings.min_compaction_lag_ms > 0)
+  if (settings.min_compaction_lag_ms > 0 && !has_waited)
     options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
   const auto wanted = [this, id = partition.id, shard = partition.shard, by_key] {
@@ -154,16 +160,17 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
     return place && (!by_key || place->topic->settings.compacts()) && !has_copied() &&
            !is_being_copied(services_, shard);
   };
-  const auto done = [this, &journal, id = partition.id, by_key](const LogCompaction::Result& result) {
+  const auto done = [this, &journal, id = partition.id, by_key,
+                     limit = options.limit](const LogCompaction::Result& result) {
     if (TransactionIndex* index = journal.transactions(id); index && result.complete && !has_copied())
       index->forget_before(result.end);
-    finished(id, result, by_key);
+    finished(id, result, by_key, limit);
   };
   work_ = std::make_unique<LogCompaction>(host_, services_, journal, partition.id, options, wanted, done);
   return true;
 }
 
-void Compactor::finished(PartitionId partition, const LogCompaction::Result& result, bool by_key) {
+void Compactor::finished(PartitionId partition, const LogCompaction::Result& result, bool by_key, Offset limit) {
   work_.reset();
   if (const auto place = services_.directory.find_partition(partition)) {
     Log& log = logs_[partition];
@@ -173,8 +180,11 @@ void Compactor::finished(PartitionId partition, const LogCompaction::Result& res
       if (by_key) log.tried_to = std::max(log.tried_to, result.end);
       log.not_before = Timestamp(services_.expiry_clock.now().value + kRetryAfterMs);
     }
-    if (result.too_young)
-      log.not_before = Timestamp(result.too_young->value + place->topic->settings.min_compaction_lag_ms);
+    if (result.too_young) {
+      const Timestamp now = services_.expiry_clock.now();
+      log.young_since = std::min(*result.too_young, now);
+      log.seen_to = *result.too_young > now ? limit : Offset(0);
+    }
     Taken& taken = taken_[place->topic->name];
     ++taken.partitions;
     taken.records += result.statistics.removed;

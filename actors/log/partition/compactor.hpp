@@ -40,7 +40,9 @@ class Compactor {
     Offset compacted_to{0};
     std::uint64_t compacted_bytes = 0;           ///< of what lies before that
     Offset tried_to{0};                          ///< by runs that failed
-    Timestamp not_before{0};                     ///< until then there is nothing to do
+    Timestamp not_before{0};                     ///< after a run that failed
+    std::optional<Timestamp> young_since = {};   ///< of the batch that was too young; not later than when it was met
+    Offset seen_to{0};                           ///< if that is dated ahead: all before this was there by then
     std::optional<Timestamp> oldest_dirty = {};  ///< time of the first batch behind it, where somebody had to know
   };
   struct Candidate {
@@ -60,7 +62,7 @@ class Compactor {
   void next_log();
   /// False when there is nothing to do.
   bool start(const Topic& topic, const PartitionPlacement& partition, bool by_key);
-  void finished(PartitionId partition, const LogCompaction::Result& result, bool by_key);
+  void finished(PartitionId partition, const LogCompaction::Result& result, bool by_key, Offset limit);
   void report();
 
   LogCompaction::Host& host_;

@@ -116,6 +116,26 @@ TEST_CASE("who reads to the end gets there, though the last record is a tombston
   CHECK(read_log(world.client(), "t").contains(19));
 }
 
+TEST_CASE("a record that is dated ahead holds compaction back for min.compaction.lag.ms, and no longer") {
+  for (const std::int64_t date : {kNow + 1'000'000'000, std::int64_t{INT64_MAX}}) {
+    CAPTURE(date);
+    KafkaWorld world(eager);
+    world.create_topic("t", 1,
+                       {{"cleanup.policy", "compact"},
+                        {"min.compaction.lag.ms", "100000"},
+                        {"message.timestamp.after.max.ms", "9223372036854775807"}});
+    BatchBuilder ahead;
+    ahead.add(Timestamp{date}, "a", "ahead");
+    REQUIRE(produce_one(world.client(), produce_to("t", 0, ahead.finish())).error_code == ErrorCode::none);
+    for (int i = 0; i < 20; ++i)
+      REQUIRE(produce_one(world.client(), produce_to("t", 0, keyed_batch({{"a", "x"}}))).error_code == ErrorCode::none);
+    world.world().run_for(90'000);
+    CHECK(read_log(world.client(), "t").size() == 21);
+    world.world().run_for(60'000);
+    CHECK(shrinks_to(world, "t", 1));
+  }
+}
+
 TEST_CASE("records without a key are refused where they could never be superseded") {
   KafkaWorld world(eager);
   world.create_topic("t", 1, {{"cleanup.policy", "compact,delete"}});
