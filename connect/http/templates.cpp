@@ -56,13 +56,22 @@ std::string JsonTemplate::json_of(const ItemView& item) const {
 
 std::string path_of(const Pattern& pattern, const ItemView& item) {
   std::string path = pattern.literals()[0];
-  std::size_t next = 1;
+  std::vector<std::size_t> places;
   for (const Json& value : pattern.placeholders(item)) {
     const std::string text = formats::plain_text_of(value);
-    if (text == "." || text == "..") throw Refused("'" + text + "' would lead elsewhere in its path");
-    path += objects::percent_encoded(text) + pattern.literals()[next++];
+    places.push_back(path.size());
+    path += objects::percent_encoded(text) + pattern.literals()[places.size()];
   }
   if (path.size() > 8000) throw Refused("its path is too long");
+  // Whole segments are judged, since values and literals may make one together. In the query anything is a value.
+  const std::string_view segments = std::string_view(path).substr(0, path.find('?'));
+  for (const std::size_t place : places) {
+    if (place > segments.size()) break;
+    const std::size_t begin = segments.substr(0, place).rfind('/') + 1;
+    const std::string segment(segments.substr(begin, segments.find('/', place) - begin));
+    if (segment.empty()) throw Refused("a part of its path would be empty");
+    if (segment == "." || segment == "..") throw Refused("'" + segment + "' would lead elsewhere in its path");
+  }
   return path;
 }
 
