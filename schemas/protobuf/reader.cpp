@@ -34,7 +34,7 @@ void check_tokens(std::string_view text, Work& work) {
   SyntaxErrors errors;
   pb::io::Tokenizer tokens(&stream, &errors);
   std::vector<std::map<std::string, int>> blocks(1);  // the names of optional fields in each that is open
-  std::size_t count = 0, angles = 0, dots = 0;
+  std::size_t count = 0, angles = 0, lists = 0, dots = 0;
   bool is_optional = false;
   while (tokens.Next()) {
     work.spend(8);
@@ -51,8 +51,10 @@ void check_tokens(std::string_view text, Work& work) {
     if (symbol == '{') blocks.emplace_back();
     if (symbol == '}' && blocks.size() > 1) blocks.pop_back();
     angles = symbol == '<' ? angles + 1 : symbol == '>' && angles > 0 ? angles - 1 : angles;
+    lists = symbol == '[' ? lists + 1 : symbol == ']' && lists > 0 ? lists - 1 : lists;
     dots = symbol == '.' ? dots + 1 : symbol == '(' || symbol == ')' ? dots : 0;
-    if (blocks.size() - 1 + angles > kMaxNesting || dots > 2 * kMaxNesting) invalid("it is nested too deeply");
+    if (blocks.size() - 1 + angles > kMaxNesting || lists > kMaxNesting || dots > 2 * kMaxNesting)
+      invalid("it is nested too deeply");
     // Within the value of an option this begins a comment, which would hide brackets from the count.
     if (symbol == '#') invalid("'#' has no place in it");
   }

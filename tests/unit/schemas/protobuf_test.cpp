@@ -90,3 +90,13 @@ TEST_CASE("protobuf: what is no schema, or would cost the library too much, is r
   };
   for (const auto& [schema, reason] : wrong) CHECK_THAT(refusal_of(Language::protobuf, schema), Contains(reason));
 }
+
+TEST_CASE("protobuf: lists within lists in the value of an option count as nesting") {
+  // The library skips the value of a reserved name, and calls itself for each bracket.
+  const std::string schema =
+      "syntax = 'proto2'; import 'google/protobuf/descriptor.proto'; message O { reserved 'r'; }"
+      "extend google.protobuf.FileOptions { optional O o = 50000; } option (o) = { r: ";
+  CHECK(refusal_of(Language::protobuf, schema + "[[1], [2]] };") == "taken");
+  CHECK_THAT(refusal_of(Language::protobuf, schema + repeated(1000, "[") + "1" + repeated(1000, "]") + " };"),
+             Contains("too deeply"));
+}
