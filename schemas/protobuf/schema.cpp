@@ -22,6 +22,34 @@ struct LinkErrors final : pb::DescriptorPool::ErrorCollector {
   std::string first;
 };
 
+/// The library unpacks whatever has this name when it prints an option. With a default it may hold itself without end.
+void check_any(const pb::DescriptorPool& pool) {
+  const pb::Descriptor* any = pool.FindMessageTypeByName("google.protobuf.Any");
+  for (int i = 0; any && i < any->field_count(); ++i)
+    if (any->field(i)->has_default_value() || any->field(i)->is_repeated())
+      invalid("a field of 'google.protobuf.Any' is repeated, or has a default");
+}
+
+/// Each Any that is unpacked is copied, and may lead a hundred levels deeper, whose lines are indented. It is unpacked
+/// only if the address of its type begins in this way.
+void weigh_unpacking(const pb::Message& part, Work& work) {
+  if (part.GetDescriptor()->name().ends_with("Options")) {
+    const std::string bytes = part.SerializePartialAsString();
+    for (std::size_t at = 0; (at = bytes.find("type.google", at)) != std::string::npos; ++at)
+      work.spend(100 * bytes.size());
+    return;
+  }
+  const pb::Reflection& reflection = *part.GetReflection();
+  std::vector<const pb::FieldDescriptor*> fields;
+  reflection.ListFields(part, &fields);
+  for (const auto* field : fields) {
+    if (field->cpp_type() != pb::FieldDescriptor::CPPTYPE_MESSAGE) continue;
+    if (!field->is_repeated()) weigh_unpacking(reflection.GetMessage(part, field), work);
+    for (int i = 0; field->is_repeated() && i < reflection.FieldSize(part, field); ++i)
+      weigh_unpacking(reflection.GetRepeatedMessage(part, field, i), work);
+  }
+}
+
 const pb::FileDescriptor& link(pb::DescriptorPool& pool, pb::FileDescriptorProto file, std::string_view name,
                                Work& work) {
   for (const std::string& needed : file.dependency()) {
@@ -35,6 +63,7 @@ const pb::FileDescriptor& link(pb::DescriptorPool& pool, pb::FileDescriptorProto
   LinkErrors errors;
   const pb::FileDescriptor* linked = pool.BuildFileCollectingErrors(file, &errors);
   if (!linked) invalid(errors.first);
+  check_any(pool);
   return *linked;
 }
 
@@ -154,6 +183,7 @@ class ProtobufSchema final : public Schema {
 
   std::string printed(pb::FileDescriptorProto file, Work& work) const {
     work.spend(15 * file.ByteSizeLong());  // the library makes a new type for the options of each field
+    weigh_unpacking(file, work);
     for (pb::DescriptorProto& message : *file.mutable_message_type()) hold_places(message);
     pb::DescriptorPool pool(&imports_);
     const std::string whole = link(pool, std::move(file), kOwnName, work).DebugString();

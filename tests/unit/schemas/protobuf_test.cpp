@@ -100,3 +100,37 @@ TEST_CASE("protobuf: lists within lists in the value of an option count as nesti
   CHECK_THAT(refusal_of(Language::protobuf, schema + repeated(1000, "[") + "1" + repeated(1000, "]") + " };"),
              Contains("too deeply"));
 }
+
+TEST_CASE("protobuf: an Any in an option is printed only as deep as the work allows") {
+  const auto outcome = [](const std::string& schema) -> std::string {
+    try {
+      Work work;
+      parsed(Language::protobuf, schema)->normalized(work);
+      return "printed";
+    } catch (const Refusal& refusal) {
+      return refusal.message;
+    }
+  };
+  const std::string url = "type.googleapis.com/google.protobuf.Any";
+  const std::string option =
+      "import 'google/protobuf/descriptor.proto';"
+      "extend google.protobuf.FileOptions { optional google.protobuf.Any o = 50000; } option (o) = ";
+  const auto nested = [&](int levels) {
+    const auto octal = [](std::size_t byte) {
+      return "\\" + std::to_string(byte >> 6) + std::to_string(byte >> 3 & 7) + std::to_string(byte & 7);
+    };
+    std::string value;
+    // Two tags, the length of the address in one byte, and that of the value in two.
+    for (std::size_t bytes = 0; levels-- > 0; bytes += 5 + url.size())
+      value = octal(10) + octal(url.size()) + url + octal(18) + octal((bytes & 127) | 128) + octal(bytes >> 7) + value;
+    return "syntax = 'proto2'; import 'google/protobuf/any.proto';" + option + "{ type_url: '" + url + "' value: '" +
+           value + "' };";
+  };
+  CHECK(outcome(nested(2)) == "printed");
+  CHECK_THAT(outcome(nested(300)), Contains("too much work"));
+
+  // To print this one would never end.
+  const std::string own = "syntax = 'proto2'; package google.protobuf; message Any { optional string type_url = 1 " +
+                          ("[default = '" + url + "']; optional bytes value = 2; }") + option + "{};";
+  CHECK_THAT(refusal_of(Language::protobuf, own), Contains("has a default"));
+}
