@@ -10,6 +10,8 @@ namespace {
 
 /// Less credit is not worth a step of its own.
 constexpr std::size_t least_credit_bytes = Strand::window_bytes / 4;
+/// For an owner that has paused and writes behind the other's end, to take what stood before that.
+constexpr std::int64_t last_read_ms = 5000;
 
 }  // namespace
 
@@ -81,11 +83,25 @@ std::unique_ptr<Stream> Strand::stream() {
 // -- the owner's side -------------------------------------------------------------------------------------------------
 
 void Strand::write(Bytes bytes) {
-  if (is_over() || own_end_ != End::none) return;
+  if (own_end_ != End::none) return;
+  if (is_over()) return tell_end_soon();
   outbox_.add(std::move(bytes));
   is_above_mark_ = is_above_mark_ || outbox_.bytes() > high_mark_;
   // Without credit there is no step, and so nothing else that would count it.
   credit_bytes_ > 0 ? wake() : request_turn();
+}
+
+/// A socket's write would fail. Else a session that stays paused would keep all that it holds for a client that is
+/// gone.
+void Strand::tell_end_soon() {
+  if (deadline_.value != 0) return;
+  deadline_ = loop_.after(last_read_ms, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->deadline_ = TimerId{};
+    self->own_end_ = End::aborted;
+    self->request_turn();
+  });
 }
 
 void Strand::close(std::int64_t deadline_ms) {

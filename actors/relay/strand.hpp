@@ -37,6 +37,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
 
   bool is_read() const { return handler_ && !is_paused_ && own_end_ == End::none; }
   void write(Bytes bytes);
+  void tell_end_soon();
   void close(std::int64_t deadline_ms);
   void abort(CloseReason::Kind why);
   void leave_trunk(CloseReason reason);

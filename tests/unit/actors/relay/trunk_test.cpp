@@ -98,4 +98,36 @@ TEST_CASE("a trunk's connections carry all bytes in order, or end when a bundle 
   });
 }
 
+TEST_CASE("who has paused and writes to a relayed connection that has ended is told, as by a socket", "[relay]") {
+  const bool is_orderly = GENERATE(false, true);
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("both").loop();
+  std::optional<Talker> near, far;
+  std::shared_ptr<Trunk> entrance, exit;
+  const auto send = [&](cluster::Bundle bundle) {
+    loop.post([&, bundle] { (bundle.is_from_entrance ? exit : entrance)->hear(bundle); });
+  };
+  world.on(loop, [&] {
+    entrance = std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, send);
+    exit = std::make_shared<Trunk>(loop, cluster::Bundle{}, send, [&](const std::string&, auto stream) {
+      far.emplace(world, loop, std::move(stream)).stream->pause_reading();
+    });
+    near.emplace(world, loop, entrance->open({"mqtt", {"10.0.0.1", 1}, {}})).write(100);
+  });
+  world.run_for(100);
+  REQUIRE(far.has_value());
+  world.on(loop, [&] { is_orderly ? near->stream->close() : entrance->end(); });
+  world.run_for(10'000);
+  CHECK_FALSE(far->end.has_value());  // it has yet to read what stood before the end
+
+  world.on(loop, [&] { far->write(2); });
+  world.run_for(10'000);
+  CHECK(far->end == (is_orderly ? CloseReason::Kind::peer_closed : CloseReason::Kind::failed));
+  CHECK(far->is_well);
+  world.on(loop, [&] {
+    near.reset();
+    far.reset();
+  });
+}
+
 }  // namespace braid::relay
