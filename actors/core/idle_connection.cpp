@@ -63,9 +63,11 @@ class IdleUnderstudy final : public Understudy {
     ByteReader said(Bytes::copy(briefing.find(kConnectionKey)->second));
     Idling idling{std::string(said.take_sized()), std::string(said.take_sized()), said.u32()};
     if (said.failed()) return 0;
-    return spawn_on<IdleConnection>(services_.loop, services_, std::move(stream), std::move(admission),
-                                    std::move(idling))
-        .id();
+    const auto actor =
+        spawn_on<IdleConnection>(services_.loop, services_, std::move(stream), std::move(admission), std::move(idling));
+    // It begins now: who does not find its id among the sessions takes it to have ended.
+    static_cast<IdleConnection*>(caf::actor_cast<caf::abstract_actor*>(actor))->enter([] {});
+    return actor.id();
   }
 
  private:

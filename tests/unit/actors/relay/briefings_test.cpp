@@ -6,6 +6,8 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+#include "actors/core/idle_connection.hpp"
+#include "runtime/simulation/sim_world.hpp"
 #include "support/seed.hpp"
 #include "support/tape.hpp"
 
@@ -67,6 +69,30 @@ TEST_CASE("nobody steps in for a session that has too much to tell", "[relay]") 
   CHECK(!ends.reader.is_complete());
   CHECK(ends.reader.memory_bytes() == 0);
   CHECK(ends.got == "goes on");
+}
+
+TEST_CASE("an idle understudy is among the sessions from the moment it has stepped in", "[relay]") {
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("entrance").loop();
+  Settings settings;
+  MemoryBudget budget{1 << 30};
+  LoopServices services{loop, 1, settings, budget};
+  BothEnds ends;
+  brief_idling(*ends.stream, Idling{"blocked", "", 0});
+  REQUIRE(ends.carry());
+
+  bool is_found = false;
+  world.on(loop, [&] {
+    const auto id =
+        make_idle_understudy(services)->step_in(ends.reader.briefing(), std::make_unique<Tape>(ends.got), Admission());
+    is_found = services.sessions.all().contains(id);
+  });
+  CHECK(is_found);
+  world.run_for(100);
+  CHECK(ends.got == "blocked");
+  world.on(loop, [&] { services.sessions.end_all(); });
+  world.run_for(100);
+  CHECK(services.sessions.all().empty());
 }
 
 TEST_CASE("what is no record of a briefing ends the connection", "[relay]") {
