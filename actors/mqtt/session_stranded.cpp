@@ -100,7 +100,8 @@ void Session::step_in(const Briefing& briefing, Overheard heard) {
 void Session::subscribe_again(const Briefing& briefing) {
   SubscriptionRequests<braid::Subscribe> requests(services_.loops);
   for (const auto& [filter, note] : briefing) {
-    if (!valid_topic_filter(filter) || note.size() != subscription_note_bytes) continue;
+    // The data node has counted its levels.
+    if (check_topic_filter(filter, UINT32_MAX) != TopicFault::none || note.size() != subscription_note_bytes) continue;
     state_.filters.insert(filter, loop().random());
     requests.add(0, router_of(filter)).filters.emplace_back(Bytes::copy(filter), read_note(note.data()).options);
   }

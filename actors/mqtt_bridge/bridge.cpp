@@ -201,7 +201,10 @@ class Bridge : public Pinned<caf::event_based_actor> {
     if (!to || !to->has_room(message.qos)) return false;
     if (message.qos == QoS::exactly_once) return fail("a message of QoS 2, which was not subscribed to"), true;
     const bool is_out = &from == &local_;
-    const auto name = (is_out ? out_ : in_).name_there(message.topic);
+    // The other broker does not say its limit, and would hang up at a name beyond it.
+    const std::uint32_t most_levels =
+        std::max(default_max_topic_levels, services_.settings.mqtt_protocol.max_topic_levels);
+    const auto name = (is_out ? out_ : in_).name_there(message.topic, most_levels);
     if (name && (is_out || is_taken_here(*name, message)) && to->publish(*name, message, message.packet_id)) {
       ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
     } else {

@@ -15,14 +15,14 @@ BridgedNames::BridgedNames(const std::string& bridge, const std::vector<BridgeTo
   }
 }
 
-std::optional<std::string> BridgedNames::name_there(std::string_view name) const {
+std::optional<std::string> BridgedNames::name_there(std::string_view name, std::uint32_t most_levels) const {
   for (const Line& line : lines_) {
     const auto shared = split_shared(line.filter);
     if (!matches(shared ? shared->filter : line.filter, name)) continue;
     // "site/#" matches "site" too, and the prefix of a shared subscription is in no name.
     const std::string there =
         line.to_prefix + std::string(name.substr(name.starts_with(line.from_prefix) ? line.from_prefix.size() : 0));
-    return valid_topic_name(there) ? std::optional(there) : std::nullopt;
+    return check_topic_name(there, most_levels) == TopicFault::none ? std::optional(there) : std::nullopt;
   }
   return std::nullopt;
 }

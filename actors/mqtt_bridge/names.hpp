@@ -25,8 +25,8 @@ class BridgedNames {
 
   const std::vector<Line>& lines() const { return lines_; }
   /// By the first line that matches. Nothing when none does (the subscription is from a time with other settings), or
-  /// when no name is left.
-  std::optional<std::string> name_there(std::string_view name) const;
+  /// when what comes out is no name of at most `most_levels`.
+  std::optional<std::string> name_there(std::string_view name, std::uint32_t most_levels) const;
 
  private:
   std::vector<Line> lines_;

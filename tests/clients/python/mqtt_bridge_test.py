@@ -106,6 +106,18 @@ listener {{port}} {HOST}
         far.publish("both/a", "last")
         self.assertEqual(near.until("last"), [])
 
+    def test_names_may_be_as_deep_as_the_setting_says(self):
+        hq = self.new_broker("mqtt.max_topic_levels=200")
+        hq.start()
+        self.bridge_to(f"{HOST}:{hq.ports['mqtt']}", {"mqtt.max_topic_levels": 200})
+        self.state_is("1")
+        near, far = self.subscriber("both/#"), self.subscriber("both/#", port=hq.ports["mqtt"])
+        deep = "both" + "/a" * 150
+        for sender in near, far:
+            sender.publish(deep, "deep")
+            sender.publish(deep[:6], "last")
+            self.assertEqual([near.until("last"), far.until("last")], [["deep"]] * 2)
+
     def test_a_message_beyond_a_quota_there_is_sent_again(self):
         hq = self.new_broker("limits.max_delayed_bytes=1KiB")
         hq.start()
