@@ -180,20 +180,20 @@ class Bridge : public Pinned<caf::event_based_actor> {
     if (const auto* publish = std::get_if<Publish>(&packet))
       return phase_ == Phase::subscribing || pass_on(side, *publish);
     if (const auto* puback = std::get_if<Puback>(&packet)) acknowledged(side, *puback);
-    if (const auto* suback = std::get_if<Suback>(&packet)) check_subscriptions(side, *suback);
+    if (const auto* suback = std::get_if<Suback>(&packet)) check_subscriptions(*side, *suback);
     if (const auto* connack = std::get_if<Connack>(&packet))
       side->is_accepted() ? accepted(side) : fail("refused: " + std::string(to_string(connack->reason)));
     if (const auto* disconnect = std::get_if<Disconnect>(&packet)) fail(std::string(to_string(disconnect->reason)));
     return true;
   }
 
-  void check_subscriptions(const Side& side, const Suback& suback) {
-    const auto& lines = (&side == &local_ ? out_ : in_).lines();
+  void check_subscriptions(BridgeSide& side, const Suback& suback) {
+    const auto& lines = side.ungranted();
     for (std::size_t i = 0; i < std::min(lines.size(), suback.reasons.size()); ++i)
       if (is_failure(suback.reasons[i]))
         BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}, {"topic", lines[i].filter}},
                           "the subscription is refused: {}", to_string(suback.reasons[i]));
-    subscribed();
+    if (side.note_subscribed(suback)) subscribed();
   }
 
   bool pass_on(Side& from, const Publish& message) {

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/mqtt_bridge/side.hpp"
 
+#include <algorithm>
+
 #include "model/receive_buffer.hpp"
 
 namespace braid::mqtt {
@@ -8,7 +10,7 @@ namespace {
 
 constexpr std::size_t kMostUnsentBytes = 1u << 20;
 constexpr std::uint16_t kMostInFlight = 256;
-constexpr std::uint32_t kAnswerWithinS = 10;
+constexpr std::uint32_t kAnswerWithinS = 10, kLongestAskPauseS = 60;
 /// Above those of publishes.
 constexpr PacketId kSubscribeId{UINT16_MAX};
 
@@ -64,19 +66,35 @@ bool BridgeSide::keep_alive(const BridgeSide* other) {
     since_ping_s_ = 0;
     send(2, encode_pingreq);
   }
+  if (ask_in_s_ != 0 && --ask_in_s_ == 0 && !ungranted_.empty()) ask_for_ungranted();
   const bool is_excused = is_paused_ && !(other && other->is_paused_);
   return is_excused || ++silent_s_ <= (is_accepted_ ? keep_alive_s_ + keep_alive_s_ / 2 : kAnswerWithinS);
 }
 
 void BridgeSide::subscribe(const BridgedNames& names) {
+  ungranted_ = names.lines();
+  ask_for_ungranted();
+}
+
+bool BridgeSide::note_subscribed(const Suback& suback) {
+  std::vector<BridgedNames::Line> refused;
+  for (std::size_t i = 0; i < std::min(ungranted_.size(), suback.reasons.size()); ++i)
+    if (is_failure(suback.reasons[i])) refused.push_back(std::move(ungranted_[i]));
+  ungranted_ = std::move(refused);
+  const bool is_first = ask_pause_s_ == 0;
+  ask_in_s_ = ask_pause_s_ = std::clamp<std::uint32_t>(2 * ask_pause_s_, 1, kLongestAskPauseS);
+  return is_first;
+}
+
+void BridgeSide::ask_for_ungranted() {
   ByteWriter lines(256);
-  for (const BridgedNames::Line& line : names.lines()) {
+  for (const BridgedNames::Line& line : ungranted_) {
     SubscriptionOptions options{QoS{line.qos}};
     if (level_ == ProtocolLevel::v5)
       options = {QoS{line.qos}, !is_shared(line.filter), true, RetainHandling::send_if_new};
     append_request(lines, line.filter, options);
   }
-  const auto count = static_cast<std::uint32_t>(names.lines().size());
+  const auto count = static_cast<std::uint32_t>(ungranted_.size());
   const Subscribe packet{kSubscribeId, {lines.view(), count, UINT16_MAX}, {}};
   send(lines.size() + 16, [&](ByteWriter& out) { encode(out, level_, packet); });
 }

@@ -36,6 +36,10 @@ class BridgeSide final : private StreamHandler {
   bool keep_alive(const BridgeSide* other);
 
   void subscribe(const BridgedNames& names);
+  /// Those that the next SUBACK is about.
+  const std::vector<BridgedNames::Line>& ungranted() const { return ungranted_; }
+  /// What is refused is asked for again, ever more seldom: no code says that a refusal is for good. True for the first.
+  bool note_subscribed(const Suback& suback);
   /// Whether `publish` may be called. QoS 0 needs no place in the window: acknowledgements would wait behind it.
   bool has_room(QoS qos) const;
   /// As far as this broker takes its flags; false, and nothing is sent, when it is too large for it. `source` is its
@@ -53,6 +57,7 @@ class BridgeSide final : private StreamHandler {
   void on_drained() override { callbacks_.has_room(); }
   void on_closed(CloseReason reason) override { callbacks_.failed(reason.text()); }
   void note_accepted(const Connack& connack);
+  void ask_for_ungranted();
   template <class Encode>
   void send(std::size_t bytes, Encode encode);
 
@@ -66,6 +71,8 @@ class BridgeSide final : private StreamHandler {
   Decoder decoder_;
   Properties takes_;  ///< the numbers of its CONNACK
   Fifo<InFlight> in_flight_;
+  std::vector<BridgedNames::Line> ungranted_;
+  std::uint32_t ask_pause_s_ = 0, ask_in_s_ = 0;
   std::uint16_t last_id_ = 0;
   std::uint32_t keep_alive_s_, since_ping_s_ = 0, silent_s_ = 0;
   bool is_accepted_ = false, is_paused_ = false;

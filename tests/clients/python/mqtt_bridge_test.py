@@ -149,6 +149,22 @@ listener {{port}} {HOST}
         far.sendall(b"".join(b"\x32\x0c\0\x06both/a\0%c\0%d" % (it, it) for it in (1, 2)) + b"\x40\x02\0\x01")
         self.assertEqual(near.until("2"), ["1"])
 
+    def test_a_subscription_that_is_refused_is_asked_for_again_alone(self):
+        hq = self.enterContext(socket.create_server((HOST, 0)))
+        hq.settimeout(PATIENCE_S)
+        self.bridge_to(f"{HOST}:{hq.getsockname()[1]}", version="3.1.1")
+        far = self.enterContext(hq.accept()[0])
+        far.settimeout(PATIENCE_S)
+        said = self.enterContext(far.makefile("rb"))
+        next_packet = lambda: said.read(said.read(2)[1])
+        next_packet()
+        far.sendall(b"\x20\x02\0\0")
+        self.assertIn(b"orders/valve/+", next_packet())
+        far.sendall(b"\x90\x04\xff\xff\x01\x80")
+        self.assertEqual(next_packet(), b"\xff\xff\0\x06both/#\x01")
+        far.sendall(b"\x90\x03\xff\xff\x01")
+        self.state_is("1")
+
     def test_over_tls_with_a_certificate_and_a_password_and_only_to_the_right_name(self):
         authority = Authority(self.here, "bridges")
         theirs, ours = authority.issue("localhost"), authority.issue("site-7")
