@@ -54,8 +54,15 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   }
   void resume() {
     if (!std::exchange(paused_, false)) return;
+    // What was left comes first. A read before that would add to it, or find the connection's end and so drop it.
+    is_offer_due_ = phase_ == Phase::open && !payload_.empty();
     pause_or_resume();
-    if (phase_ == Phase::open) later([](WebSocket& self) { self.offer(); });
+    if (phase_ != Phase::open) return;
+    later([](WebSocket& self) {
+      self.is_offer_due_ = false;
+      self.offer();
+      self.pause_or_resume();
+    });
   }
 
   /// The session ends the connection.
@@ -165,7 +172,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   }
 
   void pause_or_resume() {
-    const bool wanted = paused_ || choked_;
+    const bool wanted = paused_ || choked_ || is_offer_due_;
     if (!tcp_ || wanted == tcp_paused_) return;
     tcp_paused_ = wanted;
     if (wanted)
@@ -188,6 +195,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   bool is_started_ = false;
   bool paused_ = false;  ///< by the session
   bool choked_ = false;  ///< too much is unsent
+  bool is_offer_due_ = false;
   bool tcp_paused_ = false;
 };
 

@@ -6,6 +6,7 @@
 
 #include "e2e/support/conformance.hpp"
 #include "e2e/support/websocket.hpp"
+#include "support/raw_client.hpp"
 
 using namespace braid::e2e;
 using namespace braid::e2e::conformance;
@@ -210,6 +211,29 @@ TEST_CASE("a closing frame is answered; what came before it counts") {
     connected(5).publish({.topic = topic, .payload = "end", .qos = 1});
     CHECK(watcher.expect_publish().payload == "end");
   }
+}
+
+TEST_CASE("the end of the TCP connection waits behind packets that the session has put off") {
+  constexpr unsigned messages = 20;
+  for (int round = 0; round < 4; ++round)
+    for (const auto at : ports()) {
+      const auto topic = unique("wsend/");
+      auto watcher = connected(5);
+      watcher.subscribe(topic);
+      // Each PUBLISH waits for the SUBSCRIBE before it.
+      std::string packets = connect(4, unique("ws"));
+      for (unsigned i = 1; i <= messages; ++i)
+        packets += subscribe(4, i, {Filter{unique("wsother/")}}) +
+                   encode(Publish{.level = 4, .topic = topic, .payload = std::to_string(i)});
+      braid::test::RawClient client(at);
+      client.send(
+          "GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+          "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n"
+          "Sec-WebSocket-Protocol: mqtt\r\n\r\n" +
+          Socket::frame(Socket::final | Socket::binary, packets + disconnect()));
+      client.finish_sending();
+      for (unsigned i = 1; i <= messages; ++i) REQUIRE(watcher.expect_publish().payload == std::to_string(i));
+    }
 }
 
 TEST_CASE("an MQTT error and an ordered end of the broker's come with a closing frame") {

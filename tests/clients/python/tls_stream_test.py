@@ -9,6 +9,9 @@ import ssl
 from broker import broker_memory
 from tls_case import (CONNACK, CONNECT, OPTIMIZED, VERSIONS, TlsCase, packet, publish, receive, showing)
 
+UPGRADE = ("GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+           f"Sec-WebSocket-Key: {'A' * 22}==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n").encode()
+
 
 class ByHand:
     """A client whose records the test sends itself."""
@@ -69,6 +72,22 @@ class TlsStreamTest(TlsCase):
         self.assertEqual(receive(subscriber, 2 * len(message)), 2 * message)
         self.await_metric("tls_connections", lambda count: count == 0)
 
+    def test_what_stands_before_the_goodbye_counts_behind_websocket_too(self):
+        self.start("node.loops=1")
+        subscriber, message, last = self.plain(b"t"), publish(b"t", b"hasty"), publish(b"t", b"later")
+        client, connection = ByHand(self.context()), self.tcp(self.ports["http"])
+        client.until_done(client.engine.do_handshake, connection)
+        client.engine.write(UPGRADE)
+        self.assertIn(b" 101 ", client.until_done(client.engine.read, connection))
+        said = CONNECT + message  # the session pauses between the two
+        client.engine.write(bytes([0x82, 0x80 | len(said), 0, 0, 0, 0]) + said)
+        with contextlib.suppress(ssl.SSLWantReadError):
+            client.engine.unwrap()
+        connection.sendall(client.outgoing.read())
+        self.await_metric("tls_connections", lambda count: count == 0)
+        self.plain().sendall(last)
+        self.assertEqual(receive(subscriber, len(message)), message)
+
     def test_a_handshake_has_a_deadline_wherever_it_stops(self):
         self.start("limits.handshake_timeout=300ms")
         hello = self.hello()
@@ -126,8 +145,7 @@ class TlsStreamTest(TlsCase):
     def test_half_a_packet_behind_websocket_is_counted(self):
         self.start()
         connection, half = self.tls(port=self.ports["http"]), CONNECT + publish(b"t", bytes(3 << 20))[:-1]
-        connection.sendall(f"GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-                           f"Sec-WebSocket-Key: {'A' * 22}==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n".encode())
+        connection.sendall(UPGRADE)
         self.assertIn(b" 101 ", connection.recv(1000))
         connection.sendall(b"\x82\xff" + len(half).to_bytes(8, "big") + bytes(4) + half)  # one frame, masked with zeros
         self.await_metric("memory_used_bytes", lambda used: used > 3 << 20)
