@@ -56,7 +56,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
         services_(caller.loop_services()),
         caller_(std::move(caller)),
         kept_(services_.budget),
-        memory_(services_.budget) {}
+        memory_(services_.budget),
+        kept_unparsed_(services_.budget) {}
 
   const char* name() const override { return "http-session"; }
 
@@ -81,15 +82,11 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     spoke_ = true;
     if (phase_ == Phase::streaming) return buffer.clear();
     if (!known_ && !is_http(buffer.readable())) return;
-    std::string_view bytes = buffer.readable();
-    received_bytes_ += static_cast<std::int64_t>(bytes.size());
-    if (phase_ == Phase::idle && !bytes.empty()) enter_phase(Phase::reading, port_.request_ms);
-    while (phase_ == Phase::reading && !bytes.empty()) advance(bytes);
-    received_bytes_ -= static_cast<std::int64_t>(bytes.size());
-    buffer.skip(buffer.size() - bytes.size());
+    unparsed_ = buffer.take(buffer.size());
+    parse();
   }
   void drained() override {
-    if (phase_ == Phase::idle) stream().resume_reading();
+    if (phase_ == Phase::idle) read_on();
     if (const auto outlet = outlet_; outlet && std::exchange(outlet->is_full, false)) outlet->drained();
   }
 
@@ -140,6 +137,32 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     return false;
   }
 
+  /// One request at most. The stream is paused, or closed, when something is left.
+  void parse() {
+    std::string_view bytes = unparsed_.view();
+    received_bytes_ += static_cast<std::int64_t>(bytes.size());
+    if (phase_ == Phase::idle && !bytes.empty()) enter_phase(Phase::reading, port_.request_ms);
+    while (phase_ == Phase::reading && !bytes.empty()) advance(bytes);
+    received_bytes_ -= static_cast<std::int64_t>(bytes.size());
+    unparsed_ = bytes.empty() ? Bytes() : unparsed_.slice(unparsed_.size() - bytes.size());
+    kept_unparsed_.set(this, unparsed_.pinned(), [this] {
+      if (!unparsed_.empty()) stream().abort();
+    });
+  }
+
+  bool may_read() {
+    return phase_ == Phase::reading || (phase_ == Phase::idle && stream().unsent_bytes() <= kHighMark);
+  }
+
+  /// The stream rests until all that it has brought is parsed: a read brings more requests than the one that is then
+  /// answered, or the client's end, which would cut off the others.
+  void read_on() {
+    loop().post(guard([this] {
+      if (may_read()) parse();
+      if (may_read() && unparsed_.empty()) stream().resume_reading();
+    }));
+  }
+
   void advance(std::string_view& bytes) {
     using Event = http::RequestParser::Event;
     switch (parser_.advance(bytes)) {
@@ -170,7 +193,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     caller_.log_in(this, *claim, [this](Login login) {
       if (phase_ == Phase::verifying) {
         enter_phase(Phase::reading, port_.request_ms);
-        stream().resume_reading();
+        read_on();
       }
       if (phase_ == Phase::reading) await_body(login);
     });
@@ -484,7 +507,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
     stream().write(std::move(chunks));
     if (!parser_.head().keep_alive || draining_ || is_last_) return end();
     enter_phase(Phase::idle, port_.idle_ms);
-    if (stream().unsent_bytes() <= kHighMark) stream().resume_reading();
+    read_on();
   }
 
   void end() {
@@ -518,6 +541,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   Caller caller_;
   KeptMemory kept_;     ///< what has come of a body
   BudgetShare memory_;  ///< that, and what is made of it
+  Bytes unparsed_;      ///< of the last read
+  KeptMemory kept_unparsed_;
   http::RequestParser parser_;
   Phase phase_ = Phase::reading;
   std::int64_t phase_began_ms_ = 0, phase_ms_ = 0, received_bytes_ = 0;

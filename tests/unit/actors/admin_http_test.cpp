@@ -80,6 +80,17 @@ TEST_CASE("admin port: requests in one write are answered in their order, on one
   CHECK(answers.find("404 Not Found") < answers.find("201 Created"));
 }
 
+TEST_CASE("admin port: nothing more is read, not even the client's end, while requests wait for their turn") {
+  AdminClients port;
+  std::string requests;
+  for (int i = 0; i < 150; ++i) requests += "GET /healthz HTTP/1.1\r\n\r\n";
+  test::RawClient client(port.port());
+  client.send(requests);
+  client.finish_sending();
+  CHECK(count(client.read_all(), "HTTP/1.1 200 OK") == 150);
+  CHECK(client.closed);
+}
+
 TEST_CASE("admin port: a chunked body is read as well, and announced ones are asked for") {
   AdminClients port;
   const auto head = "POST /api/v1/topics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"s;
