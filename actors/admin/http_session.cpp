@@ -428,6 +428,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   void count_answer(int status) {
     ++answers_;
+    parser_.take_body();  // a refusal has left it there, and the connection may stay
     memory_.set(0);
     LoopMetrics& counted = services_.metrics;
     ++(status >= 500 ? counted.http_failed : status >= 400 ? counted.http_refused : counted.http_done);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "support/admin_server.hpp"
+#include "support/heap.hpp"
 #include "support/raw_client.hpp"
 
 using namespace braid;
@@ -129,6 +130,25 @@ TEST_CASE("admin port: bodies without a length, compressed, too large or broken 
   CHECK(has_status(port.get("/" + std::string(3000, 'x')), 414));
   CHECK(has_status(port.get("/" + std::string(10'000, 'x')), 414));
   CHECK(port.api.topics.empty());
+}
+
+TEST_CASE("admin port: a connection that stays keeps nothing of a body that was refused") {
+  AdminClients port;
+  const std::string request =
+      "POST /api/v1/topics?a=%zz HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 250000\r\n\r\n" +
+      std::string(250'000, ' ');
+  const std::size_t before = test::heap_bytes_in_use();
+  std::vector<std::unique_ptr<test::RawClient>> clients;
+  for (int i = 0; i < 60; ++i) {
+    clients.push_back(std::make_unique<test::RawClient>(port.port()));
+    test::RawClient& client = *clients.back();
+    client.send(request);
+    std::string answer;
+    while (answer.empty() && !client.closed) answer = client.read_all(1);
+    REQUIRE(has_status(answer, 400));
+    REQUIRE(!client.closed);
+  }
+  CHECK(test::heap_bytes_in_use() < before + 5'000'000);
 }
 
 TEST_CASE("admin port: headers or chunks without end are cut off") {
