@@ -39,6 +39,13 @@ UvConnection& owner(void* data) {
   return *static_cast<UvConnection*>(static_cast<UvHandleOwner*>(data));
 }
 
+/// Those before `first`, once they are the greater part: the queue of a peer that is always behind is never empty.
+void drop_vacant_places(std::vector<Bytes>& chunks, std::size_t& first) {
+  if (first <= chunks.size() / 2) return;
+  chunks.erase(chunks.begin(), chunks.begin() + static_cast<std::ptrdiff_t>(std::exchange(first, 0)));
+  if (chunks.empty() && chunks.capacity() > kIdleChunks) chunks = std::vector<Bytes>();
+}
+
 }  // namespace
 
 UvConnection::UvConnection(UvLoop& loop) : loop_(loop) {
@@ -169,22 +176,14 @@ std::size_t UvConnection::unsent() const {
   return queue_bytes_ + uv_stream_get_write_queue_size(reinterpret_cast<const uv_stream_t*>(&tcp_));
 }
 
-/// Drops `sent` bytes from the front of `chunks`; returns how many chunks are gone wholly.
-std::size_t UvConnection::drop_sent(std::vector<Bytes>& chunks, std::size_t& first, std::size_t sent) {
-  const std::size_t before = first;
+/// Drops `sent` bytes from the front of `chunks`, which is at `first`.
+void UvConnection::drop_sent(std::vector<Bytes>& chunks, std::size_t& first, std::size_t sent) {
   while (sent > 0 && sent >= chunks[first].size()) {
     sent -= chunks[first].size();
     chunks[first++] = Bytes{};
   }
   if (sent > 0) chunks[first] = chunks[first].slice(sent);
-  if (first == chunks.size()) {
-    if (chunks.capacity() > kIdleChunks)
-      chunks = {};
-    else
-      chunks.clear();
-    first = 0;
-  }
-  return first - before;
+  drop_vacant_places(chunks, first);
 }
 
 void UvConnection::flush() {
@@ -257,10 +256,7 @@ void UvConnection::send_queued() {
                         std::make_move_iterator(queue_.begin() + static_cast<std::ptrdiff_t>(queue_first_ + count)));
       queue_first_ += count;
       queue_bytes_ -= bytes;
-      if (queue_first_ == queue_.size()) {
-        queue_.clear();
-        queue_first_ = 0;
-      }
+      drop_vacant_places(queue_, queue_first_);
       std::size_t first = 0;
       drop_sent(in_flight_, first, done);
       count = 0;

@@ -98,7 +98,7 @@ class UvConnection final : public UvHandleOwner {
   void end(CloseReason reason);
   void release(bool reset);
   void notify(CloseReason reason);
-  std::size_t drop_sent(std::vector<Bytes>& chunks, std::size_t& first, std::size_t sent);
+  void drop_sent(std::vector<Bytes>& chunks, std::size_t& first, std::size_t sent);
 
   UvLoop& loop_;
   uv_tcp_t tcp_{};

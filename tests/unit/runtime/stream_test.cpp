@@ -5,6 +5,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "support/heap.hpp"
 #include "unit/runtime/plain_client.hpp"
 #include "unit/runtime/stream_server.hpp"
 
@@ -65,6 +66,22 @@ TEST_CASE("A client that does not read makes unsent bytes grow, and draining is 
   CHECK(client.receive(text.size()) == text);
   CHECK(server.eventually([&] { return server.side.stream->unsent_bytes() == 0; }));
   server.on([&] { CHECK(server.side.drained == 1); });
+}
+
+TEST_CASE("A client that is always behind costs no memory for what it has taken") {
+  Server server;
+  PlainClient client(server.port, 64 << 10);
+  REQUIRE(server.accepted());
+  const Bytes chunk = Bytes::literal("thirty-two bytes of a small one.");
+  const std::size_t before = heap_bytes_in_use();
+  // Two million chunks, of which a tenth wait at any time: more than the system takes at once.
+  for (int round = 0; round < 64; ++round) {
+    server.on([&] {
+      while (server.side.stream->unsent_bytes() < (6u << 20)) server.side.stream->write(chunk);
+    });
+    REQUIRE(client.receive(1 << 20).size() == (1u << 20));
+  }
+  server.on([&] { CHECK(heap_bytes_in_use() < before + (32u << 20)); });
 }
 
 TEST_CASE("What a stream that gives way sends costs its loop little, and it reads on") {
