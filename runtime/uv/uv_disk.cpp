@@ -237,8 +237,12 @@ Outcome<IoError> UvDisk::make_directories(const std::string& path) {
   for (std::size_t end = 1; end <= path.size(); ++end) {
     if (end < path.size() && path[end] != '/') continue;
     const std::string part = path.substr(0, end);
-    if (::mkdir(part.c_str(), 0700) == 0 || errno == EEXIST) continue;
-    return Unexpected{io_error("creating directory", part, errno)};
+    if (::mkdir(part.c_str(), 0700) != 0) {
+      if (errno == EEXIST) continue;
+      return Unexpected{io_error("creating directory", part, errno)};
+    }
+    // What is synced within it is promised only as far as its own name is.
+    if (auto synced = sync_directory_now(parent_of(part)); !synced) return synced;
   }
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return Unexpected{io_error("creating directory", path, errno)};
