@@ -71,11 +71,13 @@ void remove_dead_socket(const sockaddr_un& address) {
   ::close(probe);
 }
 
-/// One connect: addresses of a name are tried one after the other until one answers or the time is over.
+/// One connect: addresses of a name are tried one after the other, and each has the whole time. The resolver has its
+/// own: a look-up that was given up would go on all the same, and the next one would take as long.
 struct Attempt : std::enable_shared_from_this<Attempt> {
   UvLoop& loop;
   std::string target;
   std::uint16_t port;
+  std::int64_t timeout_ms;
   Network::Connected connected;
   TimerId timeout{};
   std::vector<sockaddr_storage> addresses;
@@ -83,19 +85,16 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
   UvConnection* connection = nullptr;
   std::string problem = "no address";
 
-  Attempt(UvLoop& at, std::string to, std::uint16_t to_port, Network::Connected then)
-      : loop(at), target(std::move(to)), port(to_port), connected(std::move(then)) {}
+  Attempt(UvLoop& at, std::string to, std::uint16_t to_port, std::int64_t each_ms, Network::Connected then)
+      : loop(at), target(std::move(to)), port(to_port), timeout_ms(each_ms), connected(std::move(then)) {}
 
   void finish(Result<std::unique_ptr<Stream>, std::string> result) {
-    if (!connected) return;
-    if (timeout.value != 0) loop.cancel(std::exchange(timeout, TimerId{}));
     const auto call = std::exchange(connected, nullptr);
     loop.call([&] { call(std::move(result)); }, "connect");
   }
   void fail(const std::string& why) { finish(Unexpected{"cannot connect to " + target + ": " + why}); }
 
   void try_next() {
-    if (!connected) return;
     if (next == addresses.size()) return fail(problem);
     const sockaddr_storage address = addresses[next++];
     struct Request {
@@ -115,6 +114,7 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
                                      });
     if (error == 0) {
       request.release();
+      timeout = loop.after(timeout_ms, [self = shared_from_this()] { self->give_up(); });
       return;
     }
     problem = uv_strerror(error);
@@ -124,18 +124,19 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
   void answered(UvConnection* which, int status) {
     if (loop.stopped() || which != connection) return;  // given up meanwhile
     connection = nullptr;
+    loop.cancel(timeout);
     if (status == 0) return finish(which->open());
     problem = uv_strerror(status);
     which->discard();
     try_next();
   }
   void give_up() {
-    timeout = TimerId{};
-    if (connection) std::exchange(connection, nullptr)->discard();
-    fail("no answer in time");
+    std::exchange(connection, nullptr)->discard();
+    problem = "no answer in time";
+    try_next();
   }
   void resolved(int status, const addrinfo* found) {
-    if (loop.stopped() || !connected) return;
+    if (loop.stopped()) return;
     if (status != 0) return fail(uv_strerror(status));
     for (; found; found = found->ai_next) {
       if (found->ai_family != AF_INET && found->ai_family != AF_INET6) continue;
@@ -233,8 +234,7 @@ Result<std::array<std::unique_ptr<Stream>, 2>, std::string> UvNetwork::open_pair
 }
 
 void UvNetwork::connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) {
-  auto attempt = std::make_shared<Attempt>(loop_, Address{host, port}.text(), port, std::move(connected));
-  attempt->timeout = loop_.after(timeout_ms, [attempt] { attempt->give_up(); });
+  auto attempt = std::make_shared<Attempt>(loop_, Address{host, port}.text(), port, timeout_ms, std::move(connected));
   sockaddr_storage address{};
   if (parse_address(host, port, address)) {
     attempt->addresses.push_back(address);

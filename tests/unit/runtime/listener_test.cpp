@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // How connections begin: listeners of the real loop, connecting, and the session actors that live on them.
+#include <dlfcn.h>
+#include <netdb.h>
 #include <sys/resource.h>
 
 #include <catch2/catch.hpp>
@@ -12,6 +14,16 @@
 
 using namespace braid;
 using namespace braid::test;
+
+/// In the place of the system's, for all of this program. It knows two more names.
+extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo* hints, addrinfo** found) {
+  static const auto look_up = reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
+  const std::string_view asked = name ? name : "";
+  if (asked == "slow.test") return ::usleep(700'000), look_up("127.0.0.1", service, hints, found);
+  if (asked != "two.test") return look_up(name, service, hints, found);
+  const int error = look_up("127.0.0.2", service, hints, found);
+  return error != 0 ? error : look_up("127.0.0.1", service, hints, &(*found)->ai_next);
+}
 
 TEST_CASE("An address that somebody listens at is refused with a sentence") {
   Server server;
@@ -157,6 +169,28 @@ TEST_CASE("Connecting yields a stream, or a sentence that names the target") {
   server.on([&] { server.listener.reset(); });
   CHECK(connect("127.0.0.1", closed_port) ==
         "cannot connect to 127.0.0.1:" + std::to_string(closed_port) + ": connection refused");
+}
+
+TEST_CASE("Neither a slow resolver nor an address that is silent keeps from the one that answers") {
+  const std::string host = GENERATE("slow.test", "two.test");
+  Server server;
+  // A listener whose queue is full says nothing.
+  const sockaddr_in silent{AF_INET, htons(server.port), {htonl(INADDR_LOOPBACK + 1)}, {}};
+  const int listening = ::socket(AF_INET, SOCK_STREAM, 0), queued = ::socket(AF_INET, SOCK_STREAM, 0);
+  REQUIRE(::bind(listening, reinterpret_cast<const sockaddr*>(&silent), sizeof silent) == 0);
+  REQUIRE(::listen(listening, 0) == 0);
+  REQUIRE(::connect(queued, reinterpret_cast<const sockaddr*>(&silent), sizeof silent) == 0);
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  Inbox<std::string> answers;
+  runtime.run_on(0, [&] {
+    runtime.loop(0).network().connect(host, server.port, 500, [&](Result<std::unique_ptr<Stream>, std::string> made) {
+      answers.put(made ? (*made)->peer().ip : made.error());
+    });
+  });
+  CHECK(answers.take().value_or("no answer") == "127.0.0.1");
+  ::close(queued);
+  ::close(listening);
 }
 
 namespace {
