@@ -63,6 +63,7 @@ void Door::verify(const Attempt& attempt) {
 
 security::Verifier::Question Door::question_of(LoginAttempt& attempt) const {
   if (const auto* user = accounts_->find_user(attempt.claim.user)) attempt.foreign_hash = user->password.foreign_hash;
+  attempt.accounts = accounts_;
   return {attempt.claim, accounts_, services_.loop.wall_clock().value};
 }
 
@@ -197,6 +198,14 @@ void Door::store_keys(const Attempt& attempt) {
 }
 
 void Door::answer(const Attempt& attempt) {
+  // A verdict may have waited for seconds, and the password may be another by now.
+  if (attempt->verdict->is == Verdict::Is::accepted && attempt->accounts != accounts_) {
+    const std::string subject = security::user_subject(attempt->verdict->principal.name);
+    if (attempt->accounts->find(subject) != accounts_->find(subject)) {
+      attempt->verdict.reset();
+      return recall(attempt);
+    }
+  }
   const Verdict& verdict = *attempt->verdict;
   LoopMetrics& metrics = services_.metrics;
   ++(verdict.is == Verdict::Is::accepted  ? metrics.logins_accepted

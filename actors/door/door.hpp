@@ -39,7 +39,8 @@ struct LoginAttempt {
   security::Throttle::Keys keys = {};
   std::int64_t waited_ms = 0;
   std::optional<security::Verdict> verdict = {};
-  std::string foreign_hash = {};  ///< that the verdict's keys replace
+  std::string foreign_hash = {};        ///< that the verdict's keys replace
+  security::AccountsRef accounts = {};  ///< that the verdict goes by
 };
 
 class Door {

@@ -221,6 +221,19 @@ class LoginTest(SecuredCase):
             end()
             self.assertEqual(self.who(cookie), 401)
 
+    def test_a_password_that_is_replaced_while_it_is_checked_leaves_no_session(self):
+        self.start("security.failed_login_delay=off")
+        rounds, salt = 600_000, b"twelve bytes"  # long enough for the change to overtake the check
+        slow = [base64.b64encode(each).decode() for each in (salt, hashlib.pbkdf2_hmac("sha512", b"stolen", salt, rounds))]
+        self.admin("POST", "/api/v1/mosquitto", {"passwords": f"ada:$7${rounds}${slow[0]}${slow[1]}\n"})
+        with socket.create_connection((HOST, self.broker.ports["http"]), 30) as thief:
+            thief.sendall(f"POST /api/v1/session HTTP/1.0\r\nAuthorization: {basic('ada', 'stolen')['Authorization']}\r\n\r\n".encode())
+            self.admin("PATCH", "/api/v1/users/ada", {"password": "new"})
+            with thief.makefile() as answer:
+                cookie = re.search(r"Set-Cookie: ([^;]*)", answer.read())
+        self.assertEqual(self.who({"Cookie": cookie[1]} if cookie else {}), 401)
+        self.assertEqual(self.who(basic("ada", "new")), "ada")
+
     def test_no_answer_tells_whether_a_user_exists(self):
         self.start("security.failed_login_delay=off")
         self.user("ada")
