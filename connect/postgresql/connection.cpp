@@ -71,6 +71,19 @@ bool blames_row(std::string_view state) {
   return false;
 }
 
+/// Some types call a bad value a syntax error, as if it were the statement's, or (hstore) an internal one. Only the
+/// place in the server's source tells them apart in every language. A value that stands in a statement has a position.
+bool is_malformed_value(const PGresult* result, std::string_view state) {
+  const auto field = [result](int which) { return pq().PQresultErrorField(result, which); };
+  const char* const source = field(PG_DIAG_SOURCE_FILE);
+  if ((state != "42601" && state != "XX000") || !source) return false;
+  if (field(PG_DIAG_STATEMENT_POSITION) || field(PG_DIAG_INTERNAL_POSITION)) return false;
+  for (const std::string_view start :
+       {"tsquery.", "tsvector_parser.", "jsonpath_scan.", "jsonpath_gram.", "ltree_io.", "ltxtquery_io.", "hstore_io."})
+    if (std::string_view(source).starts_with(start)) return true;
+  return false;
+}
+
 bool has_failed(const PGresult* result) {
   return pq().PQresultStatus(result) == PGRES_FATAL_ERROR || pq().PQresultStatus(result) == PGRES_BAD_RESPONSE;
 }
@@ -80,7 +93,7 @@ bool has_failed(const PGresult* result) {
   const char* const message = pq().PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
   if (!state || !message) throw Unavailable(first_line(pq().PQresultErrorMessage(result)));
   const std::string reason = std::string(message) + " (SQLSTATE " + state + ")";
-  if (blames_row(state)) throw Refused(reason);
+  if (blames_row(state) || is_malformed_value(result, state)) throw Refused(reason);
   throw Unavailable(reason);
 }
 

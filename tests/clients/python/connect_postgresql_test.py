@@ -23,6 +23,15 @@ class Sink(SqlSinkTests, DatabaseCase):
         self.assertEqual((json.loads(got), grid), (tags, "{{1,2},{3,4}}"))
         self.assertIn("zero byte", self.dead_letters("lists", 1)[0][1])
 
+    def test_a_value_that_its_type_calls_a_syntax_error_is_a_dead_letter(self):
+        self.sql("CREATE EXTENSION ltree; CREATE EXTENSION hstore")
+        bad = {3: {"q": "a b &"}, 10: {"v": "'a"}, 20: {"path": "$$$ ."}, 30: {"tree": "a..b"}, 35: {"pairs": "a="}}
+        good = {"q": "a & b", "v": "a b", "path": "$.a", "tree": "a.b", "pairs": "a=>b"}
+        self.sql("CREATE TABLE parsed (n INT, q TSQUERY, v TSVECTOR, path JSONPATH, tree LTREE, pairs HSTORE)")
+        self.sink("parsed", [json.dumps({"n": n} | good | bad.get(n, {})) for n in range(80)], table="parsed")
+        self.assertCountEqual(self.numbers("parsed"), set(range(80)) - set(bad))
+        self.assertEqual(len(self.dead_letters("parsed", len(bad))), len(bad))
+
     def test_copy_is_used_unless_it_is_turned_off(self):
         self.sql("CREATE TABLE ways (n INT, way TEXT DEFAULT left(current_query(), 4))")
         for copy in (True, False):
