@@ -14,18 +14,26 @@ namespace {
 
 /// Headers that name more routing keys than the publish itself (sender-selected distribution).
 constexpr std::array<std::string_view, 2> key_headers{"CC", "BCC"};
+/// Of all their keys, with one more for each: every word is matched against patterns, in one turn of the loop.
+constexpr std::size_t kMostSelectedBytes = 32u << 10;
 
 }  // namespace
 
 Refusal check_sender_selected(const BasicProperties& properties) {
   if (!properties.has(PropertyFlag::headers)) return {};
+  std::size_t bytes = 0;
   for (const auto name : key_headers) {
     const auto value = properties.headers.find(name);
-    if (value && value->type() != FieldType::array)
+    if (!value) continue;
+    if (value->type() != FieldType::array)
       return TopologyError{ReplyCode::precondition_failed, "invalid message: {unacceptable_type_in_header,\"" +
                                                                std::string(name) + "\"," +
                                                                std::string(name_of(value->type())) + "}"};
+    for (const Field& field : value->as_array())
+      if (field.value.is_text()) bytes += field.value.as_text().size() + 1;
   }
+  if (bytes > kMostSelectedBytes)
+    return TopologyError{ReplyCode::precondition_failed, "invalid message: the keys in CC and BCC are too long"};
   return {};
 }
 

@@ -348,6 +348,23 @@ TEST_CASE_METHOD(Fixture, "CC and BCC headers name more routing keys, and must b
         "PRECONDITION_FAILED - invalid message: {unacceptable_type_in_header,\"CC\",longstr}");
 }
 
+TEST_CASE_METHOD(Fixture, "the keys in CC and BCC have 32 KiB together") {
+  const auto is_taken = [](std::size_t in_each, std::size_t bytes) {
+    const std::string key(bytes, 'a');
+    TableWriter headers;
+    for (const char* name : {"CC", "BCC"}) {
+      headers.open_array(name);
+      for (std::size_t i = 0; i < in_each; ++i) headers.add(FieldValue::text(key));
+      headers.close();
+    }
+    return !check_sender_selected(with(headers));
+  };
+  CHECK(is_taken(64, 255));
+  CHECK_FALSE(is_taken(65, 255));
+  CHECK_FALSE(is_taken(1, 20'000));
+  CHECK_FALSE(is_taken(20'000, 0));
+}
+
 TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, not their product") {
   constexpr std::size_t count = 10'000;
   const bool is_topic = GENERATE(false, true);
