@@ -10,7 +10,7 @@
 namespace braid::mqtt {
 
 namespace {
-constexpr std::int64_t kLookForRoomMs = 500;
+constexpr std::int64_t kLookForRoomMs = 500, kNextPortionMs = 10;
 /// What comes beyond stays in the socket.
 constexpr std::size_t kMostHeldBytes = 256u << 10;
 }  // namespace
@@ -34,13 +34,16 @@ bool Session::holds_enough() const {
 }
 
 void Session::wait_for_room() {
-  held_->timer = after(kLookForRoomMs, [this] {
+  held_->timer = after(aliased_bytes_ >= kAliasedBytesPerTurn ? kNextPortionMs : kLookForRoomMs, [this] {
     if (services_.disk_space->low() || subscribing_ != 0 || awaits_hook_) return wait_for_room();
+    // Back pressure on the socket does not reach what has been read.
+    if (publishing_bytes() - held_->packets.size() > services_.settings.limits.max_inflight_bytes)
+      return wait_for_room();
     const std::string packets = std::move(held_->packets);
     held_.reset();
     in_read_ = true;
     for (std::string_view left = packets; !left.empty() && phase_ == Phase::connected;) {
-      if (awaits_hook_) {
+      if (awaits_hook_ || aliased_bytes_ >= kAliasedBytesPerTurn) {
         held_ = std::make_unique<Held>(Held{std::string(left), {}});
         wait_for_room();
         break;

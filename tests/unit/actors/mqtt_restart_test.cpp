@@ -223,6 +223,35 @@ TEST_CASE("a session's will that its topic refuses is tried again, unless its cl
   CHECK(watcher.received.size() == (comes_back ? 0 : 1));
 }
 
+TEST_CASE("what aliases stand for is taken in portions also when it has waited for room") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.loops = 1;
+    settings.limits.disk_free_bytes = 8u << 20;
+  });
+  auto& client = world.client(kept("aliases"));
+  auto& services = world.node().services(0);
+  world.machine().disk().limit_bytes(world.machine().disk().used_bytes() + (1u << 20));
+  REQUIRE(client.wait([&] { return services.disk_space->low(); }));
+  const std::string name = "aliased/" + std::string(60'000, 'x');
+  mqtt::PropertyWriter alias;
+  alias.number(mqtt::PropertyId::topic_alias, 1);
+  mqtt::Publish publish;
+  publish.properties.block = alias.view();
+  publish.topic = name;
+  publish.retain = true;  // so it waits, and all behind it
+  client.send(publish);
+  publish.topic = {};
+  publish.retain = false;
+  for (int i = 0; i < 99; ++i) client.send(publish);
+  world.run_for(5000);
+  const auto published = [&]() -> std::uint64_t { return services.metrics.mqtt_published; };
+  REQUIRE(published() == 0);
+  world.machine().disk().limit_bytes(1u << 30);
+  REQUIRE(client.wait([&] { return published() != 0; }));
+  CHECK(published() < 50);
+  CHECK(client.wait([&] { return published() == 100; }));
+}
+
 TEST_CASE("a PUBACK waits for the sessions, however many messages came with it in one batch") {
   const int before = GENERATE(0, 1030, 1100, 1500, 2100, 5000);  // subscribers get them by the thousand
   CAPTURE(before);
