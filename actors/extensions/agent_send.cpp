@@ -66,7 +66,8 @@ bool ExtensionAgent::pass_hooks(Sending& sending) {
   ext::Outgoing& said = sending.message;
   const bool is_by_name = sending.way == Way::by_name;
   std::string_view whole = said.topic;
-  if (is_by_name ? !mqtt::valid_topic_name(whole) || !mqtt_->allow_publish(whole)
+  const std::uint32_t most_levels = services.settings.mqtt_protocol.max_topic_levels;
+  if (is_by_name ? mqtt::check_topic_name(whole, most_levels) != mqtt::TopicFault::none || !mqtt_->allow_publish(whole)
                  : !kafka_->open_topic(Verb::write, whole))
     return send_now(sending), true;  // which says why not
   if (!in_gate_) in_gate_ = make_gate(*this, services, has_stream() ? Gate::Way::in : Gate::Way::from_extension);

@@ -74,9 +74,11 @@ std::optional<std::string_view> Session::meant_filter(std::string_view said, std
 void Session::subscribe_automatically() {
   const auto& wanted = services_.settings.mqtt_protocol.auto_subscriptions;
   if (wanted.empty() || !listener_) return;
+  const std::uint32_t most_levels = services_.settings.mqtt_protocol.max_topic_levels;
   ByteWriter lines(256);
   for (const AutoSubscription& each : wanted)
-    if (const auto filter = fill_template(each.filter, {client_id_, user()}); filter && valid_topic_filter(*filter))
+    if (const auto filter = fill_template(each.filter, {client_id_, user()});
+        filter && check_topic_filter(*filter, most_levels) == TopicFault::none)
       append_request(lines, *filter, {QoS{each.qos}, each.no_local, false, RetainHandling::send_if_new});
   if (lines.size() != 0) subscribe_unasked(lines.view());
 }

@@ -136,17 +136,23 @@ void Router::have_records(Routing& routing, const BatchHeader& header, Result<By
 bool Router::next_record(Routing& routing) {
   const PublishBatch& batch = *routing.batch;
   RecordView& record = routing.record;
+  // A lower limit is for MQTT's clients, whom it refuses. A record would silently go by its topic's name.
+  const std::uint32_t most_levels =
+      std::max(mqtt::default_max_topic_levels, services_.settings.mqtt_protocol.max_topic_levels);
+  const auto is_name = [most_levels](std::string_view key) {
+    return mqtt::check_topic_name(key, most_levels) == mqtt::TopicFault::none;
+  };
   while (routing.walker->next(record)) {
     const std::size_t i = routing.records++;
-    const bool named = record.key && (!batch.publish_flags.empty() ||
-                                      (mqtt::valid_topic_name(*record.key) &&
-                                       (!batch.topic || services_.routes.belongs(*record.key, *batch.topic))));
+    const bool named =
+        record.key && (!batch.publish_flags.empty() ||
+                       (is_name(*record.key) && (!batch.topic || services_.routes.belongs(*record.key, *batch.topic))));
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
-    const bool within_tenant = named ? routing.flags & PublishFlags::key_within_tenant
-                                     : record.key && mqtt::valid_topic_name(*record.key) &&
-                                           services_.routes.belongs_within(*record.key, *batch.topic);
+    const bool within_tenant =
+        named ? routing.flags & PublishFlags::key_within_tenant
+              : record.key && is_name(*record.key) && services_.routes.belongs_within(*record.key, *batch.topic);
     if (within_tenant) whole_name_ = whole_name_of_key(*record.key, *batch.topic);
     // What one read brought mostly has one name.
     const std::string_view name = within_tenant ? whole_name_.view()

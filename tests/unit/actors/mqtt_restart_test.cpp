@@ -252,6 +252,19 @@ TEST_CASE("what aliases stand for is taken in portions also when it has waited f
   CHECK(client.wait([&] { return published() == 100; }));
 }
 
+TEST_CASE("an automatic subscription may be as deep as the setting says") {
+  // The filter has 129 levels, and the name no more than the test's client takes.
+  std::string deep = "deep";
+  for (int i = 1; i < 128; ++i) deep += "/a";
+  MqttWorld world(test_seed(), [&](Settings& settings) {
+    settings.mqtt_protocol.max_topic_levels = 200;
+    settings.mqtt_protocol.auto_subscriptions.emplace_back().filter = deep + "/#";
+  });
+  auto& watcher = world.client(kept("watcher"));
+  watcher.publish(deep, "x", 0);
+  CHECK(watcher.wait_received(1));
+}
+
 TEST_CASE("a PUBACK waits for the sessions, however many messages came with it in one batch") {
   const int before = GENERATE(0, 1030, 1100, 1500, 2100, 5000);  // subscribers get them by the thousand
   CAPTURE(before);
