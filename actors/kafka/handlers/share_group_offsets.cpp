@@ -27,6 +27,11 @@ class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWor
                           [answer = std::move(response_)]() mutable { return std::move(answer); });
     const auto& asked = request_.groups[response_.groups.size()];
     response_.groups.emplace_back().group_id = asked.group_id;
+    if (things_ > kMostDescribedShares) {
+      OffsetsFetched refused;
+      refused.error = ErrorCode::invalid_request;
+      return describe(std::move(refused));
+    }
     session_.ask_coordinator(
         session_.access().open_group(Verb::describe, asked.group_id.view()),
         FetchOffsets{.group = {}, .all = true, .keys = {}, .of_share_group = true}, OffsetsFetched{},
@@ -37,7 +42,6 @@ class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWor
   using Response = DescribeShareGroupOffsetsResponse;
 
   void describe(OffsetsFetched fetched) {
-    if (things_ > kMostDescribedShares) fetched.error = ErrorCode::invalid_request;
     response_.groups.back().error_code = fetched.error;
     offsets_ = std::move(fetched.offsets);
     next_ = partition_ = 0;

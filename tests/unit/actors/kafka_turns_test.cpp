@@ -230,6 +230,21 @@ TEST_CASE("who asks for the offsets of very many partitions of one topic holds u
   check_answered(client.call<OffsetFetchResponse>(of_several, 8).groups.at(1).topics);
 }
 
+TEST_CASE("who deletes the offsets of very many partitions of one topic holds up nobody") {
+  KafkaWorld world;
+  const std::string name(200, 'n');
+  world.create_topic(name);
+  world.world().run_for(500);
+  KafkaClient& client = world.client();
+  OffsetDeleteRequest remove;
+  remove.group_id = Text("g");
+  remove.topics.emplace_back().name = Text(name);
+  remove.topics[0].partitions.resize(50'000);
+  watch_turns(world.machine());
+  CHECK(client.call<OffsetDeleteResponse>(remove, 0).error_code == ErrorCode::group_id_not_found);
+  check_turns(world.machine());
+}
+
 TEST_CASE("a very long name goes for a few elements of a request, and not for thousands") {
   const std::size_t count = GENERATE(std::size_t{10}, std::size_t{2000});
   CAPTURE(count);
