@@ -8,6 +8,7 @@
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "schemas/registry/records.hpp"
 #include "schemas/registry/tables.hpp"
 
 namespace braid {
@@ -22,7 +23,8 @@ constexpr std::size_t kRequestBytes = 16 << 10;
 struct Applied {
   Offset next;
   std::size_t strange_records = 0;
-  bool is_whole = true;  ///< else memory ran out, and the tables are anything
+  std::int64_t lost_records = 0;  ///< at most
+  bool is_whole = true;           ///< else memory ran out, and the tables are anything
 };
 
 Applied apply_batches(schemas::Tables& tables, const std::vector<Bytes>& runs, Offset from) noexcept {
@@ -34,7 +36,10 @@ Applied apply_batches(schemas::Tables& tables, const std::vector<Bytes>& runs, O
         for (RecordView record; walker && !sequence.header().is_control() && walker->next(record);)
           if (record.offset >= applied.next && !tables.apply(record.key.value_or(""), record.value))
             ++applied.strange_records;
-        if (!walker || walker->failed()) ++applied.strange_records;
+        if (!walker || walker->failed()) {
+          ++applied.strange_records;
+          applied.lost_records += sequence.header().next_offset().value - sequence.header().base_offset.value;
+        }
         applied.next = std::max(applied.next, sequence.header().next_offset());
       }
   } catch (const std::exception&) {
@@ -93,6 +98,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     catch_up([this, was_writing = writer_.has_value()](Errc error) {
       is_catching_up_ = false;
       if (error != Errc::none) return fail_all("The topic _schemas cannot be read: " + std::string(to_string(error)));
+      pass_lost_ids();
       if (was_writing && !writer_) return go_on();  // its answer is out, and its records may have come too late
       if (!writer_) start_writer();
       start_reader();
@@ -119,6 +125,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
           }
           if (read.error == Errc::damaged) {
             report_damage(services_, place.shard, {place.id, next_, Offset(read.readable_from.value - 1)});
+            lost_records_ += read.readable_from.value - next_.value;
             next_ = read.readable_from;
             return catch_up(then);
           }
@@ -137,8 +144,19 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
         });
   }
 
+  /// Each record that cannot be read may have given out the next id, and payloads name it. Only at the end is the
+  /// highest of the others known: compaction moves them.
+  void pass_lost_ids() {
+    if (lost_records_ <= 0) return;
+    const std::int64_t highest =
+        std::min<std::int64_t>(tables_->highest_id() + std::exchange(lost_records_, 0), INT32_MAX);
+    const schemas::Record record = schemas::highest_id_record(static_cast<schemas::SchemaId>(highest));
+    tables_->apply(record.key, *record.value);
+  }
+
   void note(const Applied& applied) {
     next_ = applied.next;
+    lost_records_ += applied.lost_records;
     memory_->set(tables_->bytes());
     if (applied.strange_records != 0)
       BRAID_LOG_LIMITED(warning, "schemas", {}, "{} records of {} before offset {} are not understood, and passed over",
@@ -148,6 +166,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   void start_over(const TopicId& topic) {
     topic_ = topic;
     next_ = Offset{0};
+    lost_records_ = 0;
     memory_->set(0);
     loop().offload([old = std::exchange(tables_, std::make_shared<schemas::Tables>())]() mutable { old.reset(); },
                    [] {});
@@ -236,6 +255,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>();
   TopicId topic_;  ///< that they are of; zero: there is none
   Offset next_{0};
+  std::int64_t lost_records_ = 0;  ///< passed over, and not yet counted as ids
   Turns<Job> readers_, writers_;
   std::optional<Job> reader_, writer_;  ///< under way
   bool is_catching_up_ = false;

@@ -6,6 +6,7 @@ import concurrent.futures
 import http.client
 import itertools
 import json
+import pathlib
 import threading
 import time
 import unittest
@@ -369,6 +370,25 @@ class OwnBrokerTest(RegistryCase, SecuredCase):
         self.broker.start()
         admin = self.registry("admin")
         self.assertEqual((admin.get_subjects(deleted=True), admin.register_schema("stays", Schema('"int"', "AVRO"))), (["stays"], 3))
+
+    def test_the_id_of_a_damaged_record_is_not_given_again(self):
+        self.start()
+        admin = self.registry("admin")
+        self.assertEqual([admin.register_schema(name, record(name)) for name in ("stays", "Unreadable")], [1, 2])
+        for _ in range(3):  # else it would be a torn end
+            admin.set_compatibility("stays", "NONE")
+        self.broker.stop()
+        damaged = 0
+        for path in filter(pathlib.Path.is_file, pathlib.Path(self.broker.directory).rglob("*")):
+            with path.open("r+b") as file:
+                if (at := file.read(1 << 20).find(b"Unreadable")) >= 0:
+                    file.seek(at)
+                    damaged += file.write(b"?")
+        self.assertTrue(damaged)
+        self.broker.start()
+        admin = self.registry("admin")
+        self.assertEqual(admin.get_subjects(), ["stays"])
+        self.assertGreater(admin.register_schema("next", record("Next")), 2)
 
     def test_a_topic_that_was_copied_from_another_registry_is_followed_and_written_on(self):
         self.start()
