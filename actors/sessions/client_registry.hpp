@@ -86,6 +86,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
     /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
     std::shared_ptr<const WillMessage> will_under_way;
+    bool will_has_failed = false;  ///< before its connection has left: the session goes away with it
   };
   struct Client {
     std::unique_ptr<Presence> presence;  ///< null: the client is away

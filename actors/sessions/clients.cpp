@@ -256,6 +256,7 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
 
 void Registry::end_will(Entry& entry, bool is_stored) {
   const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
+  entry.second.presence->will_has_failed = !is_stored && entry.second.session && entry.second.is_connected();
   if (Lasting* session = entry.second.session.get(); session && session->is_away) {
     if (!is_stored) {
       // Ever more seldom: those who did get it get it each time.

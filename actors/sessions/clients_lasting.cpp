@@ -105,12 +105,13 @@ void Registry::undo(Entry& entry) {
 
 void Registry::depart(Entry& entry, const Departure* departure) {
   Lasting& session = *entry.second.session;
+  const bool will_has_failed = std::exchange(entry.second.presence->will_has_failed, false);
   if (departure && departure->retained.size() != 0)
     session.retained = std::make_unique<Fifo<RetainedCursor>>(departure->retained);
   if (departure && !departure->accepted) return undo(entry);
   entry.second.presence->before.reset();
   // Of a connection whose actor failed there is none; its will was published.
-  if (!departure || !departure->will_waits) session.will.reset();
+  if (!will_has_failed && !(departure && departure->will_waits)) session.will.reset();
   if (departure) {
     session.expiry_s = departure->expiry_s;
     take_ids(session, departure->unreleased);
