@@ -31,6 +31,7 @@ struct Connection::Judging {
   Node node;
   Bytes encoded;
   bool is_batch;
+  std::uint64_t mark;  ///< its own, at the gate: a verdict that it has not fetched is no other's
   std::string_view left = encoded.view();
   std::vector<std::pair<std::optional<std::string>, Bytes>> passed = {};  ///< with another key, perhaps
   std::optional<Error> error = {};
@@ -51,7 +52,7 @@ struct Connection::Judging {
 void Connection::publish_hooked(Link& link, const Arrival& arrival, const Node& node, std::string_view encoded,
                                 bool is_batch) {
   if (!in_gate_) in_gate_ = open_gate(true);
-  judge_on(link, std::make_shared<Judging>(Judging{arrival, node, Bytes::copy(encoded), is_batch}));
+  judge_on(link, std::make_shared<Judging>(Judging{arrival, node, Bytes::copy(encoded), is_batch, next_number_++}));
 }
 
 void Connection::judge_on(Link& link, const std::shared_ptr<Judging>& judging) {
@@ -70,7 +71,7 @@ void Connection::judge_on(Link& link, const std::shared_ptr<Judging>& judging) {
     const CallerView client(access_);
     HookedMessage message(client, hooked_amqp(vhost_->name(), node.exchange, node.key, converter_.properties(),
                                               converter_.encoded(), decoded.payload, !judging->arrival.settled));
-    if (in_gate_->ask(message, {link.number, link.delivery_count}) == Fate::open) {
+    if (in_gate_->ask(message, {judging->mark, 0}) == Fate::open) {
       ++waits_;
       return in_gate_->when_free([this, number = link.number, judging] {
         --waits_;

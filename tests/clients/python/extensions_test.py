@@ -15,10 +15,11 @@ import paho.mqtt.client as paho
 import pika
 import stomp
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
-from proton import Delivery, Message
+from proton import Delivery, Message, symbol
 from proton.reactor import Selector
 from proton.utils import LinkDetached
 
+import amqp10_wire
 from broker import HOST, eventually
 from cluster_case import ClusterCase
 from extension_case import BUILT, ExtensionCase, loading, polled
@@ -101,6 +102,24 @@ class BeforeStore(ProbeCase):
         self.assertEqual(receive(connection, 4), b"\x20\2\0\0")
         connection.close()
         self.assertEqual(reader.next(), ("dev.w", "never"))
+
+    def test_the_verdict_on_a_transfer_that_became_forbidden_is_not_that_of_the_next(self):
+        self.start()
+        self.channel("admin", "in")
+        self.user("ada", "all queue:*", "all exchange:*")
+        frame = amqp10_wire.frame
+        wire = amqp10_wire.Wire((HOST, self.broker.ports["amqp"]), b"".join([
+            amqp10_wire.SASL_HEADER, frame("init", symbol("PLAIN"), f"\0ada\0{PASSWORD}".encode()), amqp10_wire.AMQP_HEADER,
+            frame("open", "c"), frame("begin", None, 0, 9, 9), amqp10_wire.sender(0, None)]))
+        self.addCleanup(wire.close)
+        transfer = lambda number, to, body: amqp10_wire.transfer(0, number, Message(body, address=to).encode())
+        wire.expect("flow")
+        wire.send(transfer(0, "/exchanges/amq.direct/key", "never"))
+        self.noted("never")
+        self.rules("deny user:ada write exchange:amq.direct")
+        wire.expect("disposition")
+        wire.send(amqp10_wire.flow(0, 0), transfer(1, "/queues/in", "refuse"))  # with the delivery-count of the first
+        self.assertEqual(amqp10_wire.NAMES[wire.expect("disposition")[4].descriptor], "rejected")
 
     def test_kafka(self):
         self.start()
