@@ -170,7 +170,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
     Terminus terminus = {};  ///< the broker's: as asked for, and then as it is
     std::string address = {};
     Filters filters = {};
-    bool is_alone = false;  ///< on its queue
+    bool is_alone = false;              ///< on its queue
+    std::optional<Error> failure = {};  ///< that has come meanwhile, and is told behind the attach
   };
   void attach_terminus();
   Result<Node, Error> node_at(std::string_view address, bool is_topic) const;

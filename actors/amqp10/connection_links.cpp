@@ -149,7 +149,7 @@ void Connection::take_detach(Link& link, bool closed) {
 void Connection::fail(Link& link, const Error& error) {
   if (link.is_detached || link.session.is_ending) return;
   // A link is not detached before it is attached.
-  if (attaching_ && &attaching_->link == &link) return;
+  if (attaching_ && &attaching_->link == &link) return void(attaching_->failure = error);
   BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}, {"client", container_}}, "link detached: {}: {}", error.condition,
                     error.description);
   link.is_detached = true;

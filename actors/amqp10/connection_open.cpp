@@ -121,8 +121,9 @@ void Connection::rights_changed() {
     return fail({condition::unauthorized_access,
                  fmt::format("access to vhost '{}' refused for user '{}'", vhost_->name(), user_)});
   for (const auto& [number, link] : links_) {
-    if (!link->is_outbound || link->kind != Link::Kind::messages) continue;
     const std::string& queue = link->out.queue_name;
+    const bool is_about_to_read = attaching_ && &attaching_->link == link && !queue.empty();
+    if (!link->is_outbound || (link->kind != Link::Kind::messages && !is_about_to_read)) continue;
     if (!access_.consume(queue) || (link->out.stream && !access_.allow_stream(queue)))
       fail(*link, error_of(access_.refusal()));
   }

@@ -29,7 +29,7 @@ std::optional<amqp::StreamOffset> stream_offset_of(const Value& said, Timestamp 
 }  // namespace
 
 void Connection::attach_terminus() {
-  auto& [link, frame, attach, terminus, address, filters, is_alone] = *attaching_;
+  auto& [link, frame, attach, terminus, address, filters, is_alone, failure] = *attaching_;
   const Value& own = link.is_outbound ? attach.source : attach.target;
   if (own.is_null() && link.is_outbound) return find_subscription();
   if (!link.is_outbound && own.descriptor() == Descriptor::coordinator) return accept_attach(Link::Kind::coordinator);
@@ -226,7 +226,7 @@ void Connection::consume_stream(const std::string& queue) {
 
 void Connection::accept_attach(Link::Kind kind) {
   const std::unique_ptr<Attaching> answered = std::move(attaching_);
-  auto& [link, frame, attach, terminus, address, filters, is_alone] = *answered;
+  auto& [link, frame, attach, terminus, address, filters, is_alone, failure] = *answered;
   link.kind = kind;
   link.in.settles_second = attach.receiver_settles_second;
   link.out.max_message_bytes = attach.max_message_bytes;
@@ -269,6 +269,7 @@ void Connection::accept_attach(Link::Kind kind) {
   ByteWriter unsettled;
   tell_unsettled(link, attach, unsettled);
   write(link.session.channel, attach);
+  if (failure) fail(link, *failure);
 }
 
 /// An attach without the broker's terminus, and a detach with the reason (2.6.3).

@@ -340,6 +340,19 @@ class Recovery(WireCase):
             wire.expect("detach")
         self.assertGreater(rounds, 1)
 
+    def test_a_receiver_whose_queue_is_deleted_while_it_resumes_is_detached(self):
+        # The attach waits for a look at each priority, and for the disk. Some of the deletions fall into the latter.
+        outcomes = {bytes(6) + bytes([priority]) + bytes(9): ACCEPTED for priority in range(256)}
+        for _ in range(80):
+            queue, wire, other = self.queue(), self.wire(), self.wire()
+            other.send(sender(0, "/management", name="pair"), receiver(1, "/management", name="pair"), flow(1, 0, 1))
+            other.expect("flow")
+            wire.expect("begin")
+            wire.send(receiver(0, f"/queues/{queue}", unsettled=outcomes))
+            other.send(transfer(0, 0, message(None, subject="DELETE", address=f"/queues/{queue}", id=1)))
+            other.expect("transfer")
+            wire.expect("detach")
+
 
 class Transactions(WireCase):
     def declared(self, wire, number):
