@@ -16,6 +16,7 @@ namespace {
 /// it had come.
 bool is_sealed(const Row& row, Offset first, Offset last, std::uint32_t& arrived_s) {
   arrived_s = 0;
+  if (last >= row.end) return false;  // a repair has cut the log since it was read
   const std::size_t begin = row.segment_at(first);
   std::size_t i = begin;
   for (; i < row.segments.size() && row.segments[i].first_offset <= last; ++i) {

@@ -391,3 +391,25 @@ TEST_CASE("A gap does not keep a file from which everything around it has gone")
   CHECK(fixture.journal->statistics().disk_bytes < 10'000);
   CHECK(fixture.read(kFirst, 0).batches.size() == 2);
 }
+
+TEST_CASE("Nothing is written anew across the place where a log has been cut") {
+  const bool erases = GENERATE(false, true);
+  CAPTURE(erases);
+  JournalFixture fixture(1, small_files());
+  fixture.open();
+  for (int i = 0; i < 60; ++i) REQUIRE(fixture.append(kFirst, plain_batch(i, 200)) == Errc::none);
+  REQUIRE(fixture.journal->rewritable_end(kFirst, false) > Offset(6));
+  ShardPosition position = fixture.journal->shard_position(ShardId(1));
+  position.mark = Bytes::copy(std::string("mark"));
+  const std::vector<LogCut> cuts{LogCut{kFirst, Offset(4)}};
+  fixture.journal->write_position(position, cuts, [](Errc) {});
+  fixture.loop.run();
+  REQUIRE(fixture.journal->state(kFirst).end == Offset(4));
+  const Errc refused =
+      fixture.journal->rewrite({kFirst, Offset(2), Offset(6), erases ? Bytes() : plain_batch(100)}, [](Errc) {});
+  REQUIRE(refused == Errc::offset_out_of_range);
+  fixture.loop.run();
+  std::vector<std::string> left;
+  for (int i = 0; i < 4; ++i) left.push_back(plain_batch(i, 200).str());
+  CHECK(fixture.read_all(kFirst) == left);
+}
