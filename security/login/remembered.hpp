@@ -7,6 +7,7 @@
 #include <mutex>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "security/rights.hpp"
 
@@ -19,14 +20,27 @@ class Remembered {
     std::int64_t since_ms = 0;
     std::string stamp = {};  ///< of the user's password then
   };
-  explicit Remembered(std::size_t most) : half_(most / 2) {}
+  /// With `most_of_a_name` a user who goes on proving pushes out what is its own, and nobody else's.
+  explicit Remembered(std::size_t most, std::size_t most_of_a_name = 0)
+      : half_(most / 2), most_of_a_name_(most_of_a_name) {}
 
   void put(std::string_view secret, Entry entry) {
     std::string key = key_of(secret);
     const std::lock_guard lock(mutex_);
     // One by one, since a loop waits.
     if (!oldest_.empty()) oldest_.erase(oldest_.begin());
-    if (newer_.size() >= half_) oldest_ = std::exchange(older_, std::exchange(newer_, {}));
+    if (std::max(newer_.size(), newer_keys_.size()) >= half_) {
+      oldest_ = std::exchange(older_, std::exchange(newer_, {}));
+      newer_keys_.clear();
+    }
+    if (most_of_a_name_ != 0) {
+      auto& own = newer_keys_[entry.principal.name];
+      if (own.size() == most_of_a_name_) {
+        newer_.erase(own.front());
+        own.erase(own.begin());
+      }
+      own.push_back(key);
+    }
     newer_.insert_or_assign(std::move(key), std::move(entry));
   }
   std::optional<Entry> find(std::string_view secret) const {
@@ -47,10 +61,11 @@ class Remembered {
   using Entries = std::unordered_map<std::string, Entry>;
   std::string key_of(std::string_view secret) const { return hmac_of(Hash::sha256, pepper_, secret); }
 
-  const std::size_t half_;
+  const std::size_t half_, most_of_a_name_;
   const std::string pepper_ = random_bytes(32);
   mutable std::mutex mutex_;
   Entries newer_, older_, oldest_;
+  std::unordered_map<std::string, std::vector<std::string>> newer_keys_;  ///< by name, the oldest first
 };
 
 }  // namespace braid::security

@@ -57,7 +57,7 @@ class Verifier {
   Verdict ask_sources(const Question& question);
 
   const SecuritySettings settings_;
-  Remembered passwords_{100'000}, sessions_{10'000};
+  Remembered passwords_{100'000}, sessions_{10'000, 100};
   mutable std::mutex keys_mutex_;
   std::shared_ptr<const KeySet> keys_;
   std::mutex refresh_mutex_;

@@ -221,6 +221,17 @@ class LoginTest(SecuredCase):
             end()
             self.assertEqual(self.who(cookie), 401)
 
+    def test_who_asks_for_many_cookies_ends_its_own_sessions_only(self):
+        self.start()
+        self.user("eve")
+
+        def cookie(name):
+            self.assertEqual(self.http("POST", "/api/v1/session", headers=basic(name))[0], 201)
+            return {"Cookie": self.head["Set-Cookie"].split(";")[0]}
+
+        admin, eve = cookie("admin"), [cookie("eve") for _ in range(101)]
+        self.assertEqual([self.who(each) for each in (admin, eve[0], eve[1], eve[-1])], ["admin", 401, "eve", "eve"])
+
     def test_a_password_that_is_replaced_while_it_is_checked_leaves_no_session(self):
         self.start("security.failed_login_delay=off")
         rounds, salt = 600_000, b"twelve bytes"  # long enough for the change to overtake the check
