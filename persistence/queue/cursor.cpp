@@ -491,9 +491,13 @@ bool QueueCursor::restore_page(std::uint64_t number, const Bytes& value) {
   if (begin.value + kPage <= first_.value) return true;
   if (begin.value / kPage - base_ > (1 << 24)) return false;  // no queue has such a window: not ours
   bool complete = true;
-  // Not what is behind the log's end: a torn tail took messages whose acknowledgements were known.
+  // Not what is behind the log's end: a torn tail took messages whose acknowledgements or counts were known.
   for (std::size_t at = 0; at < kPageOffsets; ++at) {
     const std::int64_t offset = begin.value + static_cast<std::int64_t>(at);
+    if (offset >= end_.value && restored.deliveries && (*restored.deliveries)[at] > 0) {
+      (*restored.deliveries)[at] = 0;
+      complete = false;
+    }
     const bool is_held = test(restored.held, at);
     if (!test(restored.acknowledged, at) && !is_held) continue;
     if (offset >= end_.value) {

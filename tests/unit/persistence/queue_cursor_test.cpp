@@ -229,6 +229,19 @@ TEST_CASE("a cursor's page that says what cannot be is refused, and what the log
   CHECK(cursor.peek()->first == Offset(10));
 }
 
+TEST_CASE("new messages do not inherit the delivery counts of those that a torn tail took") {
+  QueueCursor before{Offset(0)};
+  before.extend(Offset(2));
+  for (std::int64_t i = 0; i < 2; ++i) before.hold(Offset(i), 1, 100);
+  for (std::int64_t i = 0; i < 2; ++i) before.give_back(Offset(i), true);
+  QueueCursor cursor{Offset(0)};
+  cursor.extend(Offset(1));
+  CHECK_FALSE(cursor.restore_page(0, before.encode_page(0)));
+  cursor.extend(Offset(2));
+  CHECK(cursor.deliveries(Offset(0)) == 1);
+  CHECK(cursor.deliveries(Offset(1)) == 0);
+}
+
 TEST_CASE("a long queue costs nothing, and a million messages held out of order a few bytes each") {
   QueueCursor cursor;
   cursor.extend(Offset(10'000'000));
