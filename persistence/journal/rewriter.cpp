@@ -21,12 +21,20 @@ constexpr std::size_t kExtents = 16;
 constexpr std::size_t kBucketBytes = 256u << 10;
 /// A microsecond or so each, and five among a million partitions.
 constexpr std::size_t kBatchesAtOnce = 750;
+/// Not at each call: a bad sector may take seconds to say so, and other files want their turn.
+constexpr std::uint32_t kCallsUntilReadAgain = 30;
 
 }  // namespace
 
 void Rewriter::run(std::uint64_t bytes) {
   allowance_ = bytes;
   if (busy_ || bytes == 0) return;
+  if (!put_off_.empty() && ++calls_since_put_off_ >= kCallsUntilReadAgain) {
+    for (const std::uint32_t id : put_off_)
+      if (FileInfo* waiting = store_.files.find(id)) waiting->stays = false;
+    put_off_.clear();
+    calls_since_put_off_ = 0;
+  }
   busy_ = true;
   id_ == 0 ? next_file() : next_batches();
 }
@@ -46,7 +54,8 @@ void Rewriter::next_file() {
 
 void Rewriter::read_trailer() {
   const auto done = [this](IoResult<Bytes> read) {
-    const auto trailer = read ? decode_trailer(read->span()) : std::nullopt;
+    if (!read) return put_off_file(), end_file();
+    const auto trailer = decode_trailer(read->span());
     if (!trailer || trailer->id != id_) return keep_file();
     read_footer(*trailer);
   };
@@ -57,7 +66,7 @@ void Rewriter::read_footer(const FooterTrailer& trailer) {
   trailer_ = trailer;
   const std::size_t length = file().disk_bytes - kTrailerBytes - trailer.footer_position;
   file().handle->read(trailer.footer_position, length, while_alive(store_, [this](IoResult<Bytes> read) {
-                        if (!read) return keep_file();
+                        if (!read) return put_off_file(), end_file();
                         footer_ = std::move(*read);
                         directory_.emplace(*trailer_,
                                            footer_.slice(trailer_->directory_position - trailer_->footer_position));
@@ -152,7 +161,7 @@ void Rewriter::read(const Extent& extent) {
                         if (read)
                           move(extent, *read);
                         else
-                          file().stays = true;
+                          put_off_file();
                         one_less();
                       }));
 }
@@ -197,6 +206,11 @@ void Rewriter::one_less() {
 void Rewriter::keep_file() {
   file().stays = true;
   end_file();
+}
+
+void Rewriter::put_off_file() {
+  file().stays = true;
+  put_off_.insert(id_);
 }
 
 void Rewriter::end_file() {

@@ -12,6 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "persistence/journal/footer.hpp"
@@ -52,6 +53,8 @@ class Rewriter {
   void one_less();
   /// It cannot be emptied.
   void keep_file();
+  /// The disk has refused a read, which may pass.
+  void put_off_file();
   void end_file();
   /// Nothing more until `run` is called again.
   void give_up();
@@ -70,6 +73,8 @@ class Rewriter {
   std::size_t bucket_ = 0, next_ = 0;
   std::size_t open_ = 0;  ///< reads and moves under way, and one for who starts them
   bool failed_ = false;
+  std::set<std::uint32_t> put_off_;  ///< files that stay for now
+  std::uint32_t calls_since_put_off_ = 0;
 };
 
 }  // namespace braid::journal

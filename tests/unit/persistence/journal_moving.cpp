@@ -81,6 +81,28 @@ TEST_CASE("A quiet log does not keep the files that others have filled") {
   }
 }
 
+TEST_CASE("Files that could not be read for a while are emptied later") {
+  const auto first_failure = GENERATE(1u, 2u, 3u);  // trailer, footer, batches
+  CAPTURE(first_failure);
+  JournalFixture fixture(1, small_files());
+  fixture.open();
+  std::vector<std::string> quiet;
+  for (int i = 0; i < 300; ++i) {
+    REQUIRE(fixture.append(kFirst, plain_batch(i, 200)) == Errc::none);
+    if (i % 20 != 7) continue;
+    quiet.push_back(plain_batch(1000 + i, 60).str());
+    REQUIRE(fixture.append(kSecond, plain_batch(1000 + i, 60)) == Errc::none);
+  }
+  REQUIRE(fixture.set_log_start(kFirst, fixture.journal->state(kFirst).end.value) == Errc::none);
+  fixture.disk.fail(SimDisk::Operation::read, first_failure, 1000);
+  reclaim(fixture);
+  REQUIRE(fixture.journal_files().size() > 10);
+  fixture.disk.heal();
+  for (int i = 0; i < 10; ++i) reclaim(fixture);
+  CHECK(fixture.journal_files().size() <= 5);
+  CHECK(fixture.read_all(kSecond) == quiet);
+}
+
 TEST_CASE("Single records become larger batches on their way, and every reader still finds the same") {
   const auto by = GENERATE(Restart::by_checkpoint, Restart::by_old_checkpoint, Restart::by_files);
   CAPTURE(static_cast<int>(by));
