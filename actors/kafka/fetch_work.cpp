@@ -369,6 +369,15 @@ void FetchWork::hurry() {
 void FetchWork::answer() {
   if (answered_) return;
   answered_ = true;
+  // A batch beyond the limits has come on top of what others brought. The last ones make room, never the first.
+  for (auto last = sources_.rbegin(); budget_ < 0 && last != sources_.rend(); ++last) {
+    std::int64_t bytes = 0;
+    for (const Bytes& batches : last->batches) bytes += static_cast<std::int64_t>(batches.size());
+    if (bytes >= bytes_) break;
+    last->batches.clear();
+    budget_ += bytes;
+    bytes_ -= bytes;
+  }
   if (kept_session_) response_.session_id = kept_session_->id;
   // Nothing can have changed.
   if (quiet_ && !is_overtaken()) {

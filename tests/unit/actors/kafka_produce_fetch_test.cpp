@@ -300,6 +300,23 @@ TEST_CASE("a large batch behind an empty partition comes whole though a later pa
   CHECK(values_of(partitions.at(1)) == std::vector<std::string>{large});
 }
 
+TEST_CASE("later partitions make room for a large batch of the first") {
+  KafkaWorld world;
+  world.create_topic("t", 4);
+  auto& client = world.client();
+  const std::string large(10000, 'x'), small(800, 'y');
+  produce(client, produce_to("t", 1, make_batch({large})));
+  for (const std::int32_t index : {2, 3}) produce(client, produce_to("t", index, make_batch({small})));
+  auto request = fetch_from("t", {{0, 0}, {1, 0}, {2, 0}, {3, 0}});
+  request.max_bytes = 11400;
+  for (auto& partition : request.topics[0].partitions) partition.partition_max_bytes = 1000;
+  const auto partitions = client.call<FetchResponse>(request, 12).responses.at(0).partitions;
+  CHECK(values_of(partitions.at(1)) == std::vector<std::string>{large});
+  CHECK(values_of(partitions.at(2)) == std::vector<std::string>{small});
+  CHECK(values_of(partitions.at(3)).empty());
+  CHECK(partitions.at(3).high_watermark == 1);
+}
+
 TEST_CASE("what empty partitions leave over is given to the later ones") {
   KafkaWorld world;
   world.create_topic("t", 8);
