@@ -117,10 +117,15 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     }
     for (auto& [key, got] : shared.partitions) {
       if (got.batches.empty() || !access.open_topic(Verb::read, key.topic).is_denied()) continue;
-      got.error = ErrorCode::topic_authorization_failed;
-      got.batches.clear();
-      got.acquired.clear();
+      withhold(got, ErrorCode::topic_authorization_failed);
     }
+  }
+
+  /// What is acquired and does not come, a consumer reports as a gap, and nobody gets it any more.
+  static void withhold(RecordsShared::Partition& got, ErrorCode error) {
+    got.error = error;
+    got.batches.clear();
+    got.acquired.clear();
   }
 
   void answer(RecordsShared& shared) {
@@ -150,10 +155,12 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
               [this, self = this->shared_from_this(), lock_ms, at = named_.begin(),
                hooked = std::shared_ptr<HookedFetch>()]() mutable -> Next {
                 if (at == named_.end()) return respond(lock_ms), Next{.more = false};
-                if (!hooked && !at->second.batches.empty())
-                  hooked =
-                      std::make_shared<HookedFetch>(session_, session_.access().open_topic(Verb::read, at->first.topic),
-                                                    at->second.batches, Offset(0), false);
+                if (!hooked && !at->second.batches.empty()) {
+                  if (const OpenTopic topic = session_.access().open_topic(Verb::read, at->first.topic))
+                    hooked = std::make_shared<HookedFetch>(session_, topic, at->second.batches, Offset(0), false);
+                  else
+                    withhold(at->second, topic.error());
+                }
                 if (Next next = hooked ? hooked->step() : Next{.more = false}; next.more) return next;
                 if (hooked && std::exchange(hooked, nullptr)->is_shut())
                   return session_.disconnect("an extension is stopped"), Next{.more = false};

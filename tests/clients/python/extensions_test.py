@@ -2,13 +2,18 @@
 #
 # Hooks, parts and verbs of extensions through real clients, with tests/extensions/probe.cpp, which does what the words in a
 # message say; what becomes of one that fails; Lua; loading.
+import base64
+import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
+import struct
 import tempfile
 import unittest
 import urllib.error
 import urllib.request
+import uuid
 
 import confluent_kafka
 import paho.mqtt.client as paho
@@ -20,6 +25,7 @@ from proton.reactor import Selector
 from proton.utils import LinkDetached
 
 import amqp10_wire
+import kafka_groups
 from broker import HOST, eventually
 from cluster_case import ClusterCase
 from extension_case import BUILT, ExtensionCase, loading, polled
@@ -244,6 +250,35 @@ class BeforeDelivery(ProbeCase):
             channel.basic_publish("", "selected", each)
         receiver = connection.create_receiver("/queues/selected", options=Selector("shown = 'yes'"))
         self.assertEqual([bytes(receiver.receive().body).decode() for _ in range(2)], shown("amqp")[1:3])
+
+    def test_a_share_fetch_acquires_nothing_that_became_forbidden_while_a_hook_thought(self):
+        self.start("node.loops=1", "extensions.probe.patient=true")
+        self.topic("t", 2)
+        earliest = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
+        admin, producer = AdminClient(self.librdkafka("admin")), self.producer()
+        for done in admin.incremental_alter_configs([ConfigResource("group", "t", incremental_configs=[earliest])]).values():
+            done.result(PATIENCE_S)
+        topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(self.admin("GET", "/api/v1/topics/t")["topic"]["id"] + "=="))
+        kafka, epochs, seen = self.kafka(self.user("ada", "read topic:t", "read group:t")), itertools.count(1), bytearray()
+        eventually(lambda: kafka_groups.ask(kafka, "ShareGroupHeartbeat", 1, "t", topic_id) == 0)
+        eventually(lambda: kafka_groups.ask(kafka, "ShareFetch", 1, "t", topic_id) == 0)  # a session with partition 0
+        second = kafka_groups.one(topic_id.bytes, kafka_groups.one(struct.pack(">i", 1), b"\1"))
+        # Group, member, epoch, time to wait, bytes, records.
+        fetch = lambda: kafka_groups.exchange(
+            kafka, "ShareFetch", 1, b"\2t" * 2 + struct.pack(">6i", next(epochs), 100, 1, 1 << 20, 10, 10) + second + b"\1")
+        for index in range(2):
+            self.produced(producer, "t", [f"begun {index}"], partition=index)
+        eventually(lambda: seen.extend(fetch()) or seen.count(b"begun") == 2)
+        for index, value in enumerate(("ponder", "secret")):
+            self.produced(producer, "t", [value], partition=index)
+        with concurrent.futures.ThreadPoolExecutor() as beside:
+            answer = beside.submit(fetch)
+            self.noted("ponder")
+            self.rules("deny user:ada read topic:t")
+            self.device(subscribed="hook/decide")
+            self.assertNotIn(b"secret", answer.result())
+        self.assertIn(struct.pack(">ih", 1, 29), answer.result())  # the partition, TOPIC_AUTHORIZATION_FAILED
+        self.assertEqual(answer.result().count(struct.pack(">qqh", 1, 1, 1)), 1)  # acquired: first, last, delivery
 
     def test_a_batch_that_is_changed_stays_compressed(self):
         self.start()
