@@ -171,17 +171,22 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void dispatch(Channel& channel, const Method& method);
   void go_on(Channel& channel);
   /// Asks `receiver`; the channel waits for the answer, which `then(Channel&, const Reply&)` gets if the channel is
-  /// still there.
+  /// still there; else `too_late` does.
   template <class Reply, class Handle, class Request, class Then>
-  void await(Channel& channel, const Handle& receiver, Request request, Then then) {
+  void await(Channel& channel, const Handle& receiver, Request request, Then then,
+             std::function<void(const Reply&)> too_late = {}) {
     send_what_waits();
     channel.busy = true;
     ask(
         this, receiver, std::move(request),
-        [this, began_us = turn_began_us, number = channel.number, serial = channel.serial,
-         then = std::move(then)](const Reply& reply) {
+        [this, began_us = turn_began_us, number = channel.number, serial = channel.serial, then = std::move(then),
+         too_late = std::move(too_late)](const Reply& reply) {
           services_.metrics.amqp_other.add_us(turn_began_us - began_us);
-          turn([&] { answered(number, serial, [&](Channel& there) { then(there, reply); }); });
+          turn([&] {
+            const Channel* asker = find(number, serial);
+            if (too_late && (!asker || asker->closing)) return too_late(reply);
+            answered(number, serial, [&](Channel& there) { then(there, reply); });
+          });
         },
         [this, number = channel.number, serial = channel.serial](caf::error) {
           turn([&] {

@@ -217,11 +217,20 @@ void Session::handle(Channel& channel, const BasicGet& method) {
     if (const auto refused = vhost_->check_access(name, *place, connection_number(id())))
       return fail(there, *refused, BasicGet::info.id);
     const bool is_held = !no_ack || services_.delivery_hooks;
-    await<MessageGot>(there, (**hosts)[place->loop],
-                      GetMessage{place->queue, QueueConsumer(SessionActor(this)), there.getter, !is_held},
-                      [this, name, where = *place, no_ack, is_held](Channel& still, const MessageGot& reply) {
-                        got(still, name, where, no_ack, is_held, reply);
-                      });
+    const auto put_back = [this, host = place->loop, queue = place->queue, getter = there.getter,
+                           is_held](const MessageGot& reply) {
+      if (!is_held || reply.runs.empty()) return;
+      const MessageRun& run = reply.runs.front();
+      settlements_.add(Held{0, 1, run.priority, host, false, run.first, queue, getter, 0},
+                       Settlement::requeue_uncounted);
+    };
+    await<MessageGot>(
+        there, (**hosts)[place->loop],
+        GetMessage{place->queue, QueueConsumer(SessionActor(this)), there.getter, !is_held},
+        [this, name, where = *place, no_ack, is_held](Channel& still, const MessageGot& reply) {
+          got(still, name, where, no_ack, is_held, reply);
+        },
+        put_back);
   });
 }
 

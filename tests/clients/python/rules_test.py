@@ -149,6 +149,27 @@ class RulesTest(SecuredCase):
                 self.root.publish(name, "secret")
                 self.assertNotIn(b"secret", answer.result())
 
+    def test_what_a_get_brings_to_a_channel_that_was_closed_for_its_rights_goes_back(self):
+        own = self.pika("admin")
+        watcher = own.channel()
+        for name in ("listened", "pulled"):
+            watcher.queue_declare(name)
+        counts = lambda name: watcher.queue_declare(name, passive=True).method
+        watcher.basic_publish("", "pulled", "x")
+        eventually(lambda: counts("pulled").message_count == 1)
+        channel = self.pika(self.user("ada", "all queue:*")).channel()
+        channel.basic_consume("listened", lambda *_: None)
+        raw = channel.connection._impl._transport._sock
+        self.addCleanup(raw.close)
+        raw.settimeout(PATIENCE_S)
+        # So many that one of them is under way when the rule comes.
+        methods = pika.spec.Basic.Get(queue="pulled"), pika.spec.Basic.Nack(0, multiple=True, requeue=True)
+        raw.sendall(b"".join(pika.frame.Method(channel.channel_number, each).marshal() for each in methods) * 10_000)
+        self.rules("deny user:ada read queue:listened")
+        eventually(lambda: counts("listened").consumer_count == 0)
+        eventually(lambda: counts("pulled").message_count == 1)
+        own.close()
+
     def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
         self.topic("payroll")
         self.user("eve", "write mqtt:#", "all queue:*", "all exchange:*")
