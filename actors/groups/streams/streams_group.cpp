@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "actors/groups/partition_set.hpp"
+
 namespace braid {
 
 using kafka::ErrorCode;
@@ -19,6 +21,22 @@ bool add_tasks(const std::vector<StreamsWire::TaskIds>& named, const StreamsTopo
     all.insert(all.end(), partitions.begin(), partitions.end());
   }
   return true;
+}
+
+StreamsTasks tasks_to_tell(const PartitionSet& partitions, const ConsumerGroup& group) {
+  StreamsTasks tasks = as_tasks(partitions, *group.topology());
+  // Else it would open the stores of a task that it waits for as a standby's.
+  if (group.limits().standbys == 0) tasks.standby.clear();
+  return tasks;
+}
+
+/// Whether all that it is to give up are halves of tasks that it was waiting for, of which it has not been told.
+bool revokes_only_untold(const ConsumerMember& member, const ConsumerGroup& group) {
+  if (member.revoking->empty()) return false;
+  PartitionSet all = *member.assigned;
+  for (const auto& [topic, partitions] : *member.revoking) add_partitions(all, topic, partitions);
+  const StreamsTasks had = tasks_to_tell(all, group), keeps = tasks_to_tell(*member.assigned, group);
+  return had.active == keeps.active && had.standby == keeps.standby;
 }
 
 }  // namespace
@@ -45,6 +63,8 @@ ConsumerTold StreamsGroup::heartbeat(ConsumerGroup& group, ConsumerHeartbeat req
     if (!add_tasks(*said.active, topology, owned.active) || !add_tasks(*said.standby, topology, owned.standby))
       return {ErrorCode::invalid_request, "the member has tasks of a subtopology that there is not"};
     request.owned = std::make_shared<const PartitionSet>(as_partitions(owned, process));
+  } else if (before && before->epoch == request.epoch && revokes_only_untold(*before, group)) {
+    request.owned = before->assigned;  // it names its tasks only when they change, so it would never say so
   }
   ConsumerTold told = group.heartbeat(request, {}, now_ms);
   if (told.error != ErrorCode::none) return told;
@@ -58,11 +78,8 @@ ConsumerTold StreamsGroup::heartbeat(ConsumerGroup& group, ConsumerHeartbeat req
                    shuts_down_,
                    static_cast<std::int32_t>((chance_ + group.revision()) % INT32_MAX) + 1,
                    {}};
-  if (told.assignment || request.owned || told.epoch != request.epoch) {
-    more.tasks = as_tasks(*member->assigned, topology);
-    // Else it would open the stores of a task that it waits for as a standby's.
-    if (group.limits().standbys == 0) more.tasks->standby.clear();
-  }
+  if (told.assignment || request.owned || told.epoch != request.epoch)
+    more.tasks = tasks_to_tell(*member->assigned, group);
   if (said.endpoints_epoch != more.endpoints_epoch) more.members = group.describe().members;
   told.streams = std::make_shared<const StreamsTold>(std::move(more));
   return told;

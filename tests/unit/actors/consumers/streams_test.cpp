@@ -109,6 +109,32 @@ TEST_CASE("tasks that nobody had are spread: those of each part, and over the pr
   CHECK(std::ssize(parts["q"]) == partitions);
 }
 
+TEST_CASE("a thread that loses a task while it waits for it goes on without naming its tasks") {
+  KafkaWorld world;
+  world.world().run_for(500);
+  world.create_topic("t", 4);
+  const StreamsWire::Topology plain{0, {{Text("0"), {Text("t")}, {}, {}, {}, {}, {}}}};
+  KafkaClient& client = world.client();
+  StreamsThread first(client, "a", "p", plain), second(client, "b", "q", plain), third(client, "c", "r", plain);
+  for (StreamsThread* thread : {&first, &second, &third}) REQUIRE(thread->status() == 0);
+  REQUIRE(second.request.active_tasks->empty());
+
+  // Kafka Streams names them only when they have changed.
+  StreamsWire quiet = second.request;
+  quiet.active_tasks.reset();
+  quiet.standby_tasks.reset();
+  quiet.warmup_tasks.reset();
+  bool has_task = false;
+  for (int round = 0; round < 5 && !has_task; ++round) {
+    first.beat();
+    const auto response = client.call<StreamsGroupHeartbeatResponse>(quiet, 0);
+    REQUIRE(response.error_code == ErrorCode::none);
+    quiet.member_epoch = response.member_epoch;
+    has_task = response.active_tasks && !response.active_tasks->empty();
+  }
+  CHECK(has_task);
+}
+
 TEST_CASE("a topology that cannot be is refused, and so is another one while the group has members") {
   KafkaWorld world;
   world.world().run_for(500);
