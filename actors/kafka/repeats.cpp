@@ -75,6 +75,9 @@ void drop_repeats(ConsumerGroupDescribeRequest& request) {
 void drop_repeats(ShareGroupDescribeRequest& request) {
   Named().thin_out(request.group_ids);
 }
+void drop_repeats(StreamsGroupDescribeRequest& request) {
+  Named().thin_out(request.group_ids);
+}
 void drop_repeats(DescribeProducersRequest& request) {
   drop_repeated_partitions(request.topics);
 }

@@ -16,6 +16,7 @@
 #include "codecs/kafka/messages/metadata.hpp"
 #include "codecs/kafka/messages/offset_fetch.hpp"
 #include "codecs/kafka/messages/share_group_describe.hpp"
+#include "codecs/kafka/messages/streams_group_describe.hpp"
 
 namespace braid::kafka {
 
@@ -26,6 +27,7 @@ void drop_repeats(OffsetFetchRequest&);
 void drop_repeats(DescribeGroupsRequest&);
 void drop_repeats(ConsumerGroupDescribeRequest&);
 void drop_repeats(ShareGroupDescribeRequest&);
+void drop_repeats(StreamsGroupDescribeRequest&);
 void drop_repeats(DescribeConfigsRequest&);
 void drop_repeats(DescribeProducersRequest&);
 void drop_repeats(DescribeTransactionsRequest&);

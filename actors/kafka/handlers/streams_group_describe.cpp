@@ -14,7 +14,7 @@ namespace {
 
 using StreamsDescribed = StreamsGroupDescribeResponse;
 
-/// Topics and members in an answer: a few bytes name a large group once more.
+/// Topics and members in an answer.
 constexpr std::size_t kMostDescribedOfStreams = 100'000;
 
 StreamsDescribed::Assignment described_tasks(const PartitionSet& partitions, const StreamsTopology& topology) {

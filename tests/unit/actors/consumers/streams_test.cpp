@@ -234,6 +234,16 @@ TEST_CASE("while threads come and go and the broker restarts no task runs twice,
   }
 }
 
+TEST_CASE("a Streams group is described three times at most in one answer") {
+  KafkaWorld world;
+  world.world().run_for(500);
+  StreamsThread thread(world.client(), "a", "p");
+  REQUIRE(thread.status() == 1);
+  StreamsGroupDescribeRequest request;
+  request.group_ids.assign(20, Text("g"));
+  CHECK(thread.client->call<StreamsGroupDescribeResponse>(request, 0).groups.size() == 3);
+}
+
 TEST_CASE("no handler is long for the largest topology") {
   KafkaWorld world;
   world.world().run_for(500);
