@@ -65,7 +65,9 @@ bool Errands::may_lose_messages_with(NodeId node) const {
   const auto noted = facts_.data_node();
   if (!noted || has_majority_of_copies(status_.roster, *noted, node)) return false;
   if (node == noted->replica.node) return true;
-  // Who has served last has all that was committed.
+  // What a borrower has committed with a third node, the data node need not have.
+  if (noted->copies.contains(node) && noted->copies.size() > 2 && !facts_.loans().shards.empty()) return true;
+  // Else who has served last has all that was committed.
   const auto served = facts_.kafka();
   return noted->copies.contains(node) &&
          !(served && served->node == noted->replica.node && status_.roster.is_enrolled(noted->replica));

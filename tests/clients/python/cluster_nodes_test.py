@@ -256,6 +256,36 @@ class GoingOn(ClusterCase):
             node.ends_with("was removed from the cluster")
         self.assertNotIn("a majority that was given up", self.serving(one, two, three).text())
 
+    def five_that_vote(self):
+        """The first three keep the shards."""
+        nodes = (*self.formed(), *self.start(self.node(4, self.seed_list), self.node(5, self.seed_list)))
+
+        def all_vote(status):
+            return (status and status["state"] == "healthy"
+                    and sum(each["role"] in ("leader", "voter") for each in status["nodes"]) == 5)
+
+        for node in nodes:
+            eventually(lambda: all_vote(node.status()), node.status)
+        return nodes
+
+    def misses(self, asked, *dead):
+        ids = {node.id for node in dead}
+
+        def knows(status):
+            return (status and status["leader"] not in (None, *ids)
+                    and {each["id"] for each in status["nodes"] if each["state"] == "unreachable"} == ids)
+
+        eventually(lambda: knows(asked.status()), asked.status)
+
+    def test_the_two_others_that_have_lent_shards_are_given_up_only_by_force(self):
+        *keepers, four, _ = self.five_that_vote()
+        two, three = set(keepers) - {self.serving(*keepers)}
+        for node in (two, three):
+            node.kill()
+        self.misses(four, two, three)
+        four.braid("node", "remove", two.id)
+        self.assertIn("--force", four.tries("node", "remove", three.id).stderr)
+
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
         nodes, made, over = self.formed(SECRET), [], threading.Event()
 
