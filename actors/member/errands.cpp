@@ -41,6 +41,11 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
       return reply({Errc::invalid_setting,
                     fmt::format("without node {} too few are in reach for a majority: first remove those that are gone",
                                 node.value)});
+    if (!by_force && would_halt_shards(node))
+      return reply({Errc::invalid_setting,
+                    fmt::format("without node {} too few copies of the shards are in sync for a majority: wait for "
+                                "those that are behind, or first remove those that are gone",
+                                node.value)});
     const cluster::NodeCard* card = status_.roster.card_of(node);
     const cluster::NodeDeparture departure{card ? card->replica : cluster::ReplicaId{}, member_.loop().random()};
     const Done in_turn = [=, this](const cluster::MemberAnswer& answer) {
@@ -71,6 +76,17 @@ bool Errands::may_lose_messages_with(NodeId node) const {
   const auto served = facts_.kafka();
   return noted->copies.contains(node) &&
          !(served && served->node == noted->replica.node && status_.roster.is_enrolled(noted->replica));
+}
+
+/// Their voters are not the catalog's. And a removed node ends at once, so it does not help to vote itself out of them.
+bool Errands::would_halt_shards(NodeId node) const {
+  const auto noted = facts_.data_node();
+  if (!noted || !has_majority_of_copies(status_.roster, *noted, node)) return false;  // they are founded anew
+  const auto counts = [&](NodeId each) {
+    return noted->in_sync.contains(each) && status_.roster.card_of(each) &&
+           (each == status_.replica.node || status_.peers.contains(each));
+  };
+  return counts(node) && 2 * (std::ranges::count_if(noted->copies, counts) - 1) <= std::ssize(noted->copies);
 }
 
 bool Errands::can_do_without(NodeId node) const {

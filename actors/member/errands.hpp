@@ -37,6 +37,7 @@ class Errands {
 
   bool is_another_departing(NodeId node) const;
   bool may_lose_messages_with(NodeId node) const;
+  bool would_halt_shards(NodeId node) const;
   bool can_do_without(NodeId node) const;
   void propose_removal(NodeId node, const Done& reply);
   void await_leaving(NodeId node, int rounds, const Done& reply);

@@ -286,6 +286,15 @@ class GoingOn(ClusterCase):
         four.braid("node", "remove", two.id)
         self.assertIn("--force", four.tries("node", "remove", three.id).stderr)
 
+    def test_a_keeper_is_not_removed_while_the_shards_need_it_for_their_majority(self):
+        *keepers, four, _ = self.five_that_vote()
+        two, three = set(keepers) - {self.serving(*keepers)}
+        three.kill()
+        self.misses(four, three)
+        eventually(lambda: any(each["id"] == two.id and each["shards"] == "in sync" for each in four.tells("node", "list")["nodes"]))
+        self.assertIn("too few copies of the shards", four.tries("node", "remove", two.id).stderr)
+        four.braid("node", "remove", three.id)
+
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
         nodes, made, over = self.formed(SECRET), [], threading.Event()
 
