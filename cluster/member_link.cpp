@@ -29,8 +29,14 @@ std::vector<NodeId> MemberStatus::possible_keepers() const {
 bool MemberStatus::is_drained_empty(NodeId node) const {
   if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
   if (shards_of(loans->guests, node) > 0) return false;
-  const bool is_in_reach = node == replica.replica.node || replica.peers.contains(node);
-  if (!data || !data->keeps_any(node)) return !is_in_reach || !with_copies.contains(node);
+  const auto is_in_reach = [this](NodeId it) { return it == replica.replica.node || replica.peers.contains(it); };
+  // It still votes on the catalog, and so do others that are drained and may be stopped as well.
+  const auto stays = [&](ReplicaId it) {
+    return replica.roster.is_enrolled(it) && is_in_reach(it.node) && !wishes.drained.contains(it.node);
+  };
+  if (std::ranges::count(replica.members.voters, node, &ReplicaId::node) > 0 && !replica.members.has_majority(stays))
+    return false;
+  if (!data || !data->keeps_any(node)) return !is_in_reach(node) || !with_copies.contains(node);
   const auto others = possible_keepers();
   return others.size() < replicas && 2 * others.size() > data->copies.size() &&
          std::ranges::all_of(others, [&](NodeId other) { return data->in_sync.contains(other); });

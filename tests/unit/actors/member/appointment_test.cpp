@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/member_link.hpp"
+
 namespace braid::member {
 namespace {
 
@@ -123,6 +125,22 @@ TEST_CASE("replicas move one at a time, each added before another goes, and the 
   }
   CHECK(noted.copies == expected);
   CHECK_FALSE(wishes.drained.contains(noted.replica.node));
+}
+
+TEST_CASE("a drain is not done while the catalog needs the node for its majority", "[member]") {
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3, 4, 5}), nodes_of({2, 3, 4, 5}));
+  status.replica.members.voters = {replica_of(1), replica_of(2), replica_of(3)};
+  status.data = cluster::DataNode{replica_of(1), false, 7, nodes_of({1, 4, 5}), nodes_of({1, 4, 5})};
+  status.wishes.drained = nodes_of({3});
+  CHECK(status.is_drained_empty(NodeId{3}));
+  SECTION("beside another drain") {
+    status.wishes.drained = nodes_of({2, 3});
+  }
+  SECTION("beside a failure") {
+    status.replica.peers.erase(NodeId{2});
+  }
+  CHECK_FALSE(status.is_drained_empty(NodeId{3}));
 }
 
 }  // namespace braid::member
