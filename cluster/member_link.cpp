@@ -58,9 +58,13 @@ std::vector<std::string> MemberStatus::problems() const {
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
                     "`braid node remove {0} --force`",
                     data_node()->value));
-  if (data && wanted_copies() >= 3 && data->in_sync.size() < wanted_copies()) {
+  // Keepers that have given up the role stay while there would be fewer than three.
+  const auto is_enrolled = [this](NodeId node) { return replica.roster.card_of(node) != nullptr; };
+  const bool has_three = data && std::ranges::count_if(data->copies, is_enrolled) >= 3;
+  const std::size_t wanted = std::max<std::size_t>(wanted_copies(), has_three ? 3 : 0);
+  if (data && wanted >= 3 && data->in_sync.size() < wanted) {
     all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync",
-                              data->in_sync.size(), wanted_copies()));
+                              data->in_sync.size(), wanted));
     for (const auto* nodes : {&data->copies, &data->moving})
       for (const NodeId node : *nodes)
         if (!data->in_sync.contains(node)) all.back() += fmt::format("; node {} is behind", node.value);

@@ -143,4 +143,15 @@ TEST_CASE("a drain is not done while the catalog needs the node for its majority
   CHECK_FALSE(status.is_drained_empty(NodeId{3}));
 }
 
+TEST_CASE("a keeper that is behind is a problem also when one of the three has given up the role", "[member]") {
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  status.replica.roster.rows.back().card.traits.is_journal = false;
+  status.data = first_of_three;
+  CHECK(status.problems().empty());
+  status.data->in_sync = nodes_of({1, 3});
+  REQUIRE(status.problems().size() == 1);
+  CHECK(status.problems().front().ends_with("node 2 is behind"));
+}
+
 }  // namespace braid::member
