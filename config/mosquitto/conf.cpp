@@ -188,6 +188,9 @@ class Reader {
     Settings& settings = made_.settings;
     if (!requires_certificate_) settings.tls.client_ca = settings.tls.crl = {};
     if (requires_certificate_ && !names_user_) settings.tls.user_from = CertificateUser::none;
+    // Its authorities were left out. Such settings are refused until they are named, where `auto` would ask nobody.
+    if (requires_certificate_ && settings.tls.client_ca.empty())
+      settings.tls.client_certificates = ClientCertificates::required;
   }
 
   Verdict take_anonymous(bool allows) {

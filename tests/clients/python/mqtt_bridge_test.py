@@ -179,6 +179,10 @@ listener {{port}} {HOST}
 
 
 class Migration(MqttCase):
+    def migrated(self, *lines):
+        (self.here / "conf").write_text("\n".join(lines))
+        return self.sh("rm -f braid.yaml; braid migrate mosquitto conf --write braid.yaml > /dev/null && cat braid.yaml")
+
     def test_a_mosquitto_conf_becomes_a_broker_that_serves_its_clients(self):
         held, hq = launch.Ports(), self.new_broker()
         hq.start()
@@ -225,6 +229,11 @@ include_dir conf.d
         written = self.sh("braid migrate mosquitto conf --write braid.yaml > /dev/null; cat braid.yaml")
         self.assertIn("security.authentication: required", written)
         self.assertNotIn("allow_anonymous", written)
+
+    def test_certificates_stay_required_when_their_authorities_are_left_out(self):
+        written = self.migrated("listener 8884", "certfile c", "keyfile k", "capath ca", "require_certificate true", "allow_anonymous true")
+        self.assertIn("tls.client_certificates: required", written)
+        self.assertIn("tls.client_ca", self.sh("braid serve --check --config braid.yaml", code=1))
 
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
