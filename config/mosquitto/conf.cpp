@@ -34,6 +34,12 @@ std::vector<std::string> words_of(const std::string& value) {
   return words;
 }
 
+/// Mosquitto looks at the first word only.
+bool means_true(const std::string& value) {
+  const std::string word = value.substr(0, value.find(' '));
+  return word == "true" || word == "1";
+}
+
 /// As in Mosquitto, an option of a listener or a bridge is for the one that was named last.
 class Reader {
  public:
@@ -70,7 +76,7 @@ class Reader {
 
  private:
   Verdict take(const std::string& option, const std::string& value) {
-    if (option == "per_listener_settings") is_per_listener_ = value == "true";
+    if (option == "per_listener_settings") is_per_listener_ = means_true(value);
     if (const SameOption* same = find_option(kSameOptions, option))
       return set(same->setting, value == "0" && !same->for_zero.empty() ? std::string(same->for_zero)
                                                                         : value + std::string(same->unit));
@@ -78,7 +84,7 @@ class Reader {
       return {other->harmless_value == "*" || other->harmless_value == value ? needless : left_out,
               std::string(other->why)};
     if (option == "persistent_client_expiration") return take_session_expiry(value);
-    if (option == "allow_anonymous") return take_anonymous(value == "true");
+    if (option == "allow_anonymous") return take_anonymous(means_true(value));
     if (option == "password_file") return take_file(made_.password_file, value, "users");
     if (option == "acl_file") return take_file(made_.acl_file, value, "rules");
     if (const auto verdict = take_of_listener(option, value)) return *verdict;
@@ -176,11 +182,11 @@ class Reader {
     if (option == "keyfile") return take_file(tls.key, value, "tls.key");
     if (option == "cafile") return take_file(tls.client_ca, value, "tls.client_ca, where certificates are required");
     if (option == "crlfile") return take_file(tls.crl, value, "tls.crl");
-    if (option == "require_certificate" && value == "true")
+    if (option == "require_certificate" && means_true(value))
       return requires_certificate_ = true, Verdict{taken, "tls.client_ca, for all listeners with TLS"};
     if (option == "require_certificate") return Verdict{needless, "unless another listener requires one: then all do"};
     if (option != "use_identity_as_username") return std::nullopt;
-    names_user_ = names_user_ || value == "true";
+    names_user_ = names_user_ || means_true(value);
     return Verdict{taken, "tls.user_from"};
   }
 

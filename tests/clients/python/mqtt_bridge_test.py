@@ -235,6 +235,12 @@ include_dir conf.d
         self.assertIn("tls.client_certificates: required", written)
         self.assertIn("tls.client_ca", self.sh("braid serve --check --config braid.yaml", code=1))
 
+    def test_what_is_true_for_mosquitto_is_true(self):
+        for true in ("1", "true # since May"):
+            self.assertIn("tls.client_ca:", self.migrated("listener 8884", "certfile c", "keyfile k", "cafile ca", f"require_certificate {true}"))
+            self.assertIn("security.authentication: required",
+                          self.migrated(f"per_listener_settings {true}", "listener 1883", "listener 1884 localhost", "allow_anonymous true"))
+
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
