@@ -128,7 +128,9 @@ class Reader {
 
   /// What is said before any `listener` is of the default one.
   SettingItem& listener() {
-    if (listeners_.empty()) listeners_.push_back({{"port", "1883"}, {"bind", "0.0.0.0"}});
+    if (!listeners_.empty()) return listeners_.back();
+    if (open_listeners_.erase(0) != 0) open_listeners_.insert(1);
+    listeners_.push_back({{"port", "1883"}, {"bind", "0.0.0.0"}});
     return listeners_.back();
   }
   Verdict set_of_listener(std::string_view field, const std::string& text) {
@@ -201,6 +203,7 @@ class Reader {
 
   Verdict take_anonymous(bool allows) {
     allows_anonymous_ = allows;
+    open_listeners_.erase(listeners_.size());
     if (allows) open_listeners_.insert(listeners_.size());
     return {taken, is_per_listener_ && allows ? "security.authentication, if all listeners allow it"
                                               : "security.authentication"};
@@ -208,7 +211,8 @@ class Reader {
 
   /// Without any listener Mosquitto serves its own machine only, and asks nobody.
   void finish_login() {
-    const bool is_any_closed = is_per_listener_ && open_listeners_.size() < listeners_.size();
+    const bool is_any_closed =
+        is_per_listener_ && open_listeners_.size() - open_listeners_.count(0) < listeners_.size();
     const bool allows = allows_anonymous_.value_or(listeners_.empty()) && !is_any_closed,
                has_accounts = !made_.password_file.empty() || !made_.acl_file.empty();
     if (listeners_.empty() && allows && !has_accounts) return;
@@ -258,7 +262,7 @@ class Reader {
   Migration made_;
   SettingList listeners_, bridges_, topics_;
   std::optional<bool> allows_anonymous_;
-  std::set<std::size_t> open_listeners_;  ///< behind which `allow_anonymous true` stands
+  std::set<std::size_t> open_listeners_;  ///< that allow anonymous clients, from 1; 0: said before any
   bool is_per_listener_ = false, requires_certificate_ = false, names_user_ = false;
 };
 

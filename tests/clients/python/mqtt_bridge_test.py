@@ -241,6 +241,12 @@ include_dir conf.d
             self.assertIn("security.authentication: required",
                           self.migrated(f"per_listener_settings {true}", "listener 1883", "listener 1884 localhost", "allow_anonymous true"))
 
+    def test_only_a_listeners_own_last_word_opens_it(self):
+        opens, closes = "allow_anonymous true", "allow_anonymous false"
+        for lines, is_closed in {(opens, "listener 1883"): True, ("listener 1883", opens, closes, "listener 1884", opens): True,
+                                 (opens, "port 1883"): False, ("listener 1883", opens, "listener 1884", opens): False}.items():
+            self.assertEqual("authentication: required" in self.migrated("per_listener_settings true", *lines), is_closed, lines)
+
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
