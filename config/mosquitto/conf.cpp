@@ -141,6 +141,12 @@ class Reader {
     return host == "localhost" ? Verdict{taken, "a listener"} : set_of_listener("bind", host);
   }
 
+  Verdict bind_to_interface() {
+    const auto bound = listener().find("bind");
+    if (bound != listener().end() && (bound->second == "0.0.0.0" || bound->second == "::")) bound->second = "127.0.0.1";
+    return {left_out, "a listener is bound to an address: to 127.0.0.1 here, unless it names one"};
+  }
+
   Verdict add_listener(const std::vector<std::string>& words) {
     if (words.empty()) return {left_out, "expected a port"};
     listeners_.emplace_back();
@@ -154,6 +160,7 @@ class Reader {
     if (option == "listener") return add_listener(words_of(value));
     if (option == "port") return set_of_listener("port", value);
     if (option == "bind_address") return bind_to(value);
+    if (option == "bind_interface") return bind_to_interface();
     if (option == "protocol") return set_of_listener("protocol", value == "websockets" ? "mqtt_websocket" : value);
     if (option == "max_qos" || option == "maximum_qos") return set_of_listener("max_qos", value);
     if (option != "max_connections") return std::nullopt;

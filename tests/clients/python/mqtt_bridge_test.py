@@ -247,6 +247,9 @@ include_dir conf.d
                                  (opens, "port 1883"): False, ("listener 1883", opens, "listener 1884", opens): False}.items():
             self.assertEqual("authentication: required" in self.migrated("per_listener_settings true", *lines), is_closed, lines)
 
+    def test_a_listener_of_one_interface_is_not_bound_to_all(self):
+        self.assertNotIn("0.0.0.0", self.migrated("listener 1883", "bind_interface wg0", "allow_anonymous true"))
+
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
