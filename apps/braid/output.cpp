@@ -18,6 +18,16 @@ std::string title_of(std::string_view column, int (*change_case)(int)) {
   return title;
 }
 
+/// A terminal also obeys U+0080 to U+009F: U+009B is ESC [.
+std::string without_controls(std::string text) {
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(text[i]);
+    if (byte < 0x20 || byte == 0x7f) text[i] = '?';
+    if (i > 0 && text[i - 1] == '\xC2' && byte >= 0x80 && byte <= 0x9f) text[i - 1] = text[i] = '?';
+  }
+  return text;
+}
+
 }  // namespace
 
 void print_table(std::ostream& out, const std::vector<Row>& rows) {
@@ -30,7 +40,7 @@ void print_table(std::ostream& out, const std::vector<Row>& rows) {
     auto cells = row.size();
     while (cells > 0 && row[cells - 1].empty()) --cells;  // no blanks at the end of a line
     for (std::size_t i = 0; i < cells; ++i) {
-      for (char c : row[i]) out << (static_cast<unsigned char>(c) < 0x20 || c == 0x7f ? '?' : c);
+      out << without_controls(row[i]);
       if (i + 1 < cells) out << std::string(widths[i] - row[i].size() + 2, ' ');
     }
     out << '\n';

@@ -258,6 +258,12 @@ class Messages(CommandCase):
         self.assertEqual(reader.said(), "in/0 kept\nin/1 once\nother more\n")
         self.assertIn("is refused", self.sh("braid mqtt sub 'a/#/b'", 1))
 
+    def test_what_a_client_has_sent_does_not_steer_the_terminal(self):
+        self.start()
+        self.sh("braid queue create q")
+        self.channel().basic_publish("", "q", "\x1b[2J \u009b2J \u00b0\u00db".encode())
+        self.assertIn("?[2J ??2J \u00b0\u00db", self.sh("braid amqp peek q", encoding="utf-8"))
+
     def test_amqp_beside_pika(self):
         self.start()
         channel = self.channel()
