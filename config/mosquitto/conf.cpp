@@ -21,6 +21,12 @@ struct Verdict {
   std::string text;
 };
 
+/// What one listener says about the certificates of its clients.
+struct ClientCheck {
+  bool is_required = false;
+  std::vector<std::pair<std::size_t, std::string>> files;  ///< `cafile` and `crlfile`, with the index of the finding
+};
+
 template <class Table>
 auto find_option(const Table& table, std::string_view option) {
   const auto at = std::ranges::find(table, option, [](const auto& row) { return row.option; });
@@ -149,6 +155,7 @@ class Reader {
 
   Verdict add_listener(const std::vector<std::string>& words) {
     if (words.empty()) return {left_out, "expected a port"};
+    client_checks_.emplace_back();
     listeners_.emplace_back();
     if (words[0] == "0" && words.size() > 1) return set_of_listener("path", words[1]);
     Verdict verdict = set_of_listener("port", words[0]);
@@ -189,10 +196,12 @@ class Reader {
     if (option == "psk_hint") return Verdict{taken, "listeners.more: tls"};
     if (option == "certfile") return take_file(tls.certificate, value, "tls.certificate");
     if (option == "keyfile") return take_file(tls.key, value, "tls.key");
-    if (option == "cafile") return take_file(tls.client_ca, value, "tls.client_ca, where certificates are required");
-    if (option == "crlfile") return take_file(tls.crl, value, "tls.crl");
+    if (option == "cafile" || option == "crlfile") {
+      client_checks_.back().files.emplace_back(made_.findings.size(), value);
+      return Verdict{needless, "its listener requires no certificate"};  // unless finish_tls finds that it does
+    }
     if (option == "require_certificate" && means_true(value))
-      return requires_certificate_ = true, Verdict{taken, "tls.client_ca, for all listeners with TLS"};
+      return client_checks_.back().is_required = true, Verdict{taken, "tls.client_ca, for all listeners with TLS"};
     if (option == "require_certificate") return Verdict{needless, "unless another listener requires one: then all do"};
     if (option != "use_identity_as_username") return std::nullopt;
     names_user_ = names_user_ || means_true(value);
@@ -201,11 +210,19 @@ class Reader {
 
   void finish_tls() {
     Settings& settings = made_.settings;
-    if (!requires_certificate_) settings.tls.client_ca = settings.tls.crl = {};
-    if (requires_certificate_ && !names_user_) settings.tls.user_from = CertificateUser::none;
+    std::erase_if(client_checks_, [](const ClientCheck& check) { return !check.is_required; });
+    if (client_checks_.empty()) return;
+    for (const ClientCheck& check : client_checks_)
+      for (const auto& [index, file] : check.files) {
+        Finding& finding = made_.findings[index];
+        const Verdict verdict = finding.option == "cafile" ? take_file(settings.tls.client_ca, file, "tls.client_ca")
+                                                           : take_file(settings.tls.crl, file, "tls.crl");
+        finding.outcome = verdict.outcome;
+        finding.text = verdict.text;
+      }
+    if (!names_user_) settings.tls.user_from = CertificateUser::none;
     // Its authorities were left out. Such settings are refused until they are named, where `auto` would ask nobody.
-    if (requires_certificate_ && settings.tls.client_ca.empty())
-      settings.tls.client_certificates = ClientCertificates::required;
+    if (settings.tls.client_ca.empty()) settings.tls.client_certificates = ClientCertificates::required;
   }
 
   Verdict take_anonymous(bool allows) {
@@ -270,7 +287,8 @@ class Reader {
   SettingList listeners_, bridges_, topics_;
   std::optional<bool> allows_anonymous_;
   std::set<std::size_t> open_listeners_;  ///< that allow anonymous clients, from 1; 0: said before any
-  bool is_per_listener_ = false, requires_certificate_ = false, names_user_ = false;
+  std::vector<ClientCheck> client_checks_ = std::vector<ClientCheck>(1);  ///< the first is of the default listener
+  bool is_per_listener_ = false, names_user_ = false;
 };
 
 }  // namespace

@@ -250,6 +250,13 @@ include_dir conf.d
     def test_a_listener_of_one_interface_is_not_bound_to_all(self):
         self.assertNotIn("0.0.0.0", self.migrated("listener 1883", "bind_interface wg0", "allow_anonymous true"))
 
+    def test_clients_are_checked_by_the_authority_of_the_listener_that_requires_certificates(self):
+        tls = "certfile c", "keyfile k"
+        written = self.migrated("listener 8884", *tls, "cafile public.pem", "crlfile public.crl",
+                                "listener 8885", *tls, "cafile devices.pem", "require_certificate true")
+        self.assertRegex(written, "tls.client_ca: .?devices.pem")
+        self.assertNotIn("public", written)
+
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
