@@ -254,6 +254,12 @@ class Reader {
     };
     if (option == "connection") return set_of_bridge("name", value);
     if (const SameOption* same = find_option(kBridgeOptions, option)) return set_of_bridge(same->setting, value);
+    if (option == "bridge_capath" || option == "bridge_psk" ||
+        (option == "bridge_tls_use_os_certs" && means_true(value))) {
+      bridges_.back().try_emplace("ca", "to-be-named.pem");  // without any its password would go in the clear
+      return Verdict{left_out,
+                     "a bridge's TLS needs one file of authorities as its `ca`, or the broker does not start"};
+    }
     if (option == "topic") return add_topic(words_of(value));
     if (option == "bridge_protocol_version")
       return set_of_bridge("version", value == "mqttv50"    ? "5"

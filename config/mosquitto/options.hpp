@@ -78,7 +78,6 @@ inline constexpr OtherOption kOtherOptions[] = {
     {"ciphers", "", kFixedTls},
     {"tls_version", "tlsv1.2", kFixedTls},
     {"capath", "", kOneFile},
-    {"bridge_capath", "", kOneFile},
     {"bridge_insecure", "false", "the other broker's certificate always has to have its name"},
     {"cleansession", "false", "a bridge always keeps its sessions"},
     {"start_type", "automatic", "a bridge is always connected"},

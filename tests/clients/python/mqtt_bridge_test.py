@@ -257,6 +257,13 @@ include_dir conf.d
         self.assertRegex(written, "tls.client_ca: .?devices.pem")
         self.assertNotIn("public", written)
 
+    def test_a_bridge_whose_kind_of_tls_is_left_out_does_not_go_without(self):
+        bridge = "connection hq", "address hq:8883", "topic # out", "remote_username site", "remote_password hush"
+        for line in ("bridge_capath /etc/ssl/certs", "bridge_psk abcdef", "bridge_tls_use_os_certs true"):
+            self.assertIn(", ca: ", self.migrated(*bridge, line))
+        for lines in (("bridge_cafile hq.pem", "bridge_capath certs"), ("bridge_capath certs", "bridge_cafile hq.pem")):
+            self.assertIn("hq.pem", self.migrated(*bridge, *lines))
+
     def test_without_an_acl_file_users_may_everything_as_before(self):
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
