@@ -3,6 +3,7 @@
 # The table of commands, walked: every example of `--help` is run as it stands. And what the commands write and read is
 # what other clients read and write.
 import contextlib
+import http.server
 import json
 import os
 import pathlib
@@ -263,6 +264,41 @@ class Messages(CommandCase):
         self.sh("braid queue create q")
         self.channel().basic_publish("", "q", "\x1b[2J \u009b2J \u00b0\u00db".encode())
         self.assertIn("?[2J ??2J \u00b0\u00db", self.sh("braid amqp peek q", encoding="utf-8"))
+
+    def test_a_redrive_that_takes_many_calls_ends_and_says_if_it_is_unfinished(self):
+        class OutOfTime(http.server.BaseHTTPRequestHandler):
+            """Moves two in each call, which die again at once; after twenty calls none."""
+            calls = 0
+
+            def answer(self, **members):
+                body = json.dumps(members).encode()
+                self.send_response(200)
+                self.send_header("Content-Length", str(len(body)))
+                self.send_header("Connection", "close")
+                self.end_headers()
+                self.wfile.write(body)
+
+            def do_GET(self):
+                self.answer(messages_ready=5)
+
+            def do_POST(self):
+                limit = json.loads(self.rfile.read(int(self.headers["Content-Length"]))).get("limit", 2)
+                OutOfTime.calls += 1
+                moved = min(2, limit) if OutOfTime.calls <= 20 else 0
+                self.answer(moved=moved, skipped=0, to={"jobs": moved}, more=True)
+
+            def log_message(self, *_):
+                pass
+
+        server = self.enterContext(http.server.HTTPServer((HOST, 0), OutOfTime))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.env["BRAID_BROKER"] = f"{HOST}:{server.server_port}"
+        self.assertEqual(self.json("braid queue redrive dead")["moved"], 7)
+        OutOfTime.calls = 20
+        done = self.tries("braid queue redrive dead")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("time was up", done.stdout)
 
     def test_amqp_beside_pika(self):
         self.start()
