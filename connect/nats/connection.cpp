@@ -39,6 +39,7 @@ struct Library : SharedLibrary {
   BRAID_SYMBOL(natsOptions_LoadCATrustedCertificates);
   BRAID_SYMBOL(natsOptions_LoadCertificatesChain);
   BRAID_SYMBOL(natsConnection_Connect);
+  BRAID_SYMBOL(natsConnection_Close);
   BRAID_SYMBOL(natsConnection_Destroy);
   BRAID_SYMBOL(natsConnection_GetMaxPayload);
   BRAID_SYMBOL(natsConnection_GetLastError);
@@ -103,6 +104,11 @@ std::string Message::header(std::string_view name) const {
 Connection::Connection(const Task& task) : task_(task) {
   lib();
   peer::open_any(task, [this](const clients::Endpoint& endpoint) { open(endpoint); });
+}
+
+Connection::~Connection() {
+  lib().natsConnection_Close(handle_.get());  // which waits for its reader
+  for (const Subscription each : subscriptions_) lib().natsSubscription_Destroy(each);
 }
 
 void Connection::check(int status) const {
@@ -180,9 +186,9 @@ Connection::Subscription Connection::subscribe(const std::string& subject, const
   natsSubscription* made = nullptr;
   check(group.empty() ? lib().natsConnection_SubscribeSync(&made, handle_.get(), subject.c_str())
                       : lib().natsConnection_QueueSubscribeSync(&made, handle_.get(), subject.c_str(), group.c_str()));
-  const Subscription subscription(made, lib().natsSubscription_Destroy);
+  subscriptions_.push_back(made);
   check(lib().natsSubscription_SetPendingLimits(made, kMostPendingMessages, kMostPendingBytes));
-  return subscription;
+  return made;
 }
 
 std::string Connection::new_inbox() {
@@ -191,9 +197,17 @@ std::string Connection::new_inbox() {
   return std::shared_ptr<natsInbox>(made, lib().natsInbox_Destroy).get();
 }
 
-std::optional<Message> Connection::next(const Subscription& subscription, std::int64_t wait_ms) {
+std::string Connection::new_reply() {
+  if (!answers_) {
+    inbox_ = new_inbox() + '.';
+    answers_ = subscribe(inbox_ + '*');
+  }
+  return inbox_ + std::to_string(replies_++);
+}
+
+std::optional<Message> Connection::next(Subscription subscription, std::int64_t wait_ms) {
   natsMsg* got = nullptr;
-  const natsStatus status = lib().natsSubscription_NextMsg(&got, subscription.get(), wait_ms);
+  const natsStatus status = lib().natsSubscription_NextMsg(&got, subscription, wait_ms);
   if (status == NATS_TIMEOUT) return std::nullopt;
   if (status == NATS_NO_RESPONDERS) return Message{{{}, {}, "", {{"Status", "503"}}}, {}};
   check(status);
@@ -203,7 +217,7 @@ std::optional<Message> Connection::next(const Subscription& subscription, std::i
   return message_of(got);
 }
 
-Message Connection::next_answer(const Subscription& subscription) {
+Message Connection::next_answer(Subscription subscription) {
   for (const std::int64_t until_ms = clients::steady_ms() + task_.options.number("timeout");;) {
     if (auto answer = next(subscription, 100)) return std::move(*answer);
     const char* said = nullptr;
@@ -213,10 +227,10 @@ Message Connection::next_answer(const Subscription& subscription) {
 }
 
 Json Connection::ask(const std::string& what, const Json& request) {
-  const std::string inbox = new_inbox();
-  const Subscription answers = subscribe(inbox);
-  publish({"$JS.API." + what, {}, request == Json() ? "" : to_json(request)}, inbox);
-  const Message answer = next_answer(answers);
+  const std::string reply = new_reply();
+  publish({"$JS.API." + what, {}, request == Json() ? "" : to_json(request)}, reply);
+  Message answer = next_answer(answers_);
+  while (answer.status().empty() && answer.item.topic != reply) answer = next_answer(answers_);  // to an earlier one
   auto parsed = parse_json(*answer.item.value);
   if (!parsed) throw Unavailable("JetStream does not answer: is it enabled?");
   return std::move(*parsed);

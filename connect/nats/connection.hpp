@@ -24,9 +24,12 @@ struct Message {
 
 class Connection {
  public:
-  using Subscription = std::shared_ptr<__natsSubscription>;
+  /// Lasts as long as its connection: the reader of libnats 3.4 may go on with one that has just been destroyed.
+  using Subscription = __natsSubscription*;
 
   explicit Connection(const Task& task);
+  Connection(const Connection&) = delete;
+  ~Connection();
   bool is_closed() const;
   /// Of the largest message with its headers.
   std::size_t most_bytes() const;
@@ -38,11 +41,14 @@ class Connection {
   void watch();
 
   Subscription subscribe(const std::string& subject, const std::string& group = {});
-  /// A subject of its own for answers.
+  /// A subject of its own.
   static std::string new_inbox();
-  std::optional<Message> next(const Subscription& subscription, std::int64_t wait_ms);
+  /// One for the answer to a single message, which comes to `answers`.
+  std::string new_reply();
+  Subscription answers() const { return answers_; }
+  std::optional<Message> next(Subscription subscription, std::int64_t wait_ms);
   /// One that is due.
-  Message next_answer(const Subscription& subscription);
+  Message next_answer(Subscription subscription);
   /// A request to $JS.API. What it answers may have an `error`.
   Json ask(const std::string& what, const Json& request = {});
 
@@ -52,6 +58,10 @@ class Connection {
 
   const Task& task_;
   std::shared_ptr<__natsConnection> handle_;
+  std::vector<Subscription> subscriptions_;
+  Subscription answers_ = nullptr;
+  std::string inbox_;  ///< of these
+  std::uint64_t replies_ = 0;
   std::int64_t watched_ms_ = clients::steady_ms();
 };
 

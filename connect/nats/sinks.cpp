@@ -41,19 +41,18 @@ class Publisher final : public Sink {
   std::vector<Rejection> write(std::span<const Item> items) override {
     if (connection_->is_closed()) connection_.emplace(task_);
     reasons_.clear();
-    const std::string inbox = Connection::new_inbox() + '.';
-    const auto answers = kind_ == Kind::core ? nullptr : connection_->subscribe(inbox + '*');
+    const bool is_answered = kind_ != Kind::core;
     for (std::size_t index = 0; index < items.size(); ++index) try {
         const Item message = message_for(items[index]);
-        const std::string reply = answers ? inbox + std::to_string(index) : "";
+        const std::string reply = is_answered ? connection_->new_reply() : "";
         connection_->publish(message, reply);
-        if (answers) open_[reply] = {index, message.topic};
-        while (open_.size() >= kMostUnanswered) take_answer(connection_->next_answer(answers));
+        if (is_answered) open_[reply] = {index, message.topic};
+        while (open_.size() >= kMostUnanswered) take_answer();
       } catch (const Refused& refusal) {
         reasons_[index] = refusal.what();
       }
-    if (!answers) connection_->flush(task_.options.number("timeout"));
-    while (!open_.empty()) take_answer(connection_->next_answer(answers));
+    if (!is_answered) connection_->flush(task_.options.number("timeout"));
+    while (!open_.empty()) take_answer();
     std::vector<Rejection> rejections;
     for (const auto& [index, reason] : reasons_) rejections.push_back({index, reason});
     return rejections;
@@ -79,7 +78,8 @@ class Publisher final : public Sink {
     return message;
   }
 
-  void take_answer(const Message& answer) {
+  void take_answer() {
+    const Message answer = connection_->next_answer(connection_->answers());
     const auto found = open_.find(answer.item.topic);
     if (!answer.status().empty())
       throw Unavailable("no stream takes the subject '" +

@@ -51,7 +51,7 @@ class Listener final : public Source {
  private:
   const Task& task_;
   Connection connection_;
-  Connection::Subscription subscription_;
+  Connection::Subscription subscription_ = nullptr;
 };
 
 /// What the subject for a message's acknowledgement says of it.
@@ -176,7 +176,7 @@ class Puller final : public Source {
   const std::string key_prefix_, stream_, durable_;
   Connection connection_;
   const std::string inbox_ = Connection::new_inbox();
-  Connection::Subscription deliveries_;
+  Connection::Subscription deliveries_ = nullptr;
   std::string consumer_;
   std::optional<std::int64_t> last_;
   std::int64_t delivered_ = 0;

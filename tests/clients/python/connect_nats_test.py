@@ -123,6 +123,13 @@ class Nats(PeerCase):
         self.produce("orders", [("2", "other"), ("1", "new")])
         self.assertEqual([each.value() for each in self.records("all-orders", 1)], [b"new"])
 
+    def test_a_sink_may_give_up_while_answers_are_coming(self):
+        self.jetstream()
+        self.topic("orders", 4)
+        self.produce("orders", [(str(n), "no stream takes it") for n in range(400)])
+        name = self.connector("nats-jetstream", self.port, tasks=4, **{"retry.first": "1ms", "retry.most": "1ms"})
+        self.wait_for(name, lambda status: status.get("failures", 0) > 2000)
+
     def test_buckets_there_and_back(self):
         self.jetstream()
         bucket = self.do(self.js.create_key_value(bucket="devices", history=5))
