@@ -4,6 +4,10 @@
 #pragma once
 
 #include <mongoc/mongoc.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <string>
 
 #include "connect/driver/driver.hpp"
 #include "model/shared_library.hpp"
@@ -15,6 +19,8 @@ struct Library : SharedLibrary {
     if (!is_whole()) return;
     mongoc_init();
     mongoc_log_set_handler(nullptr, nullptr);  // it would write to our standard error
+    // Its counters go on without their name, which only mongoc_cleanup would remove.
+    ::shm_unlink(("/mongoc-" + std::to_string(::getpid())).c_str());
   }
   BRAID_SYMBOL(bson_append_array_begin);
   BRAID_SYMBOL(bson_append_array_end);

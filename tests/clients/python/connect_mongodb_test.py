@@ -64,6 +64,10 @@ class Sink(DatabaseCase):
         self.sink("raw", [("k", b"\xff\0")], id="${key}", fields={"raw": "${payload}", "n": "${offset}"})
         self.assertEqual(self.documents("raw"), [{"_id": "k", "raw": b"\xff\0", "n": 0}])
 
+    def test_its_library_leaves_no_file_in_shared_memory(self):
+        self.assertEqual(self.probe(self.sink_settings("tidy")), "")
+        self.assertFalse(pathlib.Path(f"/dev/shm/mongoc-{self.broker.process.pid}").exists())
+
     def test_an_id_replaces_in_order_and_a_tombstone_deletes(self):
         self.sink("stock", [("a", '{"after": {"n": 1, "old": 1}}'), ("b", '{"after": {"n": 2}}'), ("a", '{"after": {"n": 3}}'), ("b", None),
                             ("c", '{"after": {"n": 4}}'), ("c", '{"after": null}')], id="${key}", document="${payload.after}")
