@@ -178,7 +178,7 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
   for (const ShardMessage& message : parcel.messages) {
     if (!has(message.shard)) continue;
     ShardReplica& replica = *by_shard_[message.shard.value];
-    is_wasteful && append_in(message) ? replica.hear(from, with_own_entries(message)) : replica.hear(from, message);
+    is_wasteful&& append_in(message) ? replica.hear(from, with_own_entries(message)) : replica.hear(from, message);
   }
 }
 
