@@ -470,7 +470,7 @@ std::vector<Command> make_commands() {
        "braid node drain 3", waiting},
       {"node undrain", "ID", node_undrain, "Let a drained node work again", "braid node undrain 3", asking},
       {"node remove", "ID", node_remove, "Take a node out for good, dead or alive", "braid node remove 3",
-       with(destroying, {{"--force", "Also the data node of shards that have no majority without it"}})},
+       with(destroying, {{"--force", "Also a node without which the shards have no majority"}})},
       {"context add",
        "NAME",
        context_add,
