@@ -120,6 +120,7 @@ TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between 
     publisher.acks.clear();
   }
   disk.heal();
+  world.run_for(1000);  // a write that met the full disk fails those that gather behind it, a CONNECT's too
   CHECK(sent > 10);
   for (const auto& [name, subscription] : subscriptions) {
     INFO(name << " behind " << restarts << " restarts, with one loop " << has_one_loop);
