@@ -129,6 +129,11 @@ void SimConnection::deliver(int end, bool again) {
   std::size_t taken = 0;
   for (; !self.arrived.empty(); self.arrived.pop_front()) {
     const Bytes& piece = self.arrived.front();
+    // What has piled up comes a block at a time, as from a socket.
+    if (taken > 0 && taken + piece.size() > ReceiveBuffer::kMaxBlockBytes && !self.closing) {
+      self.loop->post([connection = shared_from_this(), end] { connection->deliver(end); });
+      break;
+    }
     taken += piece.size();
     if (self.closing) continue;  // read into the void
     const auto room = self.received.writable(piece.size());
@@ -146,7 +151,7 @@ void SimConnection::deliver(int end, bool again) {
   if ((taken > 0 || (again && !self.received.empty())) && !self.closing && self.handler)
     self.handler->on_read(self.received);
   note_backlog(end);
-  if (self.end_arrived && !self.finished && (self.closing || (self.started && !self.paused))) {
+  if (self.end_arrived && self.arrived.empty() && !self.finished && (self.closing || (self.started && !self.paused))) {
     flush(end);
     if (!self.finished) finish(end, {CloseReason::Kind::peer_closed, 0});
   }
