@@ -23,7 +23,7 @@ namespace braid::mqtt {
 
 namespace {
 
-constexpr std::size_t kLinesPerTurn = 2000;
+constexpr std::size_t kLinesPerTurn = 500;
 constexpr std::size_t kMostFiltersInEvent = 100;
 /// Packets of a lasting session that wait for the disk: SUBSCRIBE and UNSUBSCRIBE, and PUBREL. More are not read.
 constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
