@@ -266,7 +266,9 @@ void truncate(Store& store, Row& row, Offset end) {
       if (!empty) refresh(store, row, segment, list);
     } else {
       BatchIndex& list = batches_of(store, segment);
-      while (!list.empty() && list.back().last_offset() >= end) list.pop_back();
+      // A batch that was merged since its damage was noted begins before the cut, and all of it is missing now.
+      for (; !list.empty() && list.back().last_offset() >= end; list.pop_back())
+        row.disk_end = std::min(row.disk_end, list.back().base_offset);
       empty = list.empty();
       if (!empty) refresh(store, row, segment, list);
     }

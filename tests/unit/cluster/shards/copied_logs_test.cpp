@@ -22,6 +22,28 @@ void submit_record(Keeper& at, PartitionId partition, std::size_t bytes, Durabil
              std::move(done));
 }
 
+/// What `submit_record` writes at these offsets, as one batch.
+Bytes records_as_one(Offset first, int count) {
+  BatchBuilder builder;
+  for (int i = 0; i < count; ++i) builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
+  Bytes batch = builder.finish();
+  stamp_batch(batch, first, LeaderEpoch(0));
+  return batch;
+}
+
+void damage_stored_batch(Keeper& keeper, const Bytes& batch) {
+  SimDisk& disk = keeper.node.disk();
+  std::size_t found = 0;
+  for (const std::string& path : disk.paths()) {
+    const std::string content = disk.content(path);
+    for (std::size_t at = 0; (at = content.find(batch.view(), at)) != std::string::npos; ++found) {
+      at += batch.size();
+      disk.flip_bit(path, at - 1, 0);
+    }
+  }
+  REQUIRE(found > 0);
+}
+
 struct Copying {
   static constexpr PartitionId partition{901};
   ShardWorld shards{{.seed = test_seed()}, 3, 1 << 10};  // so little history that who was away needs a copy
@@ -42,6 +64,21 @@ struct Copying {
     shards.run_for(1000);
     REQUIRE(shards.run_until([&] { return shards.is_whole(); }));
   }
+  void come_to_rest() {
+    shards.run_for(3000);
+    REQUIRE(shards.run_until([&] { return shards.is_whole(); }));
+  }
+  void seal(Keeper& keeper) {
+    come_to_rest();
+    Journal& journal = *keeper.journal;
+    shards.on(keeper, [&journal] { journal.rewritable_end(partition, true); });
+    REQUIRE(shards.run_until([&] { return journal.rewritable_end(partition, false) == journal.state(partition).end; }));
+  }
+  void rewrite(Keeper& keeper, const RewriteRequest& request) {
+    std::optional<Errc> result;
+    shards.on(keeper, [&] { (void)keeper.journal->rewrite(request, [&](Errc error) { result = error; }); });
+    REQUIRE(shards.run_until([&] { return result == Errc::none; }));
+  }
 };
 
 }  // namespace
@@ -61,6 +98,33 @@ TEST_CASE_METHOD(Copying, "the copy of a compacted log begins where that does, b
   bring_back(away);
   CHECK(away.journal->state(partition).log_start == Offset(0));
   CHECK(shards.read(away, partition) == shards.read(leader, partition));
+}
+
+TEST_CASE_METHOD(Copying, "a repair fetches all of a merged batch, wherever in it the damage was met", "[shards]") {
+  Keeper& follower = shards.keepers[2];
+  const Bytes merged = records_as_one(Offset(2), 8);
+  const RewriteRequest merge{partition, Offset(2), Offset(9), merged, Timestamp(1)};
+  std::function<void(ReadResult)> after_read = [](const ReadResult&) {};
+  Bytes damaged = merged;
+  append(20);
+  seal(follower);
+  SECTION("a reader begins within it") {
+    rewrite(follower, merge);
+    seal(follower);
+  }
+  SECTION("compaction merges between the read and the repair") {
+    rewrite(follower, {partition, Offset(0), Offset(1), {}, Timestamp(1)});
+    damaged = records_as_one(Offset(5), 1);
+    after_read = [&](const ReadResult&) { (void)follower.journal->rewrite(merge, [](Errc) {}); };
+  }
+  append(100);  // out of the cache
+  come_to_rest();
+  damage_stored_batch(follower, damaged);
+  shards.on(follower, [&] { follower.journal->read({partition, Offset(5), Offset(6)}, after_read); });
+  come_to_rest();
+  const LogContent repaired = shards.read(follower, partition).value();
+  CHECK(repaired.is_readable);
+  for (std::int64_t offset = 2; offset < 120; ++offset) CHECK(repaired.records.contains(Offset(offset)));
 }
 
 TEST_CASE_METHOD(Copying, "a copy does not go on behind offsets that were in memory", "[shards]") {
