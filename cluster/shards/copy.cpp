@@ -5,6 +5,7 @@
 
 #include "model/empty_batch.hpp"
 #include "model/portion.hpp"
+#include "model/transaction_marker.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -55,6 +56,26 @@ void write_past_batches(const std::vector<CopiedBatch>& batches, const LogRange&
   }
 }
 
+/// Made anew, for the aborted transactions that reach into `lost`. Without them a follower would take such a one for
+/// open, and for committed with its producer's next.
+std::vector<CopiedBatch> abort_markers_in(Journal& journal, const LogRange& lost) {
+  const TransactionIndex* transactions = journal.transactions(lost.partition);
+  if (!transactions) return {};
+  const auto& producers = journal.producers(lost.partition).all();
+  const TransactionIndex::Contents contents = transactions->as_of(lost.end);
+  std::vector<CopiedBatch> markers;
+  for (const AbortedTransaction& aborted : contents.aborted) {
+    if (aborted.first >= lost.start || aborted.marker < lost.start) continue;
+    const auto known = producers.find(aborted.producer);
+    const ProducerEpoch epoch = known == producers.end() ? ProducerEpoch(0) : known->second.epoch;
+    Bytes marker = encode_marker({aborted.producer, epoch}, Marker::abort, 0, Timestamp(0));
+    stamp_batch(marker, aborted.marker, LeaderEpoch(-1));
+    markers.push_back({aborted.marker, std::move(marker)});
+  }
+  std::ranges::sort(markers, {}, &CopiedBatch::base_offset);
+  return markers;
+}
+
 /// A log that was dropped since its offer is as one whose start has passed all, also when something has made it again.
 Offset start_for(const Journal& journal, const LogRange& wanted) {
   const LogState log = journal.state(wanted.partition);
@@ -91,8 +112,10 @@ void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_byt
                  CopyPiece piece{wanted, start, {}, {}};
                  for (std::size_t i = 0; i < read.batches.size(); ++i)
                    piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
-                 if (read.error != Errc::none && piece.batches.empty())
+                 if (read.error != Errc::none && piece.batches.empty()) {
                    piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
+                   piece.batches = abort_markers_in(journal, {wanted.partition, wanted.start, piece.lost_until});
+                 }
                  done(std::move(piece));
                });
 }
@@ -170,7 +193,14 @@ bool ShardCopy::take(const CopyPiece& piece) {
     write_past_batches(piece.batches, log(), write_);
     next_ = log().start;
   } else if (piece.lost_until > next_) {
-    fill_to(std::min(piece.lost_until, log().end));
+    const Offset end = std::min(piece.lost_until, log().end);
+    for (const auto& [offset, marker] : piece.batches) {
+      if (offset < next_ || offset >= end || !decode_marker(marker)) continue;
+      write_({{{log().partition, offset}}, marker});
+      next_ = Offset(offset.value + 1);
+      has_taken_ = true;
+    }
+    if (next_ < end) fill_to(end);
   } else if (piece.batches.empty()) {
     is_resumed_ ? begin_log_anew() : fill_to(log().end);
   } else {

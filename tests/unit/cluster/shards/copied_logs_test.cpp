@@ -5,6 +5,7 @@
 
 #include "cluster/shards/copy.hpp"
 #include "model/batch_builder.hpp"
+#include "model/transaction_marker.hpp"
 #include "shard_world.hpp"
 #include "support/seed.hpp"
 
@@ -167,6 +168,49 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
   REQUIRE(shards.run_until([&] { return joining.journal->knows(last); }));
   for (const PartitionId partition : {first, second})
     CHECK(shards.read(joining, partition).value().records.size() == 1);
+}
+
+TEST_CASE("a copy knows that a transaction was aborted when its marker cannot be read", "[shards]") {
+  ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
+  Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
+  const PartitionId partition(1);
+  const ProducerIdentity producer{ProducerId(7), ProducerEpoch(0)};
+  std::vector<Bytes> batches;
+  for (const Marker marker : {Marker::abort, Marker::commit}) {
+    BatchBuilder builder;
+    builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
+    batches.push_back(
+        builder.finish(Compression::none, {producer.id, producer.epoch, marker == Marker::abort ? 0 : 1, true}));
+    batches.push_back(encode_marker(producer, marker, 0, Timestamp(1)));
+  }
+  shards.on(leader, [&] {
+    ShardLog& log = leader.logs.at(0);
+    for (Bytes& batch : batches) {
+      const Offset end = log.state(partition).end;
+      stamp_batch(batch, end, LeaderEpoch(0));
+      log.append({.partition = partition, .batch = batch, .base_offset = end, .last_offset = end}, [](Errc) {});
+      log.producers(partition).appended(*read_batch_header(batch), batch, end, Timestamp(1));
+    }
+  });
+  shards.run_for(100);
+  for (std::uint64_t id = 2; id <= 4; ++id) {  // these push it out of the cache
+    shards.on(leader, [&leader, id] { submit_record(leader, PartitionId(id), 20'000, Durability::sync, [](Errc) {}); });
+    shards.run_for(500);
+  }
+  damage_stored_batch(leader, batches[1]);
+  shards.order = {.generation = 7, .leader = leader.id, .founds = true};
+  shards.tell_order();
+  REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
+  shards.order.founds = false;
+  shards.order.keepers = {leader.id, joining.id};
+  shards.tell_order();
+  REQUIRE(shards.run_until([&] { return joining.journal->state(partition).end == Offset(4); }, 60'000));
+
+  const TransactionIndex* copied = joining.journal->transactions(partition);
+  REQUIRE(copied != nullptr);
+  CHECK(copied->find_aborted(*read_batch_header(batches[0])).has_value());
+  CHECK(!copied->find_aborted(*read_batch_header(batches[2])).has_value());
+  CHECK(!copied->first_unstable().has_value());
 }
 
 TEST_CASE_METHOD(Copying, "a copy does not go on behind a gap whose next batch was cut off", "[shards]") {
