@@ -114,9 +114,12 @@ std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs(
 bool Access::has_fewer_in_sync(const Topic& topic) const {
   const auto least = static_cast<std::size_t>(topic.settings.min_in_sync_replicas);
   if (services_.lane && services_.lane->lacks_in_sync(least)) return true;
-  // On a borrower this loop may lead nothing.
-  const auto status = services_.data_elsewhere ? member_status() : nullptr;
-  return status && status->data && status->data->in_sync.size() < std::min(least, status->data->copies.size());
+  // The catalog hears later than this loop, but of all shards. A node that grows from alone goes on as before.
+  const auto status = member_status();
+  if (!status || !status->data || status->data->copies.size() < 2) return false;
+  // One that is being filled does not vote yet, and is missing all the same.
+  const std::size_t replicas = std::max(status->data->copies.size(), status->wanted_copies());
+  return status->data->in_sync.size() < std::min(least, replicas);
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {

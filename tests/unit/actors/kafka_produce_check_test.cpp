@@ -5,6 +5,8 @@
 #include <cstring>
 #include <limits>
 
+#include "actors/node/node.hpp"
+#include "cluster/member_link.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {
@@ -257,6 +259,30 @@ TEST_CASE("keys, values and headers of any bytes, tombstones among them, come ba
   CHECK(record.key == "");
   CHECK(record.value == "");
   CHECK_FALSE(walker->next(record));
+}
+
+TEST_CASE("a node that is being filled is missing for min.insync.replicas") {
+  KafkaWorld world;
+  world.create_topic("two", 1, {{"min.insync.replicas", "2"}});
+  world.create_topic("three", 1, {{"min.insync.replicas", "3"}});
+  auto& client = world.client();
+  const auto produced_with = [&](std::int32_t voters, const std::string& topic) {
+    cluster::MemberStatus status;
+    status.data = cluster::DataNode{};
+    for (std::int32_t id = 1; id <= 3; ++id) {
+      cluster::NodeCard& card = status.replica.roster.rows.emplace_back().card;
+      card.replica.node = NodeId{id};
+      card.traits.version = cluster::own_versions().newest;
+      (id <= voters ? status.data->copies : status.data->moving).insert(NodeId{id});
+    }
+    status.data->in_sync = status.data->copies;
+    world.node().services(0).member->show(status);
+    return produce_one(client, produce_to(topic, 0, make_batch({"a"}))).error_code;
+  };
+  CHECK(produced_with(3, "three") == ErrorCode::none);
+  CHECK(produced_with(2, "three") == ErrorCode::not_enough_replicas);
+  CHECK(produced_with(2, "two") == ErrorCode::none);
+  CHECK(produced_with(1, "two") == ErrorCode::none);  // it grows
 }
 
 }  // namespace braid::test
