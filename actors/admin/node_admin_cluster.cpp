@@ -113,7 +113,11 @@ AdminError NodeAdmin::data_is_elsewhere() const {
 Json NodeAdmin::describe_cluster() {
   const NodeId own{services_.settings.node_id};
   const auto status = services_.member->status();
-  const auto problems = status ? status->problems() : std::vector<std::string>();
+  std::vector<std::string> problems;
+  probe(Probe::healthy, [&](const HealthReport& report) {
+    for (const HealthCheck& check : report.checks)
+      if (check.name == "cluster") problems = check.problems;
+  });
   const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
   const cluster::Traits traits = cluster::traits_of(services_.settings);
   Json::Array wished;

@@ -5,7 +5,10 @@
 
 #include <catch2/catch.hpp>
 
+#include "actors/admin/node_admin.hpp"
+#include "actors/node/node.hpp"
 #include "cluster/member_link.hpp"
+#include "unit/actors/kafka_world.hpp"
 
 namespace braid::member {
 namespace {
@@ -152,6 +155,24 @@ TEST_CASE("a keeper that is behind is a problem also when one of the three has g
   status.data->in_sync = nodes_of({1, 3});
   REQUIRE(status.problems().size() == 1);
   CHECK(status.problems().front().ends_with("node 2 is behind"));
+}
+
+TEST_CASE("a cluster is not healthy before the node that was appointed serves", "[member]") {
+  braid::test::KafkaWorld world;
+  Services& services = world.node().services(0);
+  NodeAdmin admin({&services}, services, world.settings());
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  status.data = first_of_three;
+  status.data->replica = replica_of(3);
+  services.member->show(status);
+  services.duty = cluster::Duty::catalog;
+  const auto state_when_served_by = [&](std::int32_t node) {
+    services.data_elsewhere = cluster::KafkaEndpoints{NodeId{node}};
+    return admin.describe_cluster().text("state");
+  };
+  CHECK(state_when_served_by(2) == "degraded");
+  CHECK(state_when_served_by(3) == "healthy");
 }
 
 }  // namespace braid::member
