@@ -15,6 +15,11 @@ bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStat
          std::ranges::count_if(status.possible_keepers(), is_wished_once) == std::ssize(nodes);
 }
 
+/// The second of two gets no vote, and nobody gives up a copy to leave fewer than three (appointment.cpp).
+bool can_be_moved_to(const std::vector<NodeId>& nodes, const std::set<NodeId>& copies) {
+  return nodes.size() >= 3 || std::ranges::is_permutation(nodes, copies);
+}
+
 }  // namespace
 
 Result<Bytes, std::string> command_for(const cluster::Direction& direction, const cluster::MemberStatus& status,
@@ -35,6 +40,8 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
         if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
           return Unexpected{"the data node needs this partition's shard, so only the keepers have it"};
       }
+      if (!can_be_replicas(nodes, status, 1))
+        return Unexpected{"one of the keepers is missing, is drained, or has given up the role journal"};
       wishes.orders[shard] = nodes;
     }
     return facts.note(wishes);
@@ -42,16 +49,21 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   if (direction.kind == place) {
     wishes.orders.clear();
     wishes.replicas = direction.nodes;
-    if (wishes.replicas.empty() || can_be_replicas(wishes.replicas, status)) return facts.note(wishes);
-    return Unexpected{fmt::format(
-        "all partitions have {} replicas, on different nodes that have the role journal and are not drained",
-        status.wanted_copies())};
+    if (wishes.replicas.empty()) return facts.note(wishes);
+    if (!can_be_replicas(wishes.replicas, status))
+      return Unexpected{fmt::format(
+          "all partitions have {} replicas, on different nodes that have the role journal and are not drained",
+          status.wanted_copies())};
+    if (!can_be_moved_to(wishes.replicas, noted->copies))
+      return Unexpected{"replicas are moved only among three or more nodes that have the role journal"};
+    return facts.note(wishes);
   }
   const NodeId node = direction.nodes.front();
   const cluster::NodeCard* card = status.replica.roster.card_of(node);
   if (!card) return Unexpected{fmt::format("the cluster has no node {}", node.value)};
   if (direction.kind == lead) {
     if (node == noted->replica.node) return facts.note(*noted);
+    if (!card->traits.is_journal) return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
     if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
       return facts.note(passed_to(card->replica, *noted));
     return Unexpected{fmt::format("node {} is drained, or not in sync", node.value)};
@@ -61,7 +73,7 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
     return facts.note(wishes);
   }
   wishes.drained.insert(node);
-  if (std::ranges::includes(wishes.drained, noted->copies))
+  if (std::ranges::includes(wishes.drained, noted->copies) || status.possible_keepers() == std::vector<NodeId>{node})
     return Unexpected{fmt::format("no other node could lead the shards in place of node {}", node.value)};
   return facts.note(wishes);
 }

@@ -6,8 +6,11 @@
 #include <catch2/catch.hpp>
 
 #include "actors/admin/node_admin.hpp"
+#include "actors/member/directions.hpp"
 #include "actors/node/node.hpp"
 #include "cluster/member_link.hpp"
+#include "persistence/catalog/commands.hpp"
+#include "persistence/catalog/store.hpp"
 #include "unit/actors/kafka_world.hpp"
 
 namespace braid::member {
@@ -173,6 +176,47 @@ TEST_CASE("a cluster is not healthy before the node that was appointed serves", 
   };
   CHECK(state_when_served_by(2) == "degraded");
   CHECK(state_when_served_by(3) == "healthy");
+}
+
+TEST_CASE("an operator's word that the shards would never follow is refused", "[member]") {
+  using DirectionKind = cluster::Direction::Kind;
+  const NodeId one{1}, two{2}, three{3};
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
+  status.data = first_of_three;
+  const auto is_taken = [&](const cluster::Direction& direction) {
+    cluster::Facts facts;
+    const std::vector commands{encode(InitializeCatalog{"c", 1}), facts.note(*status.data), facts.note(status.wishes)};
+    facts.follow((*CatalogStore::open({":memory:", {}}))->apply(commands)->change);
+    return command_for(direction, status, facts).has_value();
+  };
+  cluster::Direction direction{DirectionKind::lead, {three}};
+  SECTION("a transfer to a keeper that has given up the role") {
+    REQUIRE(is_taken(direction));
+    status.replica.roster.rows.back().card.traits.is_journal = false;
+  }
+  SECTION("an order with a keeper that is drained") {
+    direction = cluster::Direction{DirectionKind::order, {}};
+    direction.orders[ShardId{0}] = {two, one, three};
+    REQUIRE(is_taken(direction));
+    status.wishes.drained = nodes_of({3});
+  }
+  SECTION("a move to two nodes, unless both vote") {
+    direction = cluster::Direction{DirectionKind::place, {two, one}};
+    status.replica.roster.rows.pop_back();
+    status.data->copies = status.data->in_sync = nodes_of({1, 2});
+    REQUIRE(is_taken(direction));
+    status.data->copies = status.data->in_sync = nodes_of({1});
+    status.data->moving = nodes_of({2});
+  }
+  SECTION("a drain of the last node that may lead") {
+    direction = cluster::Direction{DirectionKind::drain, {one}};
+    status.wishes.drained = nodes_of({2});
+    REQUIRE(is_taken(direction));
+    status.replica.roster.rows.back().card.traits.is_journal = false;
+  }
+  CHECK_FALSE(is_taken(direction));
 }
 
 }  // namespace braid::member
