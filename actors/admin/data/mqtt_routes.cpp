@@ -8,6 +8,7 @@
 #include "actors/admin/call/hooked.hpp"
 #include "actors/admin/call/messages.hpp"
 #include "actors/routing/broker_names.hpp"
+#include "actors/routing/index/topic_tree.hpp"
 #include "actors/sessions/pinned_blocks.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "config/units.hpp"
@@ -168,8 +169,9 @@ void show_received(AdminCall& call, const std::shared_ptr<ShownMessages>& shown,
   });
 }
 
+/// A position has a name in it, so a page ends behind one that who asks may read: `next`, empty until there is one.
 void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request,
-                     const std::shared_ptr<ShownMessages>& shown) {
+                     const std::shared_ptr<ShownMessages>& shown, std::string next) {
   constexpr std::int64_t search_ms = 2000;
   // No more than the page has room for, since the index can go on only behind all that it has given.
   request.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(shown->left(), 100));
@@ -178,10 +180,13 @@ void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request
     for (const auto& message : found.messages)
       if (auto one = receive(call, access, message)) received.push_back(std::move(*one));
     request.position = found.position;
+    if (!received.empty())
+      next = routing::TopicTree::position_behind(received.back().message->topic.view(), found.position.view());
     const auto go_on = [=, &call, &access, more = found.more] {
-      if (more && !shown->is_full() && call.age_ms() < search_ms) return gather_retained(call, access, request, shown);
+      if (more && !shown->is_full() && (next.empty() || call.age_ms() < search_ms))
+        return gather_retained(call, access, request, shown, next);
       Json::Object rest;
-      if (more) rest.emplace_back("next", to_cursor(request.position.view()));
+      if (more) rest.emplace_back("next", to_cursor(next));
       ShownMessages::answer(call, shown, std::move(rest));
     };
     show_received(call, shown, std::move(received), [&call, shown, go_on] { shown->flush(call, go_on); });
@@ -194,7 +199,7 @@ void list_retained(AdminCall& call) {
   mqtt::Access* access = wish ? open_filter(call, filter_of(call)) : nullptr;
   if (!access) return;
   gather_retained(call, *access, {access->whole_filter(filter_of(call)), Bytes::copy(wish->after)},
-                  call.share<ShownMessages>(*filter, call.given, false));
+                  call.share<ShownMessages>(*filter, call.given, false), {});
 }
 
 // -- live -------------------------------------------------------------------------------------------------------------

@@ -52,6 +52,10 @@ class TopicTree {
   /// filter's leads to a wrong page, never out of bounds.
   Page collect(std::string_view filter, std::string_view position, const Limits& limits,
                std::vector<Value>& into) const;
+  /// The position right behind a topic that a walk has found, from any position of that walk.
+  static std::string position_behind(std::string_view topic, std::string_view position) {
+    return std::string(position.substr(0, 1)).append(topic);
+  }
 
   std::size_t size() const { return values_; }
   std::size_t memory_bytes() const;

@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # What the admin port shows of messages, groups and clients, and does to them, held against what real clients see.
+import base64
 import subprocess
 import threading
 import time
@@ -182,6 +183,15 @@ class Mqtt(HttpCase):
         self.assertEqual(sorted(values(self.pages("/api/v1/mqtt/retained?name=a/%2B&limit=2", "messages"))), ["a/", "a/b", "a/d"])
         self.admin("POST", "/api/v1/mqtt/messages", {"name": "e/f", "value": "", "retain": True})
         self.assertEqual(level(""), [("a", True, 4)])
+
+    def test_the_cursor_of_retained_messages_has_no_name_that_one_may_not_read(self):
+        # Each lies below the one before, which gives them an order. The first two fill a page.
+        for name, value in ("a", "\1" * 800_000), ("a/b", "\1" * 800_000), ("a/b/secret", "s"), ("a/b/secret/c", "c"):
+            self.paho("admin").publish(name, value, retain=True)
+        self.user("ada", "read mqtt:a", "read mqtt:a/b", "read mqtt:a/+/+/c")
+        path = "/api/v1/mqtt/retained?limit=3&max_value_bytes=800000"
+        self.assertNotIn(b"secret", base64.urlsafe_b64decode(self.get(path, "ada")["next"] + "=="))
+        self.assertEqual([each["name"] for each in self.pages(path, "messages", "ada")], ["a", "a/b", "a/b/secret/c"])
 
     def test_a_publish_reaches_subscribers_with_its_properties(self):
         client, got = self.paho("admin"), []
