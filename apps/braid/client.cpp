@@ -92,10 +92,12 @@ void AdminClient::fail_without_answer(int library_error) const {
        exit_code::unhealthy);
 }
 
-AdminClient::Answer AdminClient::exchange(const std::string& method, const std::string& path, const Json& body) {
+AdminClient::Answer AdminClient::exchange(const std::string& method, const std::string& path, const Json& body,
+                                          const std::string& tag) {
   httplib::Request request;
   request.method = method;
   request.path = path;
+  if (!tag.empty()) request.set_header("If-Match", tag);
   if (method == "POST" || method == "PUT" || method == "PATCH") {
     request.body = body.get<std::nullptr_t>() ? "{}" : to_json(body);
     request.set_header("Content-Type", "application/json");
@@ -109,7 +111,7 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
       result = http_->send(request);
     }
   if (!result) fail_without_answer(static_cast<int>(result.error()));
-  return {result->status, std::move(result->body)};
+  return {result->status, std::move(result->body), result->get_header_value("ETag")};
 }
 
 std::string AdminClient::fetch(const std::string& path) {

@@ -37,9 +37,12 @@ class AdminClient {
   struct Answer {
     int status = 0;
     std::string body;
+    std::string tag = {};  ///< its ETag
   };
-  /// Whatever its status. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH.
-  Answer exchange(const std::string& method, const std::string& path, const Json& body = {});
+  /// Whatever its status. `path` begins with '/'; `body` is sent when `method` is POST, PUT or PATCH. With a `tag` the
+  /// answer is 412 when what is there has another by now.
+  Answer exchange(const std::string& method, const std::string& path, const Json& body = {},
+                  const std::string& tag = {});
   /// The body of a 2xx answer.
   std::string fetch(const std::string& path);
   Json ask(const std::string& method, const std::string& path, const Json& body = {});

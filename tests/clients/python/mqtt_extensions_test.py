@@ -314,6 +314,11 @@ class Admission(MqttCase):
             time.sleep(0.2)
         self.fail("the ban does not end")
 
+    def test_bans_that_are_added_at_once_all_hold(self):
+        self.start()
+        self.sh("seq 12 | xargs -P 12 -n 1 braid ban add --client")
+        self.assertEqual(sorted(int(each["client"]) for each in self.json("braid ban list")), list(range(1, 13)))
+
     def test_bans_by_user_address_and_pattern_outlive_a_crash_and_end(self):
         self.start()
         self.sh("braid ban add --of-user eve --reason spam; braid ban add --from 127.0.1.0/24; "
