@@ -2,6 +2,7 @@
 //
 // Which queues a publish goes to. Exchanges are walked through once per publish each, so cycles of bindings between
 // them end, and a queue is noted once. Nothing is allocated once the scratch vectors have grown. See vhost.hpp.
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -14,14 +15,17 @@ namespace {
 
 /// Headers that name more routing keys than the publish itself (sender-selected distribution).
 constexpr std::array<std::string_view, 2> key_headers{"CC", "BCC"};
-/// Of all their keys, with one more for each: every word is matched against patterns, in one turn of the loop.
+/// Of all their keys, with one more for each: they are routed in one turn of the loop.
 constexpr std::size_t kMostSelectedBytes = 32u << 10;
+/// A word behind a dot may have to be matched against every word of every pattern.
+constexpr std::ptrdiff_t kMostSelectedDots = 2048;
 
 }  // namespace
 
 Refusal check_sender_selected(const BasicProperties& properties) {
   if (!properties.has(PropertyFlag::headers)) return {};
   std::size_t bytes = 0;
+  std::ptrdiff_t dots = 0;
   for (const auto name : key_headers) {
     const auto value = properties.headers.find(name);
     if (!value) continue;
@@ -29,10 +33,14 @@ Refusal check_sender_selected(const BasicProperties& properties) {
       return TopologyError{ReplyCode::precondition_failed, "invalid message: {unacceptable_type_in_header,\"" +
                                                                std::string(name) + "\"," +
                                                                std::string(name_of(value->type())) + "}"};
-    for (const Field& field : value->as_array())
-      if (field.value.is_text()) bytes += field.value.as_text().size() + 1;
+    for (const Field& field : value->as_array()) {
+      if (!field.value.is_text()) continue;
+      const std::string_view key = field.value.as_text();
+      bytes += key.size() + 1;
+      dots += std::count(key.begin(), key.end(), '.');
+    }
   }
-  if (bytes > kMostSelectedBytes)
+  if (bytes > kMostSelectedBytes || dots > kMostSelectedDots)
     return TopologyError{ReplyCode::precondition_failed, "invalid message: the keys in CC and BCC are too long"};
   return {};
 }

@@ -365,6 +365,18 @@ TEST_CASE_METHOD(Fixture, "the keys in CC and BCC have 32 KiB together") {
   CHECK_FALSE(is_taken(20'000, 0));
 }
 
+TEST_CASE_METHOD(Fixture, "the keys in CC and BCC have 2,048 dots together") {
+  const auto is_taken = [](std::size_t in_cc, std::size_t in_bcc) {
+    const std::string cc(in_cc, '.'), bcc(in_bcc, '.');
+    TableWriter headers;
+    headers.open_array("CC").add(FieldValue::text(cc)).close();
+    headers.open_array("BCC").add(FieldValue::text(bcc)).close();
+    return !check_sender_selected(with(headers));
+  };
+  CHECK(is_taken(1024, 1024));
+  CHECK_FALSE(is_taken(1024, 1025));
+}
+
 TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, not their product") {
   constexpr std::size_t count = 10'000;
   const bool is_topic = GENERATE(false, true);
