@@ -3,6 +3,8 @@
 // Produce: one record batch per partition, each appended on its own. The batch's bytes go to the partition as the slice
 // of the receive block that they are; the partition judges and stamps them. Those of a transaction go there by way of
 // its coordinator.
+#include <map>
+
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/kafka/delayed_records.hpp"
@@ -48,8 +50,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   ProduceResponse response;
   std::size_t left = 1;  ///< appends under way, and the handler itself
   bool failed = false;
-  bool may_not_be_late = false;                                                       ///< see `have_sent_again`
-  std::vector<std::pair<const ProduceResponse::Partition*, NumberedBatch>> numbered;  ///< of idempotent producers
+  bool may_not_be_late = false;                                         ///< see `have_sent_again`
+  std::map<const ProduceResponse::Partition*, NumberedBatch> numbered;  ///< of idempotent producers
 
   ProduceWork(Session& its_session, const Call& its_call, std::int16_t its_acks)
       : session(its_session), call(its_call), acks(its_acks) {}
@@ -60,9 +62,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     answer_with(place, error, reason);
   }
   const NumberedBatch* numbered_at(const ProduceResponse::Partition& place) const {
-    const auto at =
-        std::find_if(numbered.rbegin(), numbered.rend(), [&](const auto& it) { return it.first == &place; });
-    return at == numbered.rend() ? nullptr : &at->second;
+    const auto at = numbered.find(&place);
+    return at == numbered.end() ? nullptr : &at->second;
   }
   bool would_overtake(const NumberedBatch* batch) {
     return batch && session.put_off_batches().would_overtake(*batch, session.loop().now_ms());
@@ -265,7 +266,7 @@ class Appender {
     const std::string_view name =
         by_id() ? std::string_view(reinterpret_cast<const char*>(id.data()), id.size()) : topic.name.view();
     const std::uint64_t where = std::hash<std::string_view>{}(name) + (static_cast<std::uint64_t>(place().index) << 40);
-    return &work_->numbered.emplace_back(&place(), NumberedBatch(*header, where)).second;
+    return &work_->numbered.emplace(&place(), NumberedBatch(*header, where)).first->second;
   }
 
   Next append(ProduceRequest::Partition& data) {
