@@ -27,6 +27,24 @@ constexpr std::size_t kFetchedAtOnce = 1000, kEndedAtOnce = 250;
 /// Of offsets that are pending, while offsets take too much memory.
 constexpr std::uint64_t kFewPendingBytes = 1u << 20;
 
+/// A group's name is in the record of each of its offsets, and these may have to be deleted in one go. So what it has
+/// beyond a usual length goes for only so many, as in one request (actors/kafka/long_names.hpp).
+std::size_t room_for_new_offsets(const auto& shard, const std::string& group) {
+  constexpr std::size_t free_bytes = 1024, most_bytes = 1u << 20;
+  if (group.size() <= free_bytes) return SIZE_MAX;
+  std::size_t held = 0;
+  if (const OffsetTable::Group* known = shard.table.find(group))
+    for (const auto& topic : known->topics) held += topic.second.size();
+  for (const auto& commit : shard.in_flight)
+    if (commit->request.group == group) held += commit->request.offsets.size();
+  const auto& lines = shard.table.pending().lines();
+  for (auto line = lines.lower_bound(PendingOffsets::Partition{group, OffsetKey{}});
+       line != lines.end() && line->first.first == group; ++line)
+    ++held;
+  const std::size_t most = most_bytes / (group.size() - free_bytes);
+  return most - std::min(most, held);
+}
+
 GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own, GroupKind kind) {
   GroupLimits limits;
   limits.initial_rebalance_delay_ms = settings.group_initial_rebalance_delay_ms;
@@ -305,17 +323,20 @@ void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit, 
       memory_.is_full() || services_.budget.exceeded() ? std::min(allowed, kShortMetadataBytes) : allowed;
   const ProducerId producer = commit->request.producer;
   const bool is_pending = producer.value >= 0;
+  std::size_t room = memory_.is_full() ? 0 : room_for_new_offsets(shard, commit->request.group);
   for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
     auto& [key, committed] = commit->request.offsets[i];
     if (committed.metadata.size() > most_metadata) {
       commit->errors[i] = ErrorCode::offset_metadata_too_large;
       continue;
     }
-    if (memory_.is_full() && (!shard.table.find(commit->request.group, key.topic, key.partition) ||
-                              (is_pending && shard.table.pending().bytes() > kFewPendingBytes))) {
+    const bool is_new = !shard.table.find(commit->request.group, key.topic, key.partition);
+    if ((is_new && room == 0) ||
+        (memory_.is_full() && is_pending && shard.table.pending().bytes() > kFewPendingBytes)) {
       commit->errors[i] = ErrorCode::invalid_commit_offset_size;
       continue;
     }
+    if (is_new) --room;
     if (committed.committed.value < 0) committed.committed = now;
     if (!is_pending) {
       changes.push_back(offset_record(commit->request.group, key.topic, key.partition, committed));

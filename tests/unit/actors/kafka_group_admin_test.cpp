@@ -299,6 +299,22 @@ TEST_CASE("offsets are deleted unless a member subscribes to their topic") {
   CHECK(fetch(client, "g", 1).committed_offset == -1);
 }
 
+TEST_CASE("a group with a very long name gathers few offsets, since their tombstones all have that name") {
+  KafkaWorld world;
+  world.create_topic("t", 40);
+  world.world().run_for(500);
+  auto& client = world.client();
+  const std::string group(32'000, 'g');
+  REQUIRE(fetch(client, group).committed_offset == -1);
+  for (std::int32_t partition = 0; partition < 40; ++partition) {
+    const auto answer = client.call<OffsetCommitResponse>(commit_request(world, group, "t", {{partition, 1}}), 7);
+    CHECK(answer.topics.at(0).partitions.at(0).error_code ==
+          (partition < 33 ? ErrorCode::none : ErrorCode::invalid_commit_offset_size));
+  }
+  CHECK(commit(world, client, group, 2) == ErrorCode::none);
+  CHECK(remove(client, group) == ErrorCode::none);
+}
+
 TEST_CASE("what members of another kind read is not known, so nothing is taken from them") {
   KafkaWorld world;
   world.create_topic("t");
