@@ -181,7 +181,9 @@ Amqp10Link::Amqp10Link(const Endpoint& endpoint, Amqp10Node node) : socket_(endp
   log_in();
   exchange_headers(amqp10::amqp_header);
   // Nothing else is answered by all brokers, so it is their heartbeats that tell a receiver that they are there.
-  const auto idle_ms = static_cast<std::uint32_t>(node_.prefetch == 0 ? 0 : endpoint.patience_ms / 2);
+  constexpr std::int64_t least_idle_ms = 100;  // Braid refuses less
+  const auto idle_ms = static_cast<std::uint32_t>(
+      node_.prefetch == 0 ? 0 : std::max<std::int64_t>(endpoint.patience_ms / 2, least_idle_ms));
   write(amqp10::Open{node_.container, node_.hostname, kMostLinkFrameBytes, 0, idle_ms, {}, {}});
   const auto opened = read<amqp10::Open>(await(Descriptor::open));
   frame_bytes_ = std::clamp(opened.max_frame_bytes, amqp10::least_max_frame_bytes, kMostLinkFrameBytes);

@@ -162,6 +162,17 @@ class Amqp(PeerCase):
             name = self.connector("amqp10", self.port, name="lost", address=exchange_address(self.exchange()))
             self.assertIn("no queue gets", self.dead_letters(name, 1)[0][1])
 
+    def test_a_source_of_amqp10_with_a_short_timeout_is_let_in(self):
+        if LONG:
+            self.skipTest("RabbitMQ 3 is too slow for it")
+        queue = unique("hasty")
+        self.exchange(queue)
+        channel = self.channel()
+        channel.confirm_delivery()
+        channel.basic_publish("", queue, b"x")
+        self.connector("amqp10-source", self.port, address=queue_address(queue), timeout="199ms")
+        self.assertEqual(self.records("all-orders", 1)[0].value(), b"x")
+
     def test_nothing_is_lost_over_either_protocol_when_either_side_is_killed(self):
         self.topic("orders", 2)
         exchanges, names, arrived = [], [], []
