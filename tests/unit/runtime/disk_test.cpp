@@ -4,6 +4,7 @@
 #include "persistence/disk.hpp"
 
 #include <fcntl.h>
+#include <sys/inotify.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -135,6 +136,19 @@ TEST_CASE_METHOD(DiskTest, "Blocking calls and errors") {
   REQUIRE(disk().remove(root + "/one"));
   CHECK(disk().remove(root + "/one").error().code == IoErrc::not_found);
   CHECK(disk().list(root)->empty());
+}
+
+TEST_CASE_METHOD(DiskTest, "The parent of a new directory is opened to be synced, and that of an old one is not") {
+  // A sync itself leaves no trace.
+  const int watcher = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+  REQUIRE(watcher >= 0);
+  REQUIRE(::inotify_add_watch(watcher, root.c_str(), IN_OPEN) >= 0);
+  char event[sizeof(inotify_event)];
+  REQUIRE(disk().make_directories(root + "/new"));
+  CHECK(::read(watcher, event, sizeof event) > 0);  // one about a child would not fit: it has a name
+  REQUIRE(disk().make_directories(root + "/new"));
+  CHECK(::read(watcher, event, sizeof event) < 0);
+  ::close(watcher);
 }
 
 TEST_CASE_METHOD(DiskTest, "Files are renamed and removed off the loop") {
