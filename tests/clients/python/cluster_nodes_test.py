@@ -132,7 +132,8 @@ class Forming(ClusterCase):
         self.assertEqual(one.stop(), 0)
         successor = self.serving(*others)
         self.kcat(successor, "-P", "-t", "brief", input="c")
-        self.assertEqual(self.kcat(successor, "-C", "-e", "-q", "-t", "brief", "-f", "%o %s"), "1000000 c")
+        # Each leader that comes skips more of them.
+        self.assertRegex(self.kcat(successor, "-C", "-e", "-q", "-t", "brief", "-f", "%o %s\n"), r"(?m)^\d{7,} c$")
 
     def test_dev_cluster_does_what_it_says(self):
         held = [launch.Ports() for _ in range(5)]
@@ -251,10 +252,12 @@ class GoingOn(ClusterCase):
         for node, connection in asking.items():
             with contextlib.suppress(ConnectionError):  # a node that has served and is left alone starts anew
                 removed += [node] if connection.getresponse().status == 200 else []
-        self.assertTrue(removed)
+        eventually(lambda: not (one.runs() and two.runs()), "one of them is removed")
         for node in removed:
             node.ends_with("was removed from the cluster")
         self.assertNotIn("a majority that was given up", self.serving(one, two, three).text())
+        for node in asking:  # one whose answer was cut off may be about to end with 1
+            node.kill()
 
     def five_that_vote(self):
         """The first three keep the shards."""

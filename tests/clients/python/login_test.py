@@ -298,7 +298,7 @@ class LoginTest(SecuredCase):
         self.paho("admin").publish("large", "x" * 100_000)
 
     def test_who_begins_a_login_and_says_no_more_has_no_will(self):
-        self.start("limits.handshake_timeout=1s")
+        self.start("limits.handshake_timeout=3s")  # within which the others have to log in
         watcher, sized = self.paho("admin"), mqtt_scram.sized
         watcher.subscribe("door/#")
         method = packet(0, b"\x15" + sized(b"SCRAM-SHA-256"))[1:]

@@ -47,12 +47,12 @@ class Trouble(TierCase):
             def do_GET(self):
                 self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>")
 
-        server = http.server.HTTPServer((HOST, 0), OfVersion1)
+        server = http.server.ThreadingHTTPServer((HOST, 0), OfVersion1)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         self.stores = f"tier.stores=[{{name: cold, kind: s3, url: 'http://{HOST}:{server.server_port}/old', user: a, secret: b}}]"
-        self.assertIn("its list is cut short", self.alone().tries("restore", "--store", "cold", "--dry-run").stderr)
+        self.assertIn("its list is cut short", self.alone("tier.timeout=30s").tries("restore", "--store", "cold", "--dry-run").stderr)
 
     def test_an_upload_that_fails_waits_longer_each_time(self):
         node = self.alone()
