@@ -94,12 +94,17 @@ struct NodeThreads {
   }
 };
 struct MemberThread {
+  Process& process;
   std::unique_ptr<Loops> loops;
   std::unique_ptr<member::MemberNetwork> network;
   cluster::ReplicaOptions place;
+  std::unique_ptr<Signals> signals;
 
-  explicit MemberThread(Process& process) : loops(process.make_loops(1)) {}
-  ~MemberThread() { loops->stop(); }
+  explicit MemberThread(Process& of) : process(of), loops(of.make_loops(1)) {}
+  ~MemberThread() {
+    if (signals) run_on_loop(process, loops->first(), [this] { signals.reset(); });
+    loops->stop();
+  }
 };
 
 class Broker {
@@ -170,14 +175,18 @@ class Broker {
     show_first_password(node.take_first_password());
 
     running_->loops->start();
-    run_on()(0, [&] {
-      running_->signals = process_.watch(*loops.front(), [this](int signal) {
+    if (!member_) watch_signals_on(*loops.front(), running_->signals);
+    return listen();
+  }
+
+  void watch_signals_on(Loop& loop, std::unique_ptr<Signals>& signals) {
+    run_on_loop(process_, loop, [&] {
+      signals = process_.watch(loop, [this](int signal) {
         log::info("broker", "signal {}: stopping; a second one ends at once", signal);
         process_.notify("STOPPING=1");
         chores_.add([this] { is_stopping_ = true; });
       });
     });
-    return listen();
   }
 
   Node::RunOn run_on() {
@@ -250,6 +259,9 @@ class Broker {
     if (const std::string& secret = settings_.cluster.secret; !secret.empty() && secret.size() < kShortSecretBytes)
       log::warning("cluster", "cluster.secret is short enough to be guessed");
     Loop& loop = member_->loops->first();
+    // The node's loops go whenever it starts anew, and a signal that nobody watches for kills.
+    watch_signals_on(loop, member_->signals);
+    if (running_->signals) run_on()(0, [this] { running_->signals.reset(); });
     member::MemberOptions options{place, duty, link_, directory_->noted_reset(loop.disk()), {}, {}, {}, {}};
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });

@@ -259,6 +259,22 @@ class GoingOn(ClusterCase):
         for node in asking:  # one whose answer was cut off may be about to end with 1
             node.kill()
 
+    def test_a_node_that_is_starting_anew_stops_in_order(self):
+        nodes = self.formed()
+        leader = self.serving(*nodes)
+        before = len(leader.text())
+
+        def is_worst_moment_or_over():
+            caught = pathlib.Path(f"/proc/{leader.process.pid}/status").read_text().partition("SigCgt:")[2].split()[0]
+            return (not int(caught, 16) >> (signal.SIGTERM - 1) & 1
+                    or "http on" in leader.text()[before:].partition("starts again from its journals")[2])
+
+        leader.freeze()
+        self.serving(*set(nodes) - {leader})
+        leader.process.send_signal(signal.SIGCONT)
+        eventually(is_worst_moment_or_over, leader.text, pause_s=0.001)
+        self.assertEqual(leader.stop(), 0)
+
     def five_that_vote(self):
         """The first three keep the shards."""
         nodes = (*self.formed(), *self.start(self.node(4, self.seed_list), self.node(5, self.seed_list)))
