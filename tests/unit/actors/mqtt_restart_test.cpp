@@ -3,6 +3,7 @@
 // MQTT sessions with an expiry over restarts of the broker: what is there afterwards, what is not, and when it ends.
 #include "mqtt_restart_support.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
 #include "support/tiny_portions.hpp"
 
@@ -263,6 +264,35 @@ TEST_CASE("an automatic subscription may be as deep as the setting says") {
   auto& watcher = world.client(kept("watcher"));
   watcher.publish(deep, "x", 0);
   CHECK(watcher.wait_received(1));
+}
+
+TEST_CASE("a client is not read on while its retained messages wait for the disk") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.loops = 1;
+    settings.limits.max_inflight_bytes = 1u << 20;
+    settings.mqtt_protocol.max_packet_bytes = 1u << 20;
+  });
+  auto& client = world.client({.client_id = "lamp"});
+  auto& services = world.node().services(0);
+  const auto published = [&]() -> std::uint64_t { return services.metrics.mqtt_published; };
+  const std::string name = "aliased/" + std::string(60'000, 'x');  // so that they are taken in portions
+  mqtt::PropertyWriter alias;
+  alias.number(mqtt::PropertyId::topic_alias, 1);
+  mqtt::Publish publish;
+  publish.properties.block = alias.view();
+  publish.topic = name;
+  publish.payload = "on";
+  publish.retain = true;
+  client.send(publish);
+  world.run_for(1000);
+  REQUIRE(published() == 1);
+  hang_disk(world.machine(), true);
+  publish.topic = {};
+  for (int i = 0; i < 99; ++i) client.send(publish);
+  world.run_for(500);
+  CHECK(published() < 50);
+  hang_disk(world.machine(), false);
+  CHECK(client.wait([&] { return published() == 100; }));
 }
 
 TEST_CASE("a PUBACK waits for the sessions, however many messages came with it in one batch") {
