@@ -98,8 +98,8 @@ braid_python_suite("amqp crash" MODULES amqp_crash_test)
 braid_python_suite("amqp churn" MODULES amqp_churn_test)
 braid_python_suite("crowded partitions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES crowded_partitions_test
   SETTINGS limits.memory_budget_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
-braid_python_suite(flood MODULES greedy_clients_test.Flood greedy_clients_test.Inflating SETTINGS node.loops=1
-  ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+braid_python_suite(flood MODULES greedy_clients_test.Flood greedy_clients_test.Inflating
+  SETTINGS node.loops=1 limits.max_inflight_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 # Everybody asks for too much at once. `./dev test long greedy` asks for more, and once more in a budget for the largest.
 function(braid_greedy_suite name test)
   braid_python_suite("${name}" MODULES greedy_clients_test.GreedyClients.${test}
