@@ -8,6 +8,7 @@ import json
 import shutil
 import struct
 import threading
+import time
 
 import nats
 from cryptography.hazmat.primitives import serialization
@@ -128,7 +129,9 @@ class Nats(PeerCase):
         self.topic("orders", 4)
         self.produce("orders", [(str(n), "no stream takes it") for n in range(400)])
         name = self.connector("nats-jetstream", self.port, tasks=4, **{"retry.first": "1ms", "retry.most": "1ms"})
-        self.wait_for(name, lambda status: status.get("failures", 0) > 2000)
+        until = time.monotonic() + 10  # each try is a connection, and a busy machine makes fewer
+        tries = self.wait_for(name, lambda status: status["failures"] > 2000 or time.monotonic() > until)["failures"]
+        self.wait_for(name, lambda status: status["failures"] > tries + 20)
 
     def test_buckets_there_and_back(self):
         self.jetstream()

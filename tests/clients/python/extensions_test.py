@@ -271,11 +271,12 @@ class BeforeDelivery(ProbeCase):
         eventually(lambda: seen.extend(fetch()) or seen.count(b"begun") == 2)
         for index, value in enumerate(("ponder", "secret")):
             self.produced(producer, "t", [value], partition=index)
+        decider = self.device()  # before: the hook has five seconds
         with concurrent.futures.ThreadPoolExecutor() as beside:
             answer = beside.submit(fetch)
             self.noted("ponder")
             self.rules("deny user:ada read topic:t")
-            self.device(subscribed="hook/decide")
+            decider.subscribe("hook/decide")
             self.assertNotIn(b"secret", answer.result())
         self.assertIn(struct.pack(">ih", 1, 29), answer.result())  # the partition, TOPIC_AUTHORIZATION_FAILED
         self.assertEqual(answer.result().count(struct.pack(">qqh", 1, 1, 1)), 1)  # acquired: first, last, delivery

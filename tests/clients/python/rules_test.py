@@ -141,7 +141,7 @@ class RulesTest(SecuredCase):
             eventually(lambda: kafka_groups.ask(kafka, "ShareGroupHeartbeat", 1, name, topic_id) == 0)
             eventually(lambda: kafka_groups.ask(kafka, "ShareFetch", 1, name, topic_id) == 0)
             # Group, member, epoch, time to wait, bytes, records; the partitions are those of the session.
-            fields = (b"\2" + name.encode()) * 2 + struct.pack(">6i", 1, PATIENCE_S * 1000, 1, 1 << 20, 10, 10) + b"\1\1"
+            fields = (b"\2" + name.encode()) * 2 + struct.pack(">6i", 1, PATIENCE_S * 250, 1, 1 << 20, 10, 10) + b"\1\1"
             with concurrent.futures.ThreadPoolExecutor() as beside:
                 answer = beside.submit(kafka_groups.exchange, kafka, "ShareFetch", 1, fields)
                 time.sleep(0.3)  # for it to wait; one that comes later is refused as well
