@@ -51,6 +51,18 @@ bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) co
   return mqtt::matches(reader.filter(), name) && (reader.retain ? writer.retain : reader.qos > 0);
 }
 
+/// docs/kafka.md: who has read from the beginning to the end knows the newest value of each key, or that it has none.
+bool Checker::may_be_compacted(const Message& message, const Reader& reader) const {
+  if (message.key.empty()) return false;
+  const Key key{message.partition, message.key};
+  if (const auto known = reader.newest.find(key); known != reader.newest.end()) {
+    if (known->second->number > message.number) return true;
+    if (!known->second->is_tombstone) return false;
+  }
+  const auto deletes_it = [&](const Message* each) { return each->number >= message.number && !each->is_aborted; };
+  return tombstones_.contains(key) && std::ranges::any_of(tombstones_.at(key), deletes_it);
+}
+
 void Checker::violate(std::string_view rule, const std::string& text) {
   if (!scenario_.ignored.contains(rule) && ++told_[rule] <= kMostOfARule)
     violations_.push_back(fmt::format("{}: {}", rule, text));
@@ -60,9 +72,7 @@ void Checker::see(const Event& event) {
   using enum Event::Kind;
   if (!clients_.contains(event.client)) return;
   const ClientPlan* client = clients_.at(event.client);
-  if (event.kind == sent)
-    messages_.try_emplace(event.value, Message{client, messages_.size() + 1, event.partition, event.transaction})
-        .first->second.was_sent_again |= event.is_again;
+  if (event.kind == sent) see_sent(event, *client);
   if (event.kind == acknowledged) see_acknowledged(event);
   if (event.kind == aborted) messages_.at(event.value).is_aborted = true;
   if (client->publishes) return;
@@ -81,6 +91,7 @@ void Checker::see(const Event& event) {
     reader.owed.merge(reader.seen);
     reader.seen.clear();
     reader.last.clear();
+    reader.newest.clear();
   }
   if (event.kind == committed)
     reader.committed[event.partition] = std::max(reader.committed[event.partition], event.offset);
@@ -88,6 +99,13 @@ void Checker::see(const Event& event) {
       event.kind == resumed && known != reader.committed.end() && event.offset < known->second)
     violate("forgotten", fmt::format("offset {} of partition {} was committed, and {} is told {} at {} ms",
                                      known->second, event.partition, event.client, event.offset, event.ms));
+}
+
+void Checker::see_sent(const Event& event, const ClientPlan& writer) {
+  const Message first{&writer, messages_.size() + 1, event.partition, event.transaction, event.key, event.is_tombstone};
+  const auto [at, is_new] = messages_.try_emplace(event.value, first);
+  at->second.was_sent_again |= event.is_again;
+  if (is_new && event.is_tombstone) tombstones_[Key{event.partition, event.key}].push_back(&at->second);
 }
 
 void Checker::see_acknowledged(const Event& event) {
@@ -123,6 +141,8 @@ void Checker::see_received(const Event& event, Reader& reader) {
   const Message& message = found->second;
   const bool is_queue = reader.plan->protocol == Protocol::amqp;
   if (message.is_aborted) wrong("aborted", "whose transaction was");
+  if (event.key != message.key || event.is_tombstone != message.is_tombstone) wrong("invented", "not as it was sent");
+  if (!message.key.empty()) reader.newest[Key{message.partition, message.key}] = &message;
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
   reader.owed.erase(event.value);
   if (!reader.seen.insert(event.value).second) {
@@ -162,8 +182,11 @@ void Checker::judge_stale(Reader& reader) {
 }
 
 bool Checker::is_anything_owed() const {
-  return !scenario_.ignored.contains("lost") &&
-         std::ranges::any_of(readers_, [](const auto& each) { return !each.second.owed.empty(); });
+  if (scenario_.ignored.contains("lost")) return false;
+  for (const auto& [_, reader] : readers_)
+    for (const std::string& value : reader.owed)
+      if (!may_be_compacted(messages_.at(value), reader)) return true;
+  return false;
 }
 
 void Checker::check_transactions(const Reader& reader) {
@@ -172,14 +195,21 @@ void Checker::check_transactions(const Reader& reader) {
     if (message.transaction == 0 || !is_promised(*message.writer, *reader.plan)) continue;
     const bool has_it = reader.seen.contains(value);
     if (has_it && message.is_aborted) violate("aborted", fmt::format("{} has got {}", reader.plan->name, value));
+    if (!has_it && may_be_compacted(message, reader)) continue;
     if (is_seen.try_emplace({message.writer, message.transaction}, has_it).first->second != has_it)
       violate("torn", fmt::format("{} has got a part of the transaction with {}", reader.plan->name, value));
   }
 }
 
+void Checker::pass_over_compacted(Reader& reader) {
+  const auto is_gone = [&](const std::string& value) { return may_be_compacted(messages_.at(value), reader); };
+  compacted_ += static_cast<std::int64_t>(std::erase_if(reader.owed, is_gone));
+}
+
 void Checker::finish() {
   for (auto& [name, reader] : readers_) {
     judge_stale(reader);
+    pass_over_compacted(reader);
     if (!reader.owed.empty())
       violate("lost", fmt::format("{} lacks {} that were acknowledged or read, such as {}", name, reader.owed.size(),
                                   *reader.owed.begin()));

@@ -32,14 +32,19 @@ class Checker {
 
   /// "rule: sentence"; the first few of each rule.
   const std::vector<std::string>& violations() const { return violations_; }
+  /// How many messages the readers have rightly not found any more at the end.
+  std::int64_t compacted() const { return compacted_; }
 
  private:
   using Place = std::tuple<std::string, std::int32_t, std::int64_t>;  ///< topic, partition, offset
+  using Key = std::pair<std::int32_t, std::string>;                   ///< in its partition; each has one writer
   struct Message {
     const ClientPlan* writer = nullptr;
     std::size_t number = 0;  ///< in the order of all first sendings
     std::int32_t partition = -1;
     std::int64_t transaction = 0;
+    std::string key{};  ///< only in a compacted topic
+    bool is_tombstone = false;
     bool was_sent_again = false, is_aborted = false;
     std::optional<Place> place{};
   };
@@ -51,6 +56,7 @@ class Checker {
     std::map<std::pair<const ClientPlan*, std::int32_t>, std::size_t> last{};  ///< number, by writer and partition
     std::map<const ClientPlan*, std::size_t> acknowledged{}, acknowledged_when_asked{};  ///< of what is retained
     std::map<std::int32_t, std::int64_t> committed{};
+    std::map<Key, const Message*> newest{};
     std::optional<Event> stale{};           ///< the first such answer on this connection
     std::size_t sent_before_it = 0;         ///< messages, when it subscribed last
     std::size_t sent_before_all = 0;        ///< messages that are not promised to it
@@ -59,19 +65,24 @@ class Checker {
 
   bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
   Reader& reader_of(const ClientPlan& client);
+  bool may_be_compacted(const Message& message, const Reader& reader) const;
 
+  void see_sent(const Event& event, const ClientPlan& writer);
   void see_acknowledged(const Event& event);
   void see_received(const Event& event, Reader& reader);
   void see_retained(const Event& event, Reader& reader);
   void judge_stale(Reader& reader);
   void see_place(const std::string& value, const Place& place);
+  void pass_over_compacted(Reader& reader);
   void check_transactions(const Reader& reader);
 
   const Scenario& scenario_;
   std::map<std::string_view, const ClientPlan*> clients_;  ///< by name
   std::map<std::string, Message> messages_;                ///< by value
   std::map<Place, std::string> values_;
+  std::map<Key, std::vector<const Message*>> tombstones_;
   std::map<std::string, Reader> readers_;
+  std::int64_t compacted_ = 0;
   std::vector<std::string> violations_;
   std::map<std::string_view, int> told_;  ///< by rule
 };

@@ -5,6 +5,7 @@ namespace braid::simulation {
 namespace {
 constexpr std::int64_t kPatienceMs = 5000, kLeastBackoffMs = 20, kMostBackoffMs = 400;
 constexpr std::int64_t kUnansweredBursts = 8;
+constexpr std::int64_t kMessagesForNewKey = 6, kMessagesForTombstone = 4;
 }  // namespace
 
 void Client::begin() {
@@ -42,9 +43,16 @@ void Client::make_messages() {
   for (std::int64_t left = std::min({plan.burst, room, plan.count - made_}); left > 0; --left) {
     ++made_;
     unanswered_[made_] = {made_, plan.value_of(made_)};
+    if (plan.keys != 0) draw_key(unanswered_[made_]);
   }
   if (!stage_.is_healed) made_before_healing_ = made_;
   send_waiting();
+}
+
+/// Old keys go out of use, or what is written last would hide all that was lost before.
+void Client::draw_key(Outgoing& message) {
+  message.key = plan.mqtt_name() + '/' + std::to_string(message.number / kMessagesForNewKey + stage_.below(plan.keys));
+  message.is_tombstone = stage_.below(kMessagesForTombstone) == 0;
 }
 
 bool Client::is_finished() const {
@@ -58,7 +66,9 @@ std::string Client::note_sent(Outgoing& message, std::int32_t partition, std::in
           .value = message.value,
           .partition = partition,
           .is_again = std::exchange(message.was_sent, true),
-          .transaction = transaction});
+          .transaction = transaction,
+          .key = message.key,
+          .is_tombstone = message.is_tombstone});
   std::string payload = message.value;
   payload.resize(std::max(payload.size(), static_cast<std::size_t>(plan.size_bytes)), ' ');
   return payload;

@@ -33,7 +33,8 @@ class Client : public Dialler {
   struct Outgoing {
     std::int64_t number = 0;
     std::string value;
-    bool was_sent = false;
+    bool was_sent = false, is_tombstone = false;
+    std::string key{};  ///< only in a compacted topic
   };
   /// The payload.
   std::string note_sent(Outgoing& message, std::int32_t partition = -1, std::int64_t transaction = 0);
@@ -56,6 +57,7 @@ class Client : public Dialler {
   void on_hung_up(const std::string& why, bool was_connected) override;
   void connect();
   void make_messages();
+  void draw_key(Outgoing& message);
   void go_away_sometimes();
 
   std::int64_t made_ = 0, made_before_healing_ = 0;

@@ -19,6 +19,8 @@ std::string to_json_line(const Event& event) {
   add(true, "event", kKinds[static_cast<std::size_t>(event.kind)]);
   add(!event.to.empty(), "to", event.to);
   add(event.status != 0, "status", event.status);
+  add(!event.key.empty(), "key", event.key);
+  add(event.is_tombstone, "tombstone", true);
   add(!event.value.empty(), "value", event.value);
   add(event.partition >= 0, "partition", event.partition);
   add(event.offset >= 0, "offset", event.offset);

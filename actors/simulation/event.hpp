@@ -36,6 +36,8 @@ struct Event {
   std::int64_t offset = -1;
   bool is_again = false;         ///< sent before, or marked as redelivered
   std::int64_t transaction = 0;  ///< counted by its client
+  std::string key{};             ///< only in a compacted topic
+  bool is_tombstone = false;
   std::int32_t status = 0;
   std::string text{};
   std::int32_t node = 0;

@@ -161,9 +161,17 @@ class KafkaProducer final : public KafkaClient {
   void produce() {
     const Batch& batch = batches_.back();
     BatchBuilder records;
-    for (const std::int64_t number : batch.numbers)
-      records.add(stage_.loop.wall_clock(), plan.mqtt_name(),
-                  note_sent(unanswered_.at(number), batch.partition, transaction_));
+    for (const std::int64_t number : batch.numbers) {
+      Outgoing& message = unanswered_.at(number);
+      const std::string key = message.key.empty() ? plan.mqtt_name() : message.key;
+      const std::string payload = note_sent(message, batch.partition, transaction_);
+      // A tombstone too has to be known by its value.
+      const HeaderView known_as[] = {{"value", std::string_view(message.value)}};
+      if (message.is_tombstone)
+        records.add(stage_.loop.wall_clock(), key, std::nullopt, known_as);
+      else
+        records.add(stage_.loop.wall_clock(), key, payload);
+    }
     producer_.base_sequence = sequences_[batch.partition];
     const kafka::ProduceRequest request{
         transactional_id(),
@@ -308,7 +316,14 @@ class KafkaReader : public KafkaClient {
                              fmt::format("{} is told that partition {} has no offset {}", plan.name, partition, next));
     if (has_failed(fetched.error_code)) return;
     const auto take = [&](const RecordView& view) {
-      note_received({Event::Kind::received, plan.address, {}, partition, view.offset.value}, view.value.value_or(""));
+      Event event{Event::Kind::received, plan.address, {}, partition, view.offset.value};
+      HeaderView known_as;
+      if (stage_.scenario.compacted.contains(plan.address)) {
+        event.key = view.key.value_or("");
+        event.is_tombstone = !view.value;
+        HeaderReader(view.headers).next(known_as);
+      }
+      note_received(std::move(event), view.value.value_or(known_as.value.value_or("")));
       return true;
     };
     if (kafka::walk_committed(fetched, next, take) == kafka::Walked::to_damage) hang_up_on_nonsense("a damaged batch");

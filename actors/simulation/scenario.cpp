@@ -98,6 +98,7 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (protocol == Protocol::mqtt && publishes) names.emplace_back("will");
   if (protocol == Protocol::mqtt && !publishes) names.emplace_back("from");
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
+  if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
   if (protocol == Protocol::amqp) names.emplace_back("exchange");
   return names;
@@ -123,6 +124,7 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "qos") plan.qos = number_in(*value, 0, 2);
     if (name == "retain") plan.retain = choice_in(*value, {"false", "true"}) == 1;
     if (name == "transactions") plan.transactions = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "keys") plan.keys = number_in(drawn_from(*value, chance), 1, 1'000'000);
     if (name == "group") plan.group = text_in(*value);
     if (name == "member") plan.member = choice_in(*value, {"false", "true"}) == 1;
     if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
@@ -150,6 +152,20 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
   return plan;
 }
 
+/// What is left of such a topic is known only of those who write with keys, and of who reads all of it again.
+void note_compacted(const ClientPlan& keyed, const YamlNode& at, Scenario& scenario) {
+  scenario.compacted.insert(keyed.address);
+  for (const ClientPlan& other : scenario.clients) {
+    const bool is_kafka = other.protocol == Protocol::kafka;
+    const bool meets_it = is_kafka || other.publishes
+                              ? other.address.substr(0, other.address.find('/')) == keyed.address
+                              : mqtt::matches(other.filter(), keyed.mqtt_name());
+    if (meets_it && other.protocol != Protocol::amqp)
+      expect(is_kafka && (other.publishes ? other.keys != 0 : !other.member), at,
+             "at '" + keyed.address + "' only Kafka's producers with keys, and consumers that are no members");
+  }
+}
+
 /// A list among them is a team. All are read, so that no mistake waits for its seed; so many teams stay.
 void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario, Random& chance) {
   std::vector<std::set<std::string>> teams;
@@ -170,6 +186,8 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
     }
     if (item.kind == YamlNode::Kind::sequence) teams.push_back(std::move(names));
   }
+  for (const ClientPlan& plan : scenario.clients)
+    if (plan.keys != 0) note_compacted(plan, node, scenario);
   while (std::ssize(teams) > wanted) {
     std::swap(teams[chance.below(teams.size())], teams.back());
     std::erase_if(scenario.clients, [&](const ClientPlan& it) { return teams.back().contains(it.name); });

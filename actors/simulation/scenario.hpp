@@ -38,6 +38,7 @@ struct ClientPlan {
   bool member = false;       ///< of its group, whose members share the partitions
   std::int64_t from_ms = 0;  ///< not 0: a subscriber that comes then, and whom no publisher waits for
   std::string exchange{};    ///< a fanout, between its publishers and the queues of its subscribers
+  std::int64_t keys = 0;     ///< not 0: so many are in use at a time, and its topic is compacted
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
@@ -71,6 +72,7 @@ struct Scenario {
   std::string settings_file{};
   std::vector<std::string> settings_flags{}, extensions{};
   std::map<std::string, std::int64_t> topics{};  ///< and their partitions
+  std::set<std::string> compacted{};             ///< of these
   std::vector<ClientPlan> clients{};
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker

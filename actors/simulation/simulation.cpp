@@ -13,6 +13,8 @@ namespace {
 constexpr std::int64_t kLookMs = 100, kRecoveryMs = 60'000;
 /// At the end: for what comes though it should not, and for what nobody is owed.
 constexpr std::int64_t kLingerMs = 500;
+/// Tombstones are to go within a run, but not while a reader of a healthy cluster is on its way.
+constexpr std::int64_t kTombstonesStayMs = 2000;
 
 class Run {
  public:
@@ -60,8 +62,12 @@ class Run {
       for (const auto& client : clients_) client->begin();
       return;
     }
-    operator_.insist("POST /api/v1/topics", to_json(Json::Object{{"name", next->first}, {"partitions", next->second}}),
-                     409, [this, next] { create_topics(std::next(next)); });
+    Json::Object topic{{"name", next->first}, {"partitions", next->second}};
+    if (stage_.scenario.compacted.contains(next->first))
+      topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
+                                                {"min.cleanable.dirty.ratio", "0.01"},
+                                                {"delete.retention.ms", kTombstonesStayMs}});
+    operator_.insist("POST /api/v1/topics", to_json(topic), 409, [this, next] { create_topics(std::next(next)); });
   }
 
   void go_on() {
@@ -98,21 +104,23 @@ class Run {
     Json::Array sent_bytes;
     for (const Machine* each : cluster_.machines())
       sent_bytes.emplace_back(static_cast<std::int64_t>(each->node.sent_bytes()));
-    return Json::Object{{"event", "verdict"},
-                        {"seed", static_cast<std::int64_t>(stage_.scenario.seed)},
-                        {"passed", violations.empty()},
-                        {"violations", Json::Array(violations.begin(), violations.end())},
-                        {"nodes", stage_.scenario.nodes},
-                        {"shards", static_cast<std::int64_t>(stage_.scenario.shards)},
-                        {"ms", stage_.loop.now_ms()},
-                        {"recovery_ms", recovery_ms_},
-                        {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
-                        {"received", stage_.count_of(Event::Kind::received)},
-                        {"leaders", stage_.count_of(Event::Kind::leads)},
-                        {"led_by_guests", most_led_by_guests_},
-                        {"sent_bytes", sent_bytes},
-                        {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
-                        {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
+    Json::Object told{{"event", "verdict"},
+                      {"seed", static_cast<std::int64_t>(stage_.scenario.seed)},
+                      {"passed", violations.empty()},
+                      {"violations", Json::Array(violations.begin(), violations.end())},
+                      {"nodes", stage_.scenario.nodes},
+                      {"shards", static_cast<std::int64_t>(stage_.scenario.shards)},
+                      {"ms", stage_.loop.now_ms()},
+                      {"recovery_ms", recovery_ms_},
+                      {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
+                      {"received", stage_.count_of(Event::Kind::received)},
+                      {"leaders", stage_.count_of(Event::Kind::leads)},
+                      {"led_by_guests", most_led_by_guests_},
+                      {"sent_bytes", sent_bytes},
+                      {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
+                      {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
+    if (!stage_.scenario.compacted.empty()) told.emplace_back("compacted", stage_.checker.compacted());
+    return told;
   }
 
   Stage stage_;

@@ -227,6 +227,7 @@ faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
                             ("  - {name: x, protocol: kafka, publish: none}", "line 9: expected 'none' among the topics"),
                             ("  - {name: x, protocol: amqp, publish: q, qos: 1}", "not 'qos'"),
                             ("  - - {name: x, protocol: kafka, subscribe: orders, member: true}", "with its group"),
+                            ("  - {name: x, protocol: kafka, publish: orders, keys: 3}", "only Kafka's producers with keys"),
                             ("faults: [{at: 9s, do: crash}]", "within the duration"),
                             ("settings: {node.lops: 1}", "node.lops")):
             self.assertIn(words, self.simulate(CLIENTS.lstrip() + more, code=2))

@@ -105,4 +105,35 @@ TEST_CASE("the checker of simulations knows who shares messages, and who gets th
   CHECK(rules_broken(bound, bound, {a, b, second_a}, other_bound) == "lost");
 }
 
+TEST_CASE("the checker of simulations lets compaction take what is superseded, and no more", "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"};
+  // Of one key; "none" is its tombstone.
+  const auto keyed = [](const char* client, Event::Kind kind, const char* value) {
+    Event event = by(client, kind, value);
+    event.key = "k";
+    event.is_tombstone = event.value == "none";
+    return event;
+  };
+  // "old" is acknowledged, and "w" is told `answer` of the next.
+  const auto broken = [&](const char* next, Event::Kind answer, const std::vector<const char*>& found) {
+    History history{keyed("w", sent, "old"), by("w", acknowledged, "old"), keyed("w", sent, next),
+                    by("w", answer, next),   by("r", received, "a"),       by("r", received, "b")};
+    for (const char* value : found) history.push_back(keyed("r", received, value));
+    return rules_broken(kafka, kafka, history);
+  };
+
+  CHECK(broken("new", acknowledged, {"old", "new"}) == "");
+  CHECK(broken("new", acknowledged, {"new"}) == "");
+  CHECK(broken("new", acknowledged, {"old"}) == "lost");
+  CHECK(broken("new", acknowledged, {"new", "old"}) == "reordered");
+  CHECK(broken("new", refused, {"new"}) == "");
+  CHECK(broken("new", refused, {}) == "lost");
+
+  CHECK(broken("none", acknowledged, {"none"}) == "");
+  CHECK(broken("none", acknowledged, {}) == "");
+  CHECK(broken("none", acknowledged, {"old"}) == "lost");
+  CHECK(broken("none", refused, {}) == "");
+  CHECK(broken("none", aborted, {}) == "lost");
+}
+
 }  // namespace braid::simulation
