@@ -1,7 +1,9 @@
 // Braid, Apache-2.0.
 //
-// AMQP 0-9-1 on one channel: a durable queue, persistent messages with confirms, a consumer that acknowledges each.
-// An exchange and its bindings are made once, by the consumers.
+// AMQP 0-9-1 on one channel: a durable queue, persistent messages with confirms, a consumer that acknowledges each,
+// or rejects some if there are dead letters. An exchange and its bindings are made once, by the consumers.
+#include <numeric>
+
 #include "actors/simulation/client.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/content.hpp"
@@ -71,8 +73,16 @@ class AmqpClient final : public Client {
     }
     if (body_.size() < body_bytes_) return {};
     note_received({.kind = Event::Kind::received, .to = plan.address, .is_again = is_redelivered_}, body_);
-    send(kChannel, amqp::BasicAck{delivery_});
+    settle();
     return {};
+  }
+
+  /// The body decides, so that a rejection which has got lost is repeated by whoever gets the message next.
+  void settle() {
+    if (!rejecter_ || std::accumulate(body_.begin(), body_.end(), 0) % 3 != 0)
+      return send(kChannel, amqp::BasicAck{delivery_});
+    note_received({.kind = Event::Kind::rejected, .to = rejecter_->dead_letters}, body_);
+    send(kChannel, amqp::BasicReject{delivery_, false});
   }
 
   // Each answer leads to the next request.
@@ -97,6 +107,16 @@ class AmqpClient final : public Client {
     amqp::QueueDeclare declare;
     declare.queue = plan.address;
     declare.durable = true;
+    amqp::TableWriter arguments;
+    if (rejecter_) {
+      arguments.put("x-dead-letter-exchange", "");
+      arguments.put("x-dead-letter-routing-key", std::string_view(rejecter_->dead_letters));
+      if (rejecter_->at_least_once) {
+        arguments.put("x-queue-type", "quorum").put("x-overflow", "reject-publish");
+        arguments.put("x-dead-letter-strategy", "at-least-once");
+      }
+      declare.arguments = arguments.table();
+    }
     send(kChannel, declare);
   }
   void take(const amqp::QueueDeclareOk&) {
@@ -163,6 +183,7 @@ class AmqpClient final : public Client {
   }
   void take(const amqp::BasicNack& nack) { take_confirm(nack.delivery_tag.value, nack.multiple, Event::Kind::refused); }
 
+  const ClientPlan* const rejecter_ = stage_.scenario.rejecter_of(plan.address);
   amqp::Decoder decoder_{0};
   std::uint32_t frame_max_ = 0;
   bool is_confirming_ = false, is_redelivered_ = false;

@@ -24,6 +24,10 @@ bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) {
          (reader.protocol == Protocol::kafka || writer.protocol == Protocol::mqtt);
 }
 
+std::string reader_of_queue(const std::string& queue) {
+  return "the queue " + queue;
+}
+
 }  // namespace
 
 Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
@@ -34,10 +38,13 @@ Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
     if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
     if (client.from_ms != 0) reader.sent_before_all = SIZE_MAX;
   }
+  for (const ClientPlan& client : scenario.clients)
+    if (const auto found = readers_.find(reader_of_queue(client.dead_letters)); found != readers_.end())
+      found->second.takes_dead_letters = true;
 }
 
 Checker::Reader& Checker::reader_of(const ClientPlan& client) {
-  if (client.protocol == Protocol::amqp) return readers_["the queue " + client.address];
+  if (client.protocol == Protocol::amqp) return readers_[reader_of_queue(client.address)];
   if (client.member) return readers_["the group " + client.group + " of " + client.address];
   return readers_[client.filter() != client.address ? client.address : client.name];
 }
@@ -86,6 +93,7 @@ void Checker::see(const Event& event) {
     reader.sent_before_all = std::min(reader.sent_before_all, messages_.size());
   }
   if (event.kind == received) see_received(event, reader);
+  if (event.kind == rejected) see_rejected(event);
   if (event.kind == retained) see_retained(event, reader);
   if (event.kind == rewound) {
     reader.owed.merge(reader.seen);
@@ -109,10 +117,12 @@ void Checker::see_sent(const Event& event, const ClientPlan& writer) {
 }
 
 void Checker::see_acknowledged(const Event& event) {
-  const Message& message = messages_.at(event.value);
+  Message& message = messages_.at(event.value);
+  message.is_acknowledged = true;
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
   for (auto& [_, reader] : readers_) {
-    if (!is_promised(*message.writer, *reader.plan) || message.number <= reader.sent_before_all) continue;
+    const bool is_for_it = is_promised(*message.writer, *reader.plan) || reader.dead_letters.contains(event.value);
+    if (!is_for_it || message.number <= reader.sent_before_all) continue;
     if (reader.plan->retain) {
       reader.acknowledged[message.writer] = message.number;
       std::erase_if(reader.owed,
@@ -145,6 +155,12 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (!message.key.empty()) reader.newest[Key{message.partition, message.key}] = &message;
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
   reader.owed.erase(event.value);
+  // Dead letters come in the order of their deaths, and after a crash perhaps twice.
+  if (reader.takes_dead_letters && !is_promised(*message.writer, *reader.plan)) {
+    if (!reader.dead_letters.contains(event.value)) wrong("invented", "which nobody has rejected");
+    reader.seen.insert(event.value);
+    return;
+  }
   if (!reader.seen.insert(event.value).second) {
     if (is_promised_once(*message.writer, *reader.plan)) wrong("doubled", "for the second time");
     if (is_queue && !event.is_again && !message.was_sent_again && !reader.may_lack_mark.contains(event.value))
@@ -160,6 +176,16 @@ void Checker::see_received(const Event& event, Reader& reader) {
   std::size_t& last = reader.last[{message.writer, message.partition}];
   if (message.number < last) wrong("reordered", "behind one that was sent later");
   last = std::max(last, message.number);
+}
+
+/// A queue delivers before it confirms, and only the confirm is a promise: it is owed when both have happened.
+void Checker::see_rejected(const Event& event) {
+  const auto message = messages_.find(event.value);
+  const auto queue = readers_.find(reader_of_queue(event.to));
+  if (message == messages_.end() || queue == readers_.end()) return;
+  Reader& reader = queue->second;
+  reader.dead_letters.insert(event.value);
+  if (message->second.is_acknowledged && !reader.seen.contains(event.value)) reader.owed.insert(event.value);
 }
 
 void Checker::see_retained(const Event& event, Reader& reader) {

@@ -45,7 +45,7 @@ class Checker {
     std::int64_t transaction = 0;
     std::string key{};  ///< only in a compacted topic
     bool is_tombstone = false;
-    bool was_sent_again = false, is_aborted = false;
+    bool was_sent_again = false, is_acknowledged = false, is_aborted = false;
     std::optional<Place> place{};
   };
   /// The consumers of a queue are one; so are the members of a group, and of a shared subscription.
@@ -61,6 +61,8 @@ class Checker {
     std::size_t sent_before_it = 0;         ///< messages, when it subscribed last
     std::size_t sent_before_all = 0;        ///< messages that are not promised to it
     std::set<std::string> may_lack_mark{};  ///< docs/amqp.md: what a consumer has found waiting
+    bool takes_dead_letters = false;
+    std::set<std::string> dead_letters{};  ///< what was rejected to it
   };
 
   bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
@@ -70,6 +72,7 @@ class Checker {
   void see_sent(const Event& event, const ClientPlan& writer);
   void see_acknowledged(const Event& event);
   void see_received(const Event& event, Reader& reader);
+  void see_rejected(const Event& event);
   void see_retained(const Event& event, Reader& reader);
   void judge_stale(Reader& reader);
   void see_place(const std::string& value, const Place& place);

@@ -6,9 +6,10 @@
 namespace braid::simulation {
 
 std::string to_json_line(const Event& event) {
-  constexpr const char* kKinds[] = {"connected", "disconnected", "subscribed", "sent",    "acknowledged", "refused",
-                                    "aborted",   "received",     "retained",   "rewound", "committed",    "resumed",
-                                    "answered",  "fault",        "healed",     "started", "ended",        "leads"};
+  constexpr const char* kKinds[] = {"connected", "disconnected", "subscribed", "sent",     "acknowledged",
+                                    "refused",   "aborted",      "received",   "rejected", "retained",
+                                    "rewound",   "committed",    "resumed",    "answered", "fault",
+                                    "healed",    "started",      "ended",      "leads"};
   static_assert(std::size(kKinds) == static_cast<std::size_t>(Event::Kind::leads) + 1);
   Json::Object line{{"ms", event.ms}};
   const auto add = [&](bool has_it, const char* name, Json value) {

@@ -18,6 +18,7 @@ struct Event {
     refused,       ///< it may be there or not
     aborted,
     received,
+    rejected,   ///< behind `received`: it is to be a dead letter
     retained,   ///< received, as the answer to the last `subscribed`
     rewound,    ///< a reader of Kafka begins again, to see that all is still there
     committed,  ///< a group's offset

@@ -101,6 +101,7 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
   if (protocol == Protocol::amqp) names.emplace_back("exchange");
+  if (protocol == Protocol::amqp && !publishes) names.insert(names.end(), {"dead_letters", "at_least_once"});
   return names;
 }
 
@@ -129,13 +130,17 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "member") plan.member = choice_in(*value, {"false", "true"}) == 1;
     if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
     if (name == "exchange") plan.exchange = text_in(*value);
+    if (name == "dead_letters") plan.dead_letters = text_in(*value);
+    if (name == "at_least_once") plan.at_least_once = choice_in(drawn_from(*value, chance), {"false", "true"}) == 1;
     if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "away") plan.away_ms = duration_in(*value, 1);
   }
-  for (std::string* each : {&plan.name, &plan.address, &plan.group}) replace_each(*each, "$i", std::to_string(number));
+  for (std::string* each : {&plan.name, &plan.address, &plan.group, &plan.dead_letters})
+    replace_each(*each, "$i", std::to_string(number));
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");
   expect(!plan.will || plan.qos > 0, node, "a will of QoS 1 or 2");
-  expect(plan.exchange.size() <= 120, node, "names of 1 to 120 bytes");
+  expect(!given.contains("at_least_once") || !plan.dead_letters.empty(), node, "at_least_once with dead_letters");
+  expect(plan.exchange.size() <= 120 && plan.dead_letters.size() <= 120, node, "names of 1 to 120 bytes");
   for (const std::string* each : {&plan.name, &plan.address})
     expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
   expect(plan.value.find("$n") != std::string::npos && !plan.value.ends_with(' '), node,
@@ -186,8 +191,11 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
     }
     if (item.kind == YamlNode::Kind::sequence) teams.push_back(std::move(names));
   }
-  for (const ClientPlan& plan : scenario.clients)
+  for (const ClientPlan& plan : scenario.clients) {
     if (plan.keys != 0) note_compacted(plan, node, scenario);
+    if (!plan.dead_letters.empty())
+      expect(!scenario.rejecter_of(plan.dead_letters), node, "no dead letters of '" + plan.dead_letters + "' itself");
+  }
   while (std::ssize(teams) > wanted) {
     std::swap(teams[chance.below(teams.size())], teams.back());
     std::erase_if(scenario.clients, [&](const ClientPlan& it) { return teams.back().contains(it.name); });
@@ -277,6 +285,12 @@ std::string ClientPlan::value_of(std::int64_t number) const {
   replace_each(text, "$n", std::to_string(number));
   replace_each(text, "$client", name);
   return text;
+}
+
+const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {
+  for (const ClientPlan& client : clients)
+    if (!client.dead_letters.empty() && client.address == queue) return &client;
+  return nullptr;
 }
 
 Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {

@@ -33,12 +33,14 @@ struct ClientPlan {
   std::string group{};
   std::int64_t every_ms = 100, burst = 1, count = INT64_MAX, size_bytes = 0;
   std::string value = "$client:$n";
-  std::int64_t away_ms = 0;  ///< not 0: it goes about so often, for at most so long
-  bool will = false;         ///< its messages are the wills of its connections
-  bool member = false;       ///< of its group, whose members share the partitions
-  std::int64_t from_ms = 0;  ///< not 0: a subscriber that comes then, and whom no publisher waits for
-  std::string exchange{};    ///< a fanout, between its publishers and the queues of its subscribers
-  std::int64_t keys = 0;     ///< not 0: so many are in use at a time, and its topic is compacted
+  std::int64_t away_ms = 0;    ///< not 0: it goes about so often, for at most so long
+  bool will = false;           ///< its messages are the wills of its connections
+  bool member = false;         ///< of its group, whose members share the partitions
+  std::int64_t from_ms = 0;    ///< not 0: a subscriber that comes then, and whom no publisher waits for
+  std::string exchange{};      ///< a fanout, between its publishers and the queues of its subscribers
+  std::int64_t keys = 0;       ///< not 0: so many are in use at a time, and its topic is compacted
+  std::string dead_letters{};  ///< the queue for what the consumers of its own reject
+  bool at_least_once = false;  ///< the strategy for these
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
@@ -77,6 +79,8 @@ struct Scenario {
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker
 
+  /// The first client that names dead letters for it, whom all others of that queue follow; or null.
+  const ClientPlan* rejecter_of(std::string_view queue) const;
   /// The error is a sentence.
   Result<Settings, std::string> settings_of(std::int32_t node) const;
 };

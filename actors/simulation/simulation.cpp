@@ -120,6 +120,8 @@ class Run {
                       {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
                       {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
     if (!stage_.scenario.compacted.empty()) told.emplace_back("compacted", stage_.checker.compacted());
+    if (const std::int64_t count = stage_.count_of(Event::Kind::rejected); count > 0)
+      told.emplace_back("rejected", count);
     return told;
   }
 

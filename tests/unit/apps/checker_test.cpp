@@ -136,4 +136,22 @@ TEST_CASE("the checker of simulations lets compaction take what is superseded, a
   CHECK(broken("none", aborted, {}) == "lost");
 }
 
+TEST_CASE("the checker of simulations wants as dead letters what was confirmed and rejected", "[simulation]") {
+  const ClientPlan queue{"", Protocol::amqp, false, "q"}, grave{"", Protocol::amqp, false, "t"};
+  ClientPlan rejecter = queue;
+  rejecter.dead_letters = "t";
+  const auto broken = [&](History history) {
+    history.insert(history.begin(), {by("r", received, "a"), by("r", received, "b"), by("w", sent, "c")});
+    return rules_broken(queue, rejecter, history, grave);
+  };
+  const Event a_dies = by("r", rejected, "a"), b_dies = by("r", rejected, "b"), c_dies = by("r", rejected, "c");
+  const Event a = by("s", received, "a"), b = by("s", received, "b"), c_comes = by("r", received, "c");
+
+  CHECK(broken({a_dies, b_dies, b, a, a}) == "");
+  CHECK(broken({a_dies, b_dies, a}) == "lost");
+  CHECK(broken({a_dies, a, b}) == "invented");
+  CHECK(broken({c_comes, c_dies}) == "");
+  CHECK(broken({c_comes, c_dies, by("w", acknowledged, "c")}) == "lost");
+}
+
 }  // namespace braid::simulation
