@@ -15,9 +15,10 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds; the last two come on top.
+# And their shares of the seeds; the last three come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
-            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05}.items()}
+            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
+             "leftovers": 0.05}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
@@ -96,6 +97,27 @@ class Simulation(unittest.TestCase):
 
         self.assertEqual((has_snapshots(0), has_snapshots(2)), (False, True))
         self.assertIn("0, or at least 2", self.simulate(CLIENTS + "portion: 1\n", code=2))
+
+    def test_compaction_runs_and_dead_letters_come(self):
+        events = self.events("""
+shards: 4
+duration: 8s
+settings: {storage.retention_check_interval: 100ms}
+topics: {stock: 1}
+clients:
+  - {name: store, protocol: kafka, publish: stock, keys: 2, every: 50ms}
+  - {name: catalogue, protocol: kafka, subscribe: stock}
+  - {name: boss, protocol: amqp, publish: jobs}
+  - {name: worker, protocol: amqp, subscribe: jobs, dead_letters: failed}
+  - {name: mender, protocol: amqp, subscribe: failed}
+""")
+
+        def values(client, kind):
+            return {event["value"] for event in events if (event.get("client"), event["event"]) == (client, kind)}
+
+        self.assertGreater(events[-1]["compacted"], len(values("store", "acknowledged")) / 3)
+        self.assertGreater(events[-1]["rejected"], 0)
+        self.assertEqual(values("mender", "received"), values("worker", "rejected"))
 
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
