@@ -137,11 +137,11 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   /// Answered when the tombstones are durable.
   caf::result<OffsetsDeleted> write_removals(Shard& shard, const std::string& group,
                                              std::vector<StateChange> tombstones, OffsetsDeleted answer);
-  /// Of what is out of the table already. `done` has an error while any tombstone of the group is refused.
+  /// Of what is out of the table already. `answer` has an error while any tombstone of the group is refused.
   void write_tombstones(Shard& shard, const std::string& group, const std::vector<StateChange>& tombstones,
-                        std::function<void(kafka::ErrorCode)> done);
+                        std::function<void(kafka::ErrorCode)> answer);
   /// Changes of one group, behind those of its tombstones that were refused.
-  void append(Shard& shard, const std::string& group, std::vector<StateChange> changes, StateLog::Done done);
+  void append(Shard& shard, const std::string& group, std::vector<StateChange> changes, StateLog::Done answer);
   /// Adds what does the work of these now, and undoes nothing that has come since; returns the keys that it is for.
   static std::vector<std::string> add_refused(const Shard& shard, const std::string& group,
                                               std::vector<StateChange>& to);

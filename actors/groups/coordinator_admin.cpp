@@ -191,31 +191,31 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::write_removals(Shard& shard, 
 
 void GroupCoordinatorActor::write_tombstones(Shard& shard, const std::string& group,
                                              const std::vector<StateChange>& tombstones,
-                                             std::function<void(ErrorCode)> done) {
-  append(shard, group, tombstones, [this, &shard, group, tombstones, done = std::move(done)](Errc result) {
+                                             std::function<void(ErrorCode)> answer) {
+  append(shard, group, tombstones, [this, &shard, group, tombstones, answer = std::move(answer)](Errc result) {
     if (result != Errc::none)
       for (const StateChange& tombstone : tombstones) shard.refused[group].emplace(tombstone.key.view());
     write_refused_later(shard);
-    done(result == Errc::none && !shard.refused.contains(group) ? ErrorCode::none
-                                                                : ErrorCode::coordinator_not_available);
+    answer(result == Errc::none && !shard.refused.contains(group) ? ErrorCode::none
+                                                                  : ErrorCode::coordinator_not_available);
   });
 }
 
 void GroupCoordinatorActor::append(Shard& shard, const std::string& group, std::vector<StateChange> changes,
-                                   StateLog::Done done) {
+                                   StateLog::Done answer) {
   if (!shard.refused.contains(group))
-    return shard.log->put(this, std::move(changes), loop().wall_clock(), std::move(done));
+    return shard.log->put(this, std::move(changes), loop().wall_clock(), std::move(answer));
   std::vector<StateChange> all;
   const std::vector<std::string> keys = add_refused(shard, group, all);
   all.insert(all.end(), changes.begin(), changes.end());
   shard.log->put(
-      this, std::move(all), loop().wall_clock(), [this, &shard, group, keys, done = std::move(done)](Errc result) {
+      this, std::move(all), loop().wall_clock(), [this, &shard, group, keys, answer = std::move(answer)](Errc result) {
         if (const auto left = shard.refused.find(group); result == Errc::none && left != shard.refused.end()) {
           for (const std::string& key : keys) left->second.erase(key);
           if (left->second.empty()) shard.refused.erase(left);
         }
         write_refused_later(shard);
-        done(result);
+        answer(result);
       });
 }
 
