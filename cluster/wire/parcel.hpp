@@ -40,7 +40,7 @@ struct CopiedBatch {
 struct CopyPiece {
   LogRange wanted;
   Offset log_start;
-  Offset lost_until;                 ///< with no batches: the leader cannot read what lies before it
+  Offset lost_until;                 ///< the leader cannot read what lies before it; batches are abort markers then
   std::vector<CopiedBatch> batches;  ///< from the one that has `wanted.start` on
 };
 /// Whole or not.
