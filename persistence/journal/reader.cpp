@@ -72,8 +72,9 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         const SectionCache::Section section = store_.sections.find(segment.file, segment.place);
         if (!section)
           return load_section(store_, segment,
-                              [self = shared_from_this(), end](Errc error, const SectionCache::Section& loaded) {
-                                if (!loaded) return self->finish(error, end);
+                              [self = shared_from_this(), first = segment.first_offset, end](
+                                  Errc error, const SectionCache::Section& loaded) {
+                                if (!loaded) return self->finish_at(first, error, end);
                                 self->step();
                               });
         more = take(*section, segment.file, end);
@@ -130,7 +131,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       wanted.push_back(std::move(piece));
     }
     if (wanted.empty()) {
-      if (lost) return finish_at(*lost, Errc::damaged, Offset(lost->last_offset().value + 1)), false;
+      if (lost) return finish_at(lost->base_offset, Errc::damaged, Offset(lost->last_offset().value + 1)), false;
       if (full) return finish(Errc::none), false;
       next_ = std::max(next_, end);  // nothing but a gap up to the segment's end
       return true;
@@ -180,7 +181,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
 
   void fetch(std::uint32_t file_id, std::vector<Wanted> wanted, std::vector<Extent> extents, Offset segment_end) {
     const FileInfo& file = *store_.files.find(file_id);
-    if (!file.handle) return finish_at(wanted.front().entry, Errc::damaged, segment_end);
+    if (!file.handle) return finish_at(wanted.front().entry.base_offset, Errc::damaged, segment_end);
     wanted_ = std::move(wanted);
     extents_ = std::move(extents);
     seed_ = file.seed;
@@ -219,11 +220,11 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         // What could be read must not be taken for damaged with its neighbours.
         if (!extent.result && !std::exchange(one_by_one_, true)) return step();
         if (!extent.result)
-          return finish_at(piece.entry,
+          return finish_at(piece.entry.base_offset,
                            extent.result.error().code == IoErrc::too_short ? Errc::damaged : Errc::storage_failed,
                            behind);
         bytes = check(*extent.result, piece.entry.position - extent.begin, piece.entry);
-        if (bytes.empty()) return finish_at(piece.entry, Errc::damaged, behind);
+        if (bytes.empty()) return finish_at(piece.entry.base_offset, Errc::damaged, behind);
         if (extent.is_block) bytes = Bytes::copy(bytes.view());  // the block is not to stay for it
       } else {
         ++store_.statistics.tail_hits;
@@ -259,10 +260,10 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     next_ = Offset(last.value + 1);
   }
 
-  /// Damage begins with its batch, wherever in that the read began: a repair keeps what lies before it.
-  void finish_at(const IndexEntry& batch, Errc error, Offset behind) {
+  /// Damage begins with its batch or section, wherever in that the read began: a repair keeps what lies before it.
+  void finish_at(Offset first, Errc error, Offset behind) {
     if (const std::uint32_t number = store_.partitions.find(request_.partition); number != PartitionTable::kNone)
-      next_ = std::min(next_, std::max(batch.base_offset, store_.partitions[number].log_start));
+      next_ = std::min(next_, std::max(first, store_.partitions[number].log_start));
     finish(error, behind);
   }
 

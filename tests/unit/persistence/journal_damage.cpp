@@ -251,6 +251,8 @@ TEST_CASE("A damaged section of a footer fails the reads that need it and no oth
   REQUIRE(trailer);
   fixture.disk.flip_bit(file_path(1), trailer->footer_position + 8, 0);
   fixture.open();
+  const Offset last(fixture.read(kFirst, 3).readable_from.value - 1);
+  CHECK(fixture.journal->damaged_ranges() == std::vector<DamagedRange>{{kFirst, Offset(0), last}});
   CHECK(fixture.read(kFirst, 0).error == Errc::damaged);
   CHECK(fixture.read(kFirst, 59).error == Errc::none);
   // Without checkpoints the entries are read instead, and the damage is healed.
