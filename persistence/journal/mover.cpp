@@ -26,6 +26,15 @@ bool is_sealed(const Row& row, Offset first, Offset last, std::uint32_t& arrived
   return i > begin;
 }
 
+/// What has become of the log, since it took a rewrite, that this cannot take effect.
+Errc find_change(const Store& store, const RewriteRequest& request, std::uint32_t& arrived_s) {
+  const std::uint32_t number = store.partitions.find(request.partition);
+  if (number == PartitionTable::kNone) return Errc::unknown_partition;
+  const Row& row = store.partitions[number];
+  const bool is_there = request.last >= row.log_start && is_sealed(row, request.first, request.last, arrived_s);
+  return is_there ? Errc::none : Errc::offset_out_of_range;
+}
+
 /// The open file, if something between these offsets has moved there.
 std::optional<std::uint32_t> find_moved(const Store& store, const Row& row, Offset first, Offset last) {
   for (std::size_t i = row.segment_at(first); i < row.segments.size() && row.segments[i].first_offset <= last; ++i) {
@@ -140,22 +149,33 @@ Errc Mover::rewrite(const RewriteRequest& request, AppendDone done) {
       }))
     return Errc::overloaded;
   const auto range = rewrites_.insert(rewrites_.end(), {request.partition, request.first, request.last});
+  write_anew(request, [this, range, done = std::move(done)](Errc error) {
+    rewrites_.erase(range);
+    done(error);
+  });
+  return Errc::none;
+}
+
+void Mover::write_anew(const RewriteRequest& request, AppendDone done) {
+  if (paused_) return waiting_.push_back([this, request, done = std::move(done)] { write_anew(request, done); });
+  // The log may have been cut while this waited, and a restart would go by an entry that lies behind the cut.
+  std::uint32_t arrived_s = 0;
+  if (const Errc changed = find_change(store_, request, arrived_s); changed != Errc::none)
+    return writer_.answer(std::move(done), changed);
+  const ShardId shard = store_.partitions[store_.partitions.find(request.partition)].shard;
   EntryHeader header;
   header.kind = request.batch.empty() ? EntryKind::erase : EntryKind::record_batch;
   header.flags = request.batch.empty() ? 0 : EntryHeader::kMoved;
-  header.shard = row.shard;
-  header.last_offset_delta = static_cast<std::uint32_t>(delta);
+  header.shard = shard;
+  header.last_offset_delta = static_cast<std::uint32_t>(request.last.value - request.first.value);
   header.max_timestamp = request.max_timestamp;
   header.arrived = from_seconds(arrived_s);
   write(
       header, {{request.partition, request.first}}, request.batch,
-      [this, request, arrived_s, shard = row.shard](FileInfo& file, std::uint32_t position) {
-        const std::uint32_t now = store_.partitions.find(request.partition);
-        if (now == PartitionTable::kNone) return Errc::unknown_partition;
-        Row& log = store_.partitions[now];
+      [this, request, arrived_s, shard](FileInfo& file, std::uint32_t position) {
         std::uint32_t ignored = 0;
-        if (request.last < log.log_start || !is_sealed(log, request.first, request.last, ignored))
-          return Errc::offset_out_of_range;
+        if (const Errc changed = find_change(store_, request, ignored); changed != Errc::none) return changed;
+        Row& log = store_.partitions[store_.partitions.find(request.partition)];
         if (request.batch.empty()) {
           file.controls.push_back({request.partition, shard, EntryKind::erase, request.first, request.last});
           ++file.index_size;
@@ -167,22 +187,12 @@ Errc Mover::rewrite(const RewriteRequest& request, AppendDone done) {
                                static_cast<std::uint32_t>(request.last.value - request.first.value)};
         return move_batches(store_, log, file, {&batch, 1}, arrived_s) ? Errc::none : Errc::offset_out_of_range;
       },
-      [this, range, done = std::move(done)](Errc error) {
-        rewrites_.erase(range);
-        done(error);
-      });
-  return Errc::none;
+      std::move(done));
 }
 
 void Mover::write(EntryHeader header, std::vector<SharedTarget> targets, Bytes batch,
                   std::function<Errc(FileInfo&, std::uint32_t)> adopt, AppendDone done) {
-  if (paused_) {
-    waiting_.push_back([this, header, targets = std::move(targets), batch = std::move(batch), adopt = std::move(adopt),
-                        done = std::move(done)]() mutable {
-      write(header, std::move(targets), std::move(batch), std::move(adopt), std::move(done));
-    });
-    return;
-  }
+  assert(!paused_);
   header.partition = targets.front().partition;
   header.base_offset = targets.front().base_offset;
   if (header.kind != EntryKind::erase)

@@ -43,6 +43,8 @@ class Mover {
   void resume();
 
  private:
+  /// A rewrite that was taken.
+  void write_anew(const RewriteRequest&, AppendDone done);
   /// `adopt` points the index to the new place; `done` hears what became of it.
   void write(EntryHeader, std::vector<SharedTarget>, Bytes batch, std::function<Errc(FileInfo&, std::uint32_t)> adopt,
              AppendDone done);

@@ -435,3 +435,31 @@ TEST_CASE("Nothing is written anew across the place where a log has been cut") {
   for (int i = 0; i < 4; ++i) left.push_back(plain_batch(i, 200).str());
   CHECK(fixture.read_all(kFirst) == left);
 }
+
+TEST_CASE("A rewrite that has waited for a checkpoint while its log was cut is not there after a restart") {
+  const bool erases = GENERATE(false, true);
+  CAPTURE(erases);
+  JournalFixture fixture(1, small_files());
+  fixture.open();
+  for (int i = 0; i < 60; ++i) REQUIRE(fixture.append(kFirst, plain_batch(i, 200)) == Errc::none);
+  fixture.journal->rewritable_end(kFirst, true);  // what follows lies in one file, which gets no footer
+  fixture.loop.run();
+  fixture.journal->checkpoint([](Errc) {});
+  std::optional<Errc> result;
+  const RewriteRequest request{kFirst, Offset(6), Offset(8), erases ? Bytes() : plain_batch(100)};
+  REQUIRE(fixture.journal->rewrite(request, [&](Errc error) { result = error; }) == Errc::none);
+  // A repair, from a replica that has merged these offsets.
+  ShardPosition position = fixture.journal->shard_position(ShardId(1));
+  position.mark = Bytes::copy(std::string("mark"));
+  const std::vector<LogCut> cuts{LogCut{kFirst, Offset(4)}};
+  fixture.journal->write_position(position, cuts, [](Errc) {});
+  const ShardBatch merged{{{kFirst, Offset(4)}}, plain_batch(200), 9};
+  fixture.journal->append_entry(ShardId(1), {Term(0), RaftIndex(0), merged}, [](Errc) {});
+  fixture.loop.run();
+  CHECK(result == Errc::offset_out_of_range);
+  fixture.crash();
+  fixture.open();
+  const ReadResult read = fixture.read(kFirst, 4);
+  REQUIRE(read.batches.size() == 1);
+  CHECK(read.batches.front().str() == merged.batch.str());
+}
