@@ -251,6 +251,9 @@ void ShardReplica::write_entries(const std::vector<raft::Entry>& entries) {
     ReplicatedEntry stored = *to_journal(entry);
     tail_.push_back(Written::of(stored, entry.size_bytes()));
     lane_.tail_bytes += entry.size_bytes();
+    for (const auto& [partition, base_offset] : tail_.back().targets)
+      if (const Offset end = journal_.state(partition).disk_end; end < base_offset)
+        tail_.back().gaps.push_back({partition, end});
     if (auto* batch = std::get_if<ShardBatch>(&stored.content))
       write_batch(entry.position, std::move(*batch));
     else

@@ -112,6 +112,7 @@ class ShardReplica final : public Quorum {
     std::vector<ShardBatch::Target> targets;  ///< none, if it is no batch
     Offset behind_marker{-1};                 ///< if it ends a transaction
     std::size_t bytes = 0;                    ///< as the lane has counted it
+    std::vector<LogCut> gaps{};               ///< where its logs ended on the disk, if that was before it
 
     static Written of(const ReplicatedEntry& entry, std::size_t bytes);
   };

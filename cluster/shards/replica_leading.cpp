@@ -157,8 +157,12 @@ bool ShardReplica::make_offer(bool also_to_guest) {
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
     if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
     std::map<PartitionId, Offset> ends;
-    for (const Written& written : tail_)
+    for (const Written& written : tail_) {
+      // What is in memory before it has its offsets only if it is committed: the next leader may give them out again.
+      for (const auto& [partition, end] : written.gaps)
+        ends.try_emplace(partition, std::max(end, journal_.state(partition).log_start));
       for (const auto& [partition, base_offset] : written.targets) ends.try_emplace(partition, base_offset);
+    }
     std::vector<LogRange> logs = list_logs(journal_, shard());
     for (LogRange& log : logs) {
       if (const auto end = ends.find(log.partition); end != ends.end()) log.end = std::min(log.end, end->second);

@@ -142,6 +142,21 @@ TEST_CASE_METHOD(Copying, "a copy does not go on behind offsets that were in mem
   CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
 }
 
+TEST_CASE_METHOD(Copying, "a copy has nothing of what is in memory before a batch that is not committed", "[shards]") {
+  Keeper &leader = shards.appointed(), &away = shards.keepers[2];
+  shards.crash(away);
+  append(100);
+  append(40, Durability::memory);
+  shards.run_for(500);
+  shards.keepers[1].deaf_to.insert(leader.id);  // so the commit has to wait for the copy
+  shards.on(leader, [&] { submit_record(leader, partition, 200, Durability::sync, [](Errc) {}); });
+  shards.start(away);
+  REQUIRE(shards.run_until([&] { return away.journal->state(partition).end == Offset(141); }));
+  const LogContent copied = shards.read(away, partition).value();
+  CHECK(copied.records.contains(Offset(99)));
+  CHECK(!copied.records.contains(Offset(100)));
+}
+
 TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards]") {
   ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
   Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
