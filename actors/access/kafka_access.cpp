@@ -114,12 +114,23 @@ std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs(
 bool Access::has_fewer_in_sync(const Topic& topic) const {
   const auto least = static_cast<std::size_t>(topic.settings.min_in_sync_replicas);
   if (services_.lane && services_.lane->lacks_in_sync(least)) return true;
-  // The catalog hears later than this loop, but of all shards. A node that grows from alone goes on as before.
+  // This loop may lead nothing, or only shards that were filled early. A node that grows from alone goes on as before.
   const auto status = member_status();
   if (!status || !status->data || status->data->copies.size() < 2) return false;
   // One that is being filled does not vote yet, and is missing all the same.
-  const std::size_t replicas = std::max(status->data->copies.size(), status->wanted_copies());
-  return status->data->in_sync.size() < std::min(least, replicas);
+  const std::size_t needed = std::min(least, std::max(status->data->copies.size(), status->wanted_copies()));
+  if (status->data->in_sync.size() >= needed) return false;
+  // The catalog has who is in sync with all leaders: of two borrowers that do not reach each other, neither.
+  const auto lanes = services_.member->lanes();
+  if (!lanes || (!lanes->own && !lanes->borrowed)) return true;
+  // A shard that has just been lent gives all followers credit.
+  const auto is_in_reach = [&](NodeId node) {
+    return node == status->replica.replica.node || status->replica.peers.contains(node);
+  };
+  const auto lacks = [&](const std::optional<cluster::Followers>& led) {
+    return led && static_cast<std::size_t>(std::ranges::count_if(led->in_sync, is_in_reach)) < needed;
+  };
+  return lacks(lanes->own) || lacks(lanes->borrowed);
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {

@@ -196,7 +196,7 @@ class Access final : public ConnectionAccess {
   std::optional<std::int64_t> count_connection_us(const std::string& ip) {
     return services_.quota_buckets->count_connection_us(*services_.directory.quotas(), ip, services_.loop.now_us());
   }
-  /// Than its min.insync.replicas asks for. All shards have the same, so this loop's speak for them.
+  /// Than its min.insync.replicas asks for, in any shard that this node leads; while it leads none, in any at all.
   bool has_fewer_in_sync(const Topic& topic) const;
   /// On a node without residents: whether the partition is here all the same.
   bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {

@@ -285,4 +285,31 @@ TEST_CASE("a node that is being filled is missing for min.insync.replicas") {
   CHECK(produced_with(1, "two") == ErrorCode::none);  // it grows
 }
 
+TEST_CASE("what other leaders miss does not count for min.insync.replicas") {
+  KafkaWorld world;
+  world.create_topic("two", 1, {{"min.insync.replicas", "2"}});
+  auto& client = world.client();
+  const NodeId one{1}, two{2}, three{3};
+  cluster::MemberStatus status;
+  status.replica.replica.node = one;
+  status.replica.peers.try_emplace(two);
+  status.data = cluster::DataNode{};
+  status.data->copies = {one, two, three};
+  status.data->in_sync.insert(one);
+  cluster::MemberLink& link = *world.node().services(0).member;
+  link.show(status);
+  const auto produced_with = [&](auto part, NodeId follower) {
+    cluster::LaneStatus told;
+    told.*part = cluster::Followers{status.data->copies, {one, follower}, status.data->copies};
+    for (std::size_t loop = 0; loop < world.node().loops(); ++loop)
+      if (const cluster::Lane* lane = world.node().services(loop).lane) link.report(lane, told);
+    return produce_one(client, produce_to("two", 0, make_batch({"a"}))).error_code;
+  };
+  for (const auto part : {&cluster::LaneStatus::own, &cluster::LaneStatus::borrowed}) {
+    CHECK(produced_with(part, two) == ErrorCode::none);
+    CHECK(produced_with(part, one) == ErrorCode::not_enough_replicas);
+    CHECK(produced_with(part, three) == ErrorCode::not_enough_replicas);  // out of reach
+  }
+}
+
 }  // namespace braid::test
