@@ -247,9 +247,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   Bytes owed_endpoints() const {
-    if (!endpoints_) return {};
-    if (is_noted_for_data() && endpoints_->epoch.value != 0 && endpoints_ != served_) return facts_.note(*endpoints_);
-    const cluster::KafkaEndpoints own{endpoints_->node, {}, endpoints_->plain, endpoints_->tls};
+    const bool serves = endpoints_ && endpoints_->epoch.value != 0;
+    if (is_noted_for_data() && serves && endpoints_ != served_) return facts_.note(*endpoints_);
+    const auto row = std::ranges::find(brokers_, options_.place.node, &cluster::KafkaEndpoints::node);
+    if (options_.duty == Duty::waiting || (!endpoints_ && row == brokers_.end())) return {};
+    cluster::KafkaEndpoints own = endpoints_ ? *endpoints_ : *row;
+    // Its row names an epoch that is over: nothing else tells the others when a data node follows itself.
+    own.epoch =
+        is_noted_for_data() && !serves && served_ && served_->node == own.node ? served_->epoch : LeaderEpoch{0};
     if (std::ranges::count(brokers_, own) > 0) return {};
     const auto enrolled = status_.roster.enrolled();
     auto all = brokers_;

@@ -317,6 +317,8 @@ class Copies(ShardsCase):
         shutil.rmtree(one.data / "journal")
         one.launch()
         one.says("its journals have lost entries")
+        eventually(lambda: {"braid_cluster_nodes_unreachable 0", "braid_shards_leaderless 256"} <= set(two.metrics().splitlines()),
+                   "the other reaches it, and knows that it does not serve")
         self.assertIn("--force", two.tries("node", "remove", 1).stderr)
         two.braid("node", "remove", 1, "--force")
         self.assertEqual([len(each) for each in drained(amqp_channel(self.serving(two)), "work")], [70 << 20])

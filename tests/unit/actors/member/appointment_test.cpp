@@ -171,11 +171,16 @@ TEST_CASE("a cluster is not healthy before the node that was appointed serves", 
   services.member->show(status);
   services.duty = cluster::Duty::catalog;
   const auto state_when_served_by = [&](std::int32_t node) {
-    services.data_elsewhere = cluster::KafkaEndpoints{NodeId{node}};
+    services.data_elsewhere = cluster::KafkaEndpoints{NodeId{node}, LeaderEpoch{7}};
     return admin.describe_cluster().text("state");
   };
   CHECK(state_when_served_by(2) == "degraded");
   CHECK(state_when_served_by(3) == "healthy");
+  for (const std::int32_t over : {0, 5, 7}) {
+    status.brokers.assign(1, cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{over}});
+    services.member->show(status);
+    CHECK(state_when_served_by(3) == (over == 7 ? "degraded" : "healthy"));
+  }
 }
 
 TEST_CASE("an operator's word that the shards would never follow is refused", "[member]") {
