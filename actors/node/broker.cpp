@@ -122,6 +122,7 @@ class Broker {
       wait_for(process_, [&](auto stopped) {
         run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
       });
+      certificates_ = threads.node->certificates_in_use();
     } while (!is_stopping_);
     if (member_)
       wait_for(process_,
@@ -169,7 +170,7 @@ class Broker {
     Node& node = *running_->node;
     node.on_broken([this](const std::string& actor) { process_.abandon(actor); });
     node.on_secrets([this] { process_.keep_secrets(); });
-    if (auto opened = node.open(); !opened) return fail("start", opened.error());
+    if (auto opened = node.open(std::exchange(certificates_, nullptr)); !opened) return fail("start", opened.error());
     if (needs_login(node.services(0).settings) || settings_.tls.is_set() || !settings_.security.admin_password.empty())
       process_.keep_secrets();
     show_first_password(node.take_first_password());
@@ -321,6 +322,7 @@ class Broker {
       [this](std::string host, cluster::MemberLink::Done done) { chores_.add([=, this] { done(grow(host)); }); });
   NodeThreads* running_ = nullptr;
   std::optional<member::Handover> next_;
+  std::shared_ptr<const tls::LoadedFiles> certificates_;  ///< for the next node: the files may be unfit by then
   bool is_stopping_ = false, has_failed_ = false;
 };
 

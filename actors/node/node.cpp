@@ -97,7 +97,7 @@ Node::~Node() {
   if (!services_.empty() && services_.front()->archive) services_.front()->archive->end();
 }
 
-Outcome<std::string> Node::open() {
+Outcome<std::string> Node::open(std::shared_ptr<const tls::LoadedFiles> certificates) {
   const auto disk_space = std::make_shared<DiskSpace>();
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
@@ -128,7 +128,7 @@ Outcome<std::string> Node::open() {
   }
   health->damage.restore_accepted(
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
-  if (auto opened = open_tls(); !opened) return opened;
+  if (auto opened = open_tls(std::move(certificates)); !opened) return opened;
   if (auto opened = open_bridge_certificates(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
@@ -178,17 +178,24 @@ Outcome<std::string> Node::open_data() {
   return ok;
 }
 
-Outcome<std::string> Node::open_tls() {
+Outcome<std::string> Node::open_tls(std::shared_ptr<const tls::LoadedFiles> in_use) {
   if (!settings_.tls.is_set()) return ok;
-  auto files = tls::load_files(settings_.tls);
-  if (!files) return Unexpected{files.error()};
+  if (!in_use) {
+    auto files = tls::load_files(settings_.tls);
+    if (!files) return Unexpected{files.error()};
+    in_use = std::move(*files);
+  }
   certificates_ = std::make_unique<tls::CertificateWatch>(*loops_.front(), settings_.tls, services_.front()->metrics,
-                                                          std::move(*files));
+                                                          std::move(in_use));
   for (auto& services : services_)
     acceptors_.push_back(std::make_unique<tls::Acceptor>(
         services->loop, [this] { return certificates_->context(); }, budget_, services->metrics,
         settings_.limits.handshake_timeout_ms));
   return ok;
+}
+
+std::shared_ptr<const tls::LoadedFiles> Node::certificates_in_use() const {
+  return certificates_ ? certificates_->in_use() : nullptr;
 }
 
 SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {

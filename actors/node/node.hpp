@@ -63,8 +63,8 @@ class Node {
   Node& operator=(const Node&) = delete;
 
   /// Reads catalog and journals, blocking, and spawns the actors. Before the loops run, from one thread. The error is
-  /// a sentence.
-  Outcome<std::string> open();
+  /// a sentence. `certificates`: of the node before it in the process; without, the files are read.
+  Outcome<std::string> open(std::shared_ptr<const tls::LoadedFiles> certificates = nullptr);
   /// Runs work on the loop with that number, and waits for it.
   using RunOn = std::function<void(std::size_t, const std::function<void()>&)>;
   /// Runs work while no loop turns.
@@ -90,6 +90,9 @@ class Node {
   /// Of the administrator that `open` has made, if nobody chose it; else empty.
   std::string take_first_password() { return std::exchange(first_password_, {}); }
 
+  /// Null without TLS. From any thread.
+  std::shared_ptr<const tls::LoadedFiles> certificates_in_use() const;
+
   Services& services(std::size_t loop) { return *services_.at(loop); }
   relay::Relay& relay_of(std::size_t loop) { return relays_.at(loop); }
   std::size_t loops() const { return loops_.size(); }
@@ -106,7 +109,7 @@ class Node {
   bool has_journals() const { return start_.duty != cluster::Duty::waiting; }
   /// Of the partitions, for residents that begin behind this state of the catalog.
   static LeaderEpoch epoch_at(const CatalogState& state);
-  Outcome<std::string> open_tls();
+  Outcome<std::string> open_tls(std::shared_ptr<const tls::LoadedFiles> in_use);
   /// Puts a handshake on that loop in front of `start`.
   SessionFactory behind_tls(std::size_t loop, SessionFactory start);
   Outcome<std::string> read_store();

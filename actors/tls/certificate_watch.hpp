@@ -22,13 +22,13 @@ class CertificateWatch {
 
   /// For a new connection. From any thread.
   std::shared_ptr<const Context> context() const { return in_use()->context; }
+  std::shared_ptr<const LoadedFiles> in_use() const;
 
  private:
   struct Look {
     bool replaced = false;
     std::string refusal;
   };
-  std::shared_ptr<const LoadedFiles> in_use() const;
   void look_later();
   /// Not on the loop, which so neither makes nor frees a long revocation list.
   Look look_at_files(std::int64_t now_s);

@@ -29,6 +29,17 @@ def raw_mqtt(node):
 class AnyNode(ShardsCase):
     HAS_TLS = True
 
+    def test_a_node_that_starts_anew_keeps_its_certificate_while_the_files_are_unfit(self):
+        one, two, _ = self.formed("cluster.spread_leaders=false")
+        key, = (each.removeprefix("tls.key=") for each in one.settings if each.startswith("tls.key="))
+        os.truncate(key, 10)
+        before = len(one.text())
+        two.braid("partition", "transfer", two.id)
+        eventually(lambda: "; ready" in one.text()[before:].partition("starts again from its journals")[2] or not one.runs(), one.text)
+        self.assertTrue(one.runs(), one.text()[before:])
+        with socket.create_connection((HOST, one.tls_ports["mqtt"]), PATIENCE_S) as tcp:
+            ssl.create_default_context(cafile=one.authority.certificate).wrap_socket(tcp, server_hostname=HOST).close()
+
     def test_mqtt_is_one_broker(self):
         one, two, three = nodes = self.formed()
         watcher = Mqtt(two.tls_ports["mqtt"], tls=ssl.create_default_context(cafile=two.authority.certificate))
