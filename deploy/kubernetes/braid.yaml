@@ -100,13 +100,16 @@ spec:
             - {name: cluster, containerPort: 7400}
             - {name: http, containerPort: 8080}
             - {name: kafka, containerPort: 9092}
-          # Ten minutes for reading journals after a crash.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
             failureThreshold: 300
+          # Ten minutes for reading journals, with the port closed. A node does that behind its first answer, when it has
+          # found the others, and again whenever it has lost the shards.
           livenessProbe:
             httpGet: {path: /livez, port: http}
+            periodSeconds: 10
+            failureThreshold: 60
             timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: http}

@@ -170,6 +170,9 @@ class Image(Case):
                        preexec_fn=lambda: unshare(CLONE_NEWUTS) == 0 and socket.sethostname(f"braid-{number}"))
 
         self.assertEqual(container["image"], f"braid:{self.version}")
+        # A node of a cluster reads its journals when the startup probe has had its answer.
+        patience_s = lambda probe: probe.get("periodSeconds", 10) * probe.get("failureThreshold", 3)
+        self.assertGreaterEqual(patience_s(container["livenessProbe"]), patience_s(container["startupProbe"]))
         ports = {each["name"]: each["containerPort"] for each in container["ports"]}
         for address in addresses:
             for probe in (container[kind + "Probe"]["httpGet"] for kind in ("startup", "liveness", "readiness")):
