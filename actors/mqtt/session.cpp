@@ -17,6 +17,9 @@ constexpr std::size_t kMaxUnacknowledged = 1u << 17;
 /// Subscriptions whose retained messages have not been looked for: past so many no more are taken, until fewer are
 /// left.
 constexpr std::size_t kMostCursors = 1000, kFewCursors = 500;
+/// A read that is taken however much is on its way: what all connections can add so is a quarter of the budget.
+constexpr std::size_t kSmallReadBytes = 4u << 10;
+constexpr std::int64_t kLookForMemoryMs = 50;
 
 /// What is answered by one packet, now or later.
 bool wants_answer(const Packet& packet) {
@@ -100,6 +103,8 @@ void Session::received(ReceiveBuffer& buffer) {
   // The node takes some turns to get round to all sessions.
   if (services_.data_elsewhere && !is_stranded_) [[unlikely]]
     strand();
+  if (waits_for_memory(buffer.size())) [[unlikely]]
+    return finish_read();
   const std::size_t offered = buffer.size();
   const std::uint64_t published = services_.metrics.mqtt_published;
   while ((phase_ == Phase::handshake || phase_ == Phase::connected) && !said_goodbye_) {
@@ -132,6 +137,20 @@ void Session::received(ReceiveBuffer& buffer) {
   }
   if (services_.metrics.mqtt_published != published) charge(Direction::produce, offered - buffer.size());
   finish_read();
+}
+
+/// Past the budget a connection waits for what it has on its way. One that has nothing there, as each new one, waits
+/// for what others have, and nobody wakes it.
+bool Session::waits_for_memory(std::size_t read_bytes) {
+  if (awaits_memory_) return true;
+  if (read_bytes <= kSmallReadBytes || budget_.bytes() != 0 || is_stranded_) return false;
+  if (services_.budget.has_room_for(0) || !services_.budget.exceeded()) return false;
+  awaits_memory_ = true;
+  loop().after(kLookForMemoryMs, guard([this] {
+                 awaits_memory_ = false;
+                 put_back_pressure();
+               }));
+  return true;
 }
 
 void Session::finish_read() {
@@ -253,7 +272,7 @@ void Session::put_back_pressure() {
   if (may_go()) return leave("normal");
   // What waits for no answer comes as quickly as it is read, so each such client would have all that it may.
   const std::uint64_t most_bytes = std::min(limits.max_inflight_bytes, services_.budget.limit_bytes() / 16);
-  const bool full = publishing_bytes() > most_bytes || budget_.should_wait() ||
+  const bool full = publishing_bytes() > most_bytes || budget_.should_wait() || awaits_memory_ ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || phase_ == Phase::claiming ||
                     phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
                     (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting && !is_stranded_) ||

@@ -200,6 +200,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void flush_publisher();
   /// Some of what the client published has not reached the routers.
   bool is_publishing() const;
+  bool waits_for_memory(std::size_t read_bytes);
   void finish_read();
   std::size_t publishing_bytes() const {
     return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +
@@ -422,6 +423,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   PublishOnce once_;  ///< of the publish that is being handled
   bool paused_ = false;
   bool in_read_ = false;
+  bool awaits_memory_ = false;
 
   SessionState state_;
   std::unique_ptr<Lasting> lasting_;                   ///< null: the session ends with the connection

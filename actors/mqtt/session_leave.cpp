@@ -152,6 +152,7 @@ void Session::leave(std::string_view why) {
 
 void Session::go_on_leaving() {
   if (phase_ != Phase::leaving) return;
+  budget_.set(publishing_bytes());  // its last read may have ended it
   if (is_stranded_) {
     if (will_ && will_->delay_s != 0 && !session_ends()) will_.reset();  // it comes from where the session is kept
     return quit();  // nothing can be finished: `on_exit` does what it does after a failure

@@ -6,6 +6,7 @@
 #include "amqp_world.hpp"
 #include "mqtt_world.hpp"
 #include "persistence/compaction/batch_rewrite.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -133,4 +134,51 @@ TEST_CASE("what a stream's consumer has no credit for is counted, given up when 
     one.messages = 1;
     tell_from_outside(reader, std::move(one));
   }
+}
+
+namespace {
+
+/// Has room for 42 large messages.
+struct ScarceMqttWorld : MqttWorld {
+  static constexpr std::size_t large_bytes = 100'000;
+
+  ScarceMqttWorld()
+      : MqttWorld(test_seed(), [](Settings& settings) {
+          settings.loops = 1;
+          settings.limits.memory_budget_bytes = 4u << 20;
+          settings.mqtt_protocol.queue_qos0 = true;
+        }) {
+    create_topic("stored", 1);
+    client({.client_id = "first"}).publish_and_wait("stored/x", "the broker serves");
+  }
+  auto& metrics() { return node().services(0).metrics; }
+
+  /// How many of 60 connections that publish a large message and go are taken while the disk hangs.
+  std::uint64_t taken_of_short_connections(const std::string& name, bool retain) {
+    run_for(1000);
+    hang_disk(machine(), true);
+    const std::uint64_t before = metrics().mqtt_published;
+    for (int i = 0; i < 60; ++i) {
+      auto& one = client({.client_id = "short" + std::to_string(i)});
+      one.write(MqttPackets().publish(name, std::string(large_bytes, 'x'), 0, retain).disconnect().finish());
+      run_for(100);
+    }
+    return metrics().mqtt_published - before;
+  }
+  void check_that_it_recovers() {
+    hang_disk(machine(), false);
+    run_for(15'000);
+    auto& last = client({.client_id = "last"});
+    last.publish_and_wait("stored/x", std::string(large_bytes, 'x'));
+    CHECK(last.acks.back().reason < 0x80);
+  }
+};
+
+}  // namespace
+
+TEST_CASE("short connections of MQTT leave no more for the disk than the memory budget") {
+  const bool retain = GENERATE(false, true);
+  ScarceMqttWorld world;
+  CHECK(world.taken_of_short_connections(retain ? "lamp" : "stored/x", retain) < 50);
+  world.check_that_it_recovers();
 }
