@@ -266,7 +266,8 @@ void Session::count_kept() {
 
 void Session::put_back_pressure() {
   const auto& limits = services_.settings.limits;
-  budget_.set(publishing_bytes());
+  // A claim may wait for the disk, and its will cannot be given up meanwhile.
+  budget_.set(publishing_bytes() + (phase_ == Phase::claiming && will_ ? will_->memory_bytes() : 0));
   count_kept();
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   if (may_go()) return leave("normal");

@@ -142,6 +142,7 @@ void Session::claim_with_will(bool is_rewritten) {
                   find_briefed(stream()) ? kMostBriefedFilters : 0},
       [this](const ClientClaimed& reply) { claimed(reply); },
       [this](caf::error) { refuse(ReasonCode::server_unavailable, "the registry of clients is gone"); });
+  if (!in_read_) put_back_pressure();
 }
 
 PropertyWriter Session::connack_properties() const {

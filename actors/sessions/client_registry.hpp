@@ -229,6 +229,7 @@ class Registry : public Pinned<ClientRegistry::base> {
 
   SessionServices& services_;
   Publisher publisher_;
+  BudgetShare publishing_;  ///< wills on their way, whose connections are gone
   struct WillUnderWay {
     Entry* entry = nullptr;  ///< null while it is being published
     int parts = 0;

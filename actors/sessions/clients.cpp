@@ -28,7 +28,7 @@ ShardId client_shard(const SessionServices& services, std::string_view client_id
 }
 
 Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& services)
-    : Pinned(config, loop), services_(services), publisher_(services, 0) {
+    : Pinned(config, loop), services_(services), publisher_(services, 0), publishing_(services.budget) {
   services_.health->reads("MQTT sessions");
 }
 
@@ -233,6 +233,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
     ++wills_[receipt].parts;
   }
   publisher_.flush(this, std::bind_front(&Registry::will_stored, this));
+  publishing_.set(publisher_.in_flight_bytes());
   if (!waits) return;
   if (--wills_[receipt].parts == 0) return void(wills_.erase(receipt));
   wills_[receipt].entry = kept_in;
@@ -241,6 +242,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
 }
 
 void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason) {
+  publishing_.set(publisher_.in_flight_bytes());
   for (const auto receipt : receipts) {
     WillUnderWay& will = wills_.at(receipt);
     will.has_failed |= reason == ReasonCode::unspecified_error;

@@ -182,3 +182,21 @@ TEST_CASE("short connections of MQTT leave no more for the disk than the memory 
   CHECK(world.taken_of_short_connections(retain ? "lamp" : "stored/x", retain) < 50);
   world.check_that_it_recovers();
 }
+
+TEST_CASE("wills that wait for the disk, or for their session to be stored, count against the memory budget") {
+  const std::uint32_t expiry_s = GENERATE(0u, 1000u);
+  ScarceMqttWorld world;
+  world.run_for(1000);
+  hang_disk(world.machine(), true);
+  const std::uint64_t before = world.metrics().mqtt_packets_received;
+  for (int i = 0; i < 100; ++i) {  // the budget has room for 70
+    auto& client = world.client();
+    SimConnect options = {.client_id = "c" + std::to_string(i), .expiry_s = expiry_s};
+    options.will = SimWill{"stored/will", std::string(60'000, 'x')};
+    client.dial(options);
+    world.run_for(80);
+    client.drop();
+  }
+  CHECK(world.metrics().mqtt_packets_received - before < 85);
+  world.check_that_it_recovers();
+}
