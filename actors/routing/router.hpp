@@ -249,7 +249,7 @@ class Router : public Pinned<RouterActor::base> {
   bool working_ = false, resumes_ = false;  ///< on the queue now; in the next turn
   bool stalls_ = false;                     ///< what was just tried waits for another thread
   std::deque<std::shared_ptr<Routing>> inflations_;  ///< one at a time, the first
-  std::uint64_t waiting_bytes_ = 0;                  ///< of batches in the queue, and what they were inflated to
+  std::uint64_t waiting_bytes_ = 0;                  ///< of batches in the queue, inflated too, and for sessions
   BudgetShare budget_;
   std::shared_ptr<Changes> changing_;  ///< null: what comes is in force at once
   std::shared_ptr<Changes> waiting_;   ///< behind those

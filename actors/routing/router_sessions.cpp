@@ -97,16 +97,22 @@ void Router::store_gathered(bool all) {
   for (auto& [loop, request] : requests) {
     request.durability = std::max(services_.settings.mqtt_protocol.session_durability, Durability::os);
     ++storage_->left;
+    // At QoS 0 no publisher waits for them, or counts them.
+    std::uint64_t bytes = 0;
+    for (const auto& part : request.parts) bytes += part.batch.size();
+    budget_.set(waiting_bytes_ += bytes);
     ask(
         this, services_.queues[loop], std::move(request),
-        [this, storage = storage_, tells](const StoredForSessions& reply) {
+        [this, storage = storage_, tells, bytes](const StoredForSessions& reply) {
+          budget_.set(waiting_bytes_ -= bytes);
           count_refused(reply.refused, tells);
           if (reply.error != QueueErrc::none) storage->error = Errc::storage_failed;
           if (storage->parts.size() < kMostPartNames)
             storage->parts.insert(storage->parts.end(), reply.names.begin(), reply.names.end());
           finish_one(*storage);
         },
-        [this, storage = storage_](caf::error) {
+        [this, storage = storage_, bytes](caf::error) {
+          budget_.set(waiting_bytes_ -= bytes);
           storage->error = Errc::unknown_outcome;
           finish_one(*storage);
         });

@@ -200,3 +200,12 @@ TEST_CASE("wills that wait for the disk, or for their session to be stored, coun
   CHECK(world.metrics().mqtt_packets_received - before < 85);
   world.check_that_it_recovers();
 }
+
+TEST_CASE("QoS 0 messages on their way to stored sessions count against the memory budget") {
+  ScarceMqttWorld world;
+  auto& away = world.client({.client_id = "away", .expiry_s = 1000});
+  REQUIRE(away.subscribe("live/#") == 1);
+  away.drop();
+  CHECK(world.taken_of_short_connections("live/x", false) < 50);
+  world.check_that_it_recovers();
+}
