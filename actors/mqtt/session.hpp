@@ -204,7 +204,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void finish_read();
   std::size_t publishing_bytes() const {
     return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +
-           (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0);
+           (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0) +
+           (is_stranded_ ? 0 : changing_bytes_);
   }
   void put_back_pressure();
   /// What the client makes us keep; whoever keeps most of all ends when memory is short.
@@ -399,6 +400,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Acknowledger acknowledger_;
   std::unique_ptr<TopicAliases> topic_aliases_;      ///< that the client set
   std::size_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet
+  std::size_t changing_bytes_ = 0;                   ///< of their lines that wait for the disk
   bool takes_lines_ = false;                         ///< of a SUBSCRIBE or UNSUBSCRIBE with very many
   std::optional<PacketType> postponed_;              ///< the next packet of the buffer, when it waits for these
   std::size_t routing_delayed_ = 0;                  ///< routers that are busy with what the client published

@@ -27,6 +27,8 @@ constexpr std::size_t kLinesPerTurn = 500;
 constexpr std::size_t kMostFiltersInEvent = 100;
 /// Packets of a lasting session that wait for the disk: SUBSCRIBE and UNSUBSCRIBE, and PUBREL. More are not read.
 constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
+/// What a line of theirs takes meanwhile, beside its filter.
+constexpr std::size_t kChangedLineBytes = 128;
 
 /// Of a line of a SUBACK or an UNSUBACK: it has changed something.
 bool is_granted(char reason) {
@@ -224,11 +226,16 @@ void Session::change_lasting(const ClientRegistry& registry, ChangeSubscriptions
                              std::function<void(const SubscriptionsChanged& reply)> changed) {
   request.client_id = access_.whole_id();
   request.session = state_.number;
+  std::size_t bytes = 0;
+  for (const auto& line : request.lines) bytes += line.filter.size() + kChangedLineBytes;
+  changing_bytes_ += bytes;
   ask(
       this, registry, std::move(request),
-      [this, changed = std::move(changed)](const SubscriptionsChanged& reply) {
+      [this, bytes, changed = std::move(changed)](const SubscriptionsChanged& reply) {
+        changing_bytes_ -= bytes;
         if (!reply.stored) return end(ReasonCode::unspecified_error, "the subscriptions cannot be stored");
         changed(reply);
+        put_back_pressure();
       },
       [this](caf::error) { end(ReasonCode::unspecified_error, "the registry of clients is gone"); });
 }

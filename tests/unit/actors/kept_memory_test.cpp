@@ -209,3 +209,18 @@ TEST_CASE("QoS 0 messages on their way to stored sessions count against the memo
   CHECK(world.taken_of_short_connections("live/x", false) < 50);
   world.check_that_it_recovers();
 }
+
+TEST_CASE("a client is not read on while long filters of its session wait for the disk") {
+  ScarceMqttWorld world;
+  auto& client = world.client({.client_id = "fickle", .expiry_s = 1000});
+  world.run_for(1000);
+  hang_disk(world.machine(), true);
+  const std::uint64_t before = world.metrics().mqtt_packets_received;
+  MqttPackets packets;
+  for (int i = 0; i < 30; ++i) packets.unsubscribe(std::string(60'000, 'x'));
+  client.write(packets.finish());
+  world.run_for(2000);
+  CHECK(world.metrics().mqtt_packets_received - before < 20);
+  hang_disk(world.machine(), false);
+  CHECK(client.wait([&] { return client.unsubacks == 30; }));
+}
