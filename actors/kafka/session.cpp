@@ -321,6 +321,12 @@ void Session::set_deadline(const Call& call, std::int64_t after_ms, std::functio
   watch();
 }
 
+std::size_t Session::hold_beyond_answer(const Call& call) {
+  const std::size_t bytes = working_bytes(call.key, call.request_bytes) + ResponseQueue::kRequestOverheadBytes;
+  hold_bytes(bytes);
+  return bytes;
+}
+
 void Session::release_bytes(std::size_t bytes) {
   held_bytes_ -= bytes;
   if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();

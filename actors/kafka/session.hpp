@@ -159,6 +159,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Bytes that are kept beyond a request's answer (an append that nobody waits for) count against the limit too.
   void hold_bytes(std::size_t bytes) { held_bytes_ += bytes; }
   void release_bytes(std::size_t bytes);
+  /// Holds what the request was counted as, for one that is answered before its work is done; returns how much.
+  std::size_t hold_beyond_answer(const Call& call);
   void end_after_decode_error(const Call& call, const DecodeError& error);
   /// Ends the connection behind what was answered; `reason` completes the line "closed: ...".
   void disconnect(std::string_view reason);

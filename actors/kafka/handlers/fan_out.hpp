@@ -34,8 +34,7 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   /// no reply has come for.
   void asked_all(std::int32_t timeout_ms = 0) {
     if (timeout_ms > 0 && left_ > 1)
-      session.set_deadline(call, timeout_ms,
-                           [self = this->shared_from_this()] { self->session.respond(self->call, self->response); });
+      session.set_deadline(call, timeout_ms, [self = this->shared_from_this()] { self->answer_late(); });
     one_done();
   }
 
@@ -44,9 +43,16 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   Response response;
 
  private:
-  void one_done() {
-    if (--left_ == 0 && session.is_open(call)) session.respond(call, response);
+  void answer_late() {
+    held_bytes_ = session.hold_beyond_answer(call);
+    session.respond(call, response);
   }
+  void one_done() {
+    if (--left_ > 0) return;
+    if (session.is_open(call)) return session.respond(call, response);
+    session.release_bytes(held_bytes_);
+  }
+  std::size_t held_bytes_ = 0;
   std::size_t left_ = 1;  ///< questions without a reply, and the handler itself
 };
 

@@ -48,7 +48,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Call call;
   std::int16_t acks;
   ProduceResponse response;
-  std::size_t left = 1;  ///< appends under way, and the handler itself
+  std::size_t left = 1;        ///< appends under way, and the handler itself
+  std::size_t held_bytes = 0;  ///< when it is answered before they are done
   bool failed = false;
   bool may_not_be_late = false;                                         ///< see `have_sent_again`
   std::map<const ProduceResponse::Partition*, NumberedBatch> numbered;  ///< of idempotent producers
@@ -111,6 +112,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     one_done();
   }
   void answer_late() {
+    held_bytes = session.hold_beyond_answer(call);
     may_not_be_late ? have_sent_again("it is not finished in time") : session.respond(call, response);
   }
   /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
@@ -118,13 +120,10 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void have_sent_again(std::string_view why) { session.disconnect("a batch has to come again: " + std::string(why)); }
   void one_done() {
     if (--left > 0) return;
-    if (acks != kNoAcks) {
-      if (session.is_open(call)) session.respond(call, response);
-      return;
-    }
-    session.release_bytes(call.request_bytes);
+    if (session.is_open(call)) return session.respond(call, response);
+    session.release_bytes(held_bytes);
     // A producer that waits for no answer learns of a failure by the end of the connection only.
-    if (failed) session.disconnect("a Produce with acks=0 failed");
+    if (failed && acks == kNoAcks) session.disconnect("a Produce with acks=0 failed");
   }
 };
 
@@ -436,7 +435,7 @@ class Appender {
 void produce(Session& session, const Call& call, ProduceRequest request) {
   const auto work = std::make_shared<ProduceWork>(session, call, request.acks);
   if (request.acks == kNoAcks) {
-    session.hold_bytes(call.request_bytes);
+    work->held_bytes = session.hold_beyond_answer(call);
     session.respond_nothing(call);
   }
   in_slices(session, [appender = Appender(work, std::move(request))]() mutable { return appender.step(); });

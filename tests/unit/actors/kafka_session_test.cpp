@@ -2,11 +2,19 @@
 //
 // What all requests of a connection share: framing, order, versions, limits, deadlines, and the end.
 #include "actors/kafka/handlers.hpp"
+#include "actors/node/node.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_world.hpp"
 
 namespace braid::test {
 
 using namespace kafka;
+
+namespace {
+std::uint64_t requests_begun(KafkaWorld& world) {
+  return world.node().services(0).metrics.kafka_requests + world.node().services(1).metrics.kafka_requests;
+}
+}  // namespace
 
 TEST_CASE("ApiVersions tells what the table of handlers serves") {
   KafkaWorld world;
@@ -170,6 +178,26 @@ TEST_CASE("requests beyond the connection's limit wait in the socket and are all
     const auto response = client.read<ProduceResponse>(sent[static_cast<std::size_t>(i) + 1], 7);
     CHECK(response.responses.at(0).partition_responses.at(0).base_offset == i);
   }
+}
+
+TEST_CASE("batches that wait for the disk hold their client back, though they are answered or want no answer") {
+  const bool wants_answer = GENERATE(true, false);
+  CAPTURE(wants_answer);
+  KafkaWorld world([](Settings& settings) { settings.limits.max_inflight_bytes = 20000; });
+  world.create_topic("t");
+  auto& client = world.client();
+  ProduceRequest request = produce_to("t", 0, make_batch({"small"}));
+  client.call<ProduceResponse>(request, 7);
+  const std::uint64_t before = requests_begun(world);
+  request.timeout_ms = 1;
+  if (!wants_answer) request.acks = 0;
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 100; ++i) client.send(request, 7);
+  world.world().run_for(1000);
+  CHECK(requests_begun(world) - before < 50);
+  hang_disk(world.machine(), false);
+  const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 101);
 }
 
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
