@@ -22,6 +22,14 @@ constexpr std::int16_t kFirstOffsetCommitWithIds = 10, kFirstOffsetCommitWithMem
 /// A millisecond or two of work for the coordinator.
 constexpr std::size_t kCommittedAtOnce = 1000;
 
+/// A request says the names of group and topic once. Until the disk has answered each offset has them twice: as its
+/// key, and in the batch.
+std::size_t bytes_of_names(const CommitOffsets& commit) {
+  std::size_t bytes = 0;
+  for (const auto& [key, committed] : commit.offsets) bytes += 2 * (commit.group.size() + key.topic.size());
+  return bytes;
+}
+
 template <class Response>
 struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
   CommitWork(Session& its_session, const Call& its_call) : session(its_session), call(its_call) {}
@@ -70,15 +78,18 @@ struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
     const auto begin = commit.offsets.begin() + static_cast<std::ptrdiff_t>(from);
     part.offsets.assign(std::make_move_iterator(begin),
                         std::make_move_iterator(begin + static_cast<std::ptrdiff_t>(count)));
-    ask_part(std::move(part),
-             [self = this->shared_from_this(), from, count](const OffsetsCommitted& committed, ErrorCode otherwise) {
-               for (std::size_t i = 0; i < count; ++i) {
-                 const auto [t, p] = self->places[from + i];
-                 self->response.topics[t].partitions[p].error_code =
-                     i < committed.errors.size() ? committed.errors[i] : otherwise;
-               }
-               self->ask_next();
-             });
+    const std::size_t held_bytes = bytes_of_names(part);
+    session.hold_bytes(held_bytes);
+    ask_part(std::move(part), [self = this->shared_from_this(), from, count, held_bytes](
+                                  const OffsetsCommitted& committed, ErrorCode otherwise) {
+      self->session.release_bytes(held_bytes);
+      for (std::size_t i = 0; i < count; ++i) {
+        const auto [t, p] = self->places[from + i];
+        self->response.topics[t].partitions[p].error_code =
+            i < committed.errors.size() ? committed.errors[i] : otherwise;
+      }
+      self->ask_next();
+    });
     if (!is_first && is_last) session.release_requests();
   }
   template <class Have>

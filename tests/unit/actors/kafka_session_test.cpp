@@ -4,7 +4,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/node/node.hpp"
 #include "runtime/simulation/sim_faults.hpp"
-#include "unit/actors/kafka_world.hpp"
+#include "unit/actors/kafka_group_support.hpp"
 
 namespace braid::test {
 
@@ -198,6 +198,24 @@ TEST_CASE("batches that wait for the disk hold their client back, though they ar
   hang_disk(world.machine(), false);
   const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
   CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 101);
+}
+
+TEST_CASE("commits that wait for the disk count with their group's name for each offset") {
+  KafkaWorld world([](Settings& settings) { settings.limits.max_inflight_bytes = 1u << 20; });
+  world.create_topic("t", 100);
+  auto& client = world.client();
+  const std::string group(1000, 'g');
+  fetch(client, group);  // its coordinator is ready
+  std::vector<std::pair<std::int32_t, std::int64_t>> offsets;
+  for (std::int32_t partition = 0; partition < 100; ++partition) offsets.emplace_back(partition, 7);
+  const OffsetCommitRequest request = commit_request(world, group, "t", offsets);
+  const std::uint64_t before = requests_begun(world);
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 20; ++i) client.send(request, 7);
+  world.world().run_for(1000);
+  CHECK(requests_begun(world) - before < 10);
+  hang_disk(world.machine(), false);
+  CHECK(commit(world, client, group, 8) == ErrorCode::none);
 }
 
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
