@@ -184,7 +184,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
               std::uint8_t priority, Durability durability, Bytes batch, std::uint32_t count);
   void appended(const std::shared_ptr<PublishJob>& job, const std::vector<PublishPart>& parts, Errc error);
   Durability durability_of(const Row& row, const PublishToQueues& request) const;
-  void refuse(Row& row, const PublishToQueues& request, std::uint32_t from, Published& reply);
+  void refuse(const std::shared_ptr<PublishJob>& job, Row& row, const PublishToQueues& request, std::uint32_t from);
 
   // host_sessions.cpp
   void store(const StoreForSessions& request, Promise<StoredForSessions> promise);

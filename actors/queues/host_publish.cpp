@@ -84,7 +84,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
       continue;
     }
     const std::uint32_t room = activate(*row).queue.room(sizes_, !request.only_if_room);
-    if (room < count) refuse(*row, request, room, job->reply);
+    if (room < count) refuse(job, *row, request, room);
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
     const auto fits = [&](const Group& group) {
@@ -170,8 +170,9 @@ void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const std:
   job->finish_one();
 }
 
-void QueueHostActor::refuse(Row& row, const PublishToQueues& request, std::uint32_t from, Published& reply) {
-  reply.refused.push_back({row.id, from});
+void QueueHostActor::refuse(const std::shared_ptr<PublishJob>& job, Row& row, const PublishToQueues& request,
+                            std::uint32_t from) {
+  job->reply.refused.push_back({row.id, from});
   if (request.only_if_room) return;
   const auto& listener = listeners_[static_cast<std::size_t>(row.queue.owner)];
   if (row.queue.settings.overflow != Overflow::reject_publish_dead_letter || !row.queue.settings.dead_letter ||
@@ -188,9 +189,11 @@ void QueueHostActor::refuse(Row& row, const PublishToQueues& request, std::uint3
   run.count = static_cast<std::uint32_t>(sizes_.size()) - from;
   run.priority = std::min(request.priority, row.queue.settings.max_priority);
   // These were never in the queue: the publisher is told that they were refused, whatever becomes of the copy.
+  // But not before that has arrived: nobody else counts it while it waits for the disk.
+  ++job->left;
   this->request(listener, caf::infinite,
                 DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}})
-      .then([](const DeadLettersRouted&) {}, [](caf::error&) {});
+      .then([job](const DeadLettersRouted&) { job->finish_one(); }, [job](caf::error&) { job->finish_one(); });
 }
 
 }  // namespace braid

@@ -4,6 +4,7 @@
 // RabbitMQ's.
 #include "actors/vhosts/interval.hpp"
 #include "amqp_world.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -208,4 +209,23 @@ TEST_CASE("delays are kept to four digits, never shorter") {
   CHECK(parsed->space == "/");
   CHECK(parsed->destination == std::string_view("a\0b", 3));
   CHECK_FALSE(parse_delay_queue_name("amqp:/"));
+}
+
+TEST_CASE("what a full queue refuses is on its publisher's way until the disk has its dead letter") {
+  AmqpWorld world;
+  CHECK(world.queue("dead") == "ok");
+  CHECK(world.queue("full", [](amqp::TableWriter& t) {
+    t.put("x-max-length", 1).put("x-overflow", "reject-publish-dlx");
+    t.put("x-dead-letter-exchange", "").put("x-dead-letter-routing-key", "dead");
+  }) == "ok");
+  world.publish("", "full", {.body = "taken"});
+  const auto hangs = std::make_shared<bool>(true);
+  hang_disk(world.machine, true);
+  world.machine.loop(0).post([&world, hangs] {
+    world.machine.loop(0).after(500, [&world, hangs] { hang_disk(world.machine, *hangs = false); });
+  });
+  world.publish("", "full", {.body = "refused"});
+  CHECK_FALSE(*hangs);
+  CHECK(world.wait([&] { return !*hangs; }));
+  CHECK(world.passive("dead").messages == 1);
 }
