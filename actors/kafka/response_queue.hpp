@@ -48,19 +48,20 @@ class ResponseQueue {
   /// Nothing is done for it as yet, and what it has to keep is counted by whom it waits for.
   void set_waiting(std::uint64_t number) {
     if (!is_open(number)) return;
-    Place& place = places_[number - first_];
-    bytes_ -= place.charged_bytes;
-    place.charged_bytes = kRequestOverheadBytes;
-    bytes_ += place.charged_bytes;
+    charge(places_[number - first_], kRequestOverheadBytes);
+  }
+  /// It is not begun before another one is answered.
+  void set_standing(std::uint64_t number) {
+    if (is_open(number)) stand(places_[number - first_]);
   }
   /// The answer; nothing for a request that has none (Produce with acks=0). Ignored for one that was answered.
   void answer(std::uint64_t number, std::vector<Bytes> chunks) {
     if (!is_open(number)) return;
     Place& place = places_[number - first_];
-    bytes_ -= place.charged_bytes;
-    place.charged_bytes = 0;
-    for (const Bytes& chunk : chunks) place.charged_bytes += chunk.size();
-    bytes_ += place.charged_bytes;
+    std::size_t bytes = 0;
+    for (const Bytes& chunk : chunks) bytes += chunk.size();
+    charge(place, bytes);
+    stand(place);
     place.answered = true;
     place.expired = nullptr;
     place.deadline_ms = kNever;
@@ -71,7 +72,7 @@ class ResponseQueue {
   void flush(Write&& write) {
     while (!places_.empty() && places_.front().answered) {
       std::vector<Bytes> chunks = std::move(places_.front().chunks);
-      bytes_ -= places_.front().charged_bytes;
+      charge(places_.front(), 0);
       places_.pop_front();
       ++first_;
       if (!chunks.empty()) write(std::move(chunks));
@@ -102,19 +103,31 @@ class ResponseQueue {
   }
   /// Requests that are worked on, and answers that wait for their turn.
   std::size_t bytes() const { return bytes_; }
+  /// Those of them that only wait for their turn, behind a request that may wait for as long as its client likes.
+  std::size_t standing_bytes() const { return standing_bytes_; }
 
  private:
   struct Place {
     bool answered = false;
     bool patient = false;
+    bool stands = false;
     std::size_t charged_bytes = 0;
     std::int64_t deadline_ms = kNever;
     std::function<void()> expired;
     std::vector<Bytes> chunks;
   };
+  void charge(Place& place, std::size_t bytes) {
+    const std::size_t change = bytes - std::exchange(place.charged_bytes, bytes);
+    bytes_ += change;
+    if (place.stands) standing_bytes_ += change;
+  }
+  void stand(Place& place) {
+    if (!std::exchange(place.stands, true)) standing_bytes_ += place.charged_bytes;
+  }
+
   std::deque<Place> places_;
   std::uint64_t first_ = 0;  ///< number of the first place
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, standing_bytes_ = 0;
 };
 
 }  // namespace braid::kafka

@@ -282,6 +282,7 @@ void Session::start(Bytes frame) {
     count_kept();
   }
   call.number = queue_.open(working_bytes(call.key, bytes));
+  if (call.key == ApiKey::fetch && !fetches_.empty()) queue_.set_standing(call.number);
   // Before these it may yet say who it is.
   if (services_.hooks && call.key != ApiKey::api_versions && call.key != ApiKey::sasl_handshake &&
       call.key != ApiKey::sasl_authenticate)
@@ -341,7 +342,7 @@ void Session::release_requests() {
 
 bool Session::overloaded() {
   const LimitSettings& limits = services_.settings.limits;
-  budget_.set(queue_.bytes() + held_bytes_);
+  budget_.set(queue_.bytes() - std::min(standing_bytes_, queue_.standing_bytes()) + held_bytes_);
   return holds_ > 0 || share_fetches_ > 1 || routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
          queue_.bytes() + held_bytes_ > limits.max_inflight_bytes || budget_.should_wait() ||
          stream().unsent_bytes() > limits.max_send_buffer_bytes;
@@ -350,6 +351,7 @@ bool Session::overloaded() {
 /// What was received and not started stays in the stream's buffer; it is offered again when reading goes on.
 void Session::put_back_pressure() {
   const LimitSettings& limits = services_.settings.limits;
+  if (std::exchange(standing_bytes_, queue_.standing_bytes()) != queue_.standing_bytes()) count_kept();
   bool pause = overloaded() || draining_;
   // Not before there is some room, so that a socket is not stopped and started for every request.
   if (paused_ && !pause)
@@ -399,7 +401,9 @@ void Session::count_fetch(const FetchWork* fetch) {
 }
 
 void Session::count_kept() {
-  kept_.set(this, fetch_bytes_ + client_id_.size(), [this] {
+  kept_.set(this, fetch_bytes_ + client_id_.size() + standing_bytes_, [this] {
+    if (standing_bytes_ > std::max(fetch_bytes_, client_id_.size()))
+      return disconnect("memory is short, and much stands behind a request that waits");
     if (client_id_.size() > fetch_bytes_) return disconnect("memory is short, and its client id is very long");
     quiet_fetch_.reset();
     if (fetching_)

@@ -337,6 +337,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::int64_t timer_due_ms_ = 0;
   KeptMemory kept_;
   std::size_t fetch_bytes_ = 0;
+  std::size_t standing_bytes_ = 0;          ///< of `queue_`, which count as kept and not as on their way
   std::shared_ptr<FetchWork> quiet_fetch_;  ///< the last one, if it was
 };
 

@@ -218,6 +218,27 @@ TEST_CASE("commits that wait for the disk count with their group's name for each
   CHECK(commit(world, client, group, 8) == ErrorCode::none);
 }
 
+TEST_CASE("what stands behind a fetch that waits does not use up the memory budget for good") {
+  const bool fetches = GENERATE(false, true);
+  CAPTURE(fetches);
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t", 500);
+  auto& client = world.client();
+  client.send(fetch_from("t", {{0, 0}}, 3600'000), 11);
+  world.world().run_for(100);
+  if (fetches) {
+    std::vector<std::pair<std::int32_t, std::int64_t>> from;
+    for (std::int32_t partition = 0; partition < 500; ++partition) from.emplace_back(partition, 0);
+    for (int i = 0; i < 20; ++i) client.send(fetch_from("t", from), 11);
+  } else {
+    MetadataRequest all;
+    all.topics.reset();
+    for (int i = 0; i < 500; ++i) client.send(all, 1);
+  }
+  world.world().run_for(3000);
+  CHECK_FALSE(world.node().services(0).budget.exceeded());
+}
+
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
   KafkaWorld world([](Settings& settings) { settings.limits.max_send_buffer_bytes = 256 << 10; });
   world.create_topic("t");
