@@ -239,6 +239,25 @@ TEST_CASE("what stands behind a fetch that waits does not use up the memory budg
   CHECK_FALSE(world.node().services(0).budget.exceeded());
 }
 
+TEST_CASE("short connections of Kafka leave no more for the disk than the memory budget") {
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t");
+  const ProduceRequest request = produce_to("t", 0, make_batch({std::string(100'000, 'x')}));
+  world.client().call<ProduceResponse>(request, 7);
+  const std::uint64_t before = requests_begun(world);
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 60; ++i) {  // the budget has room for 42
+    world.client().send_last(request, 7);
+    world.world().run_for(100);
+  }
+  CHECK(requests_begun(world) - before < 50);
+  CHECK(world.client().call<ApiVersionsResponse>(ApiVersionsRequest{}, 0).error_code == ErrorCode::none);
+  hang_disk(world.machine(), false);
+  world.world().run_for(5000);
+  const auto last = world.client().call<ProduceResponse>(request, 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).error_code == ErrorCode::none);
+}
+
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
   KafkaWorld world([](Settings& settings) { settings.limits.max_send_buffer_bytes = 256 << 10; });
   world.create_topic("t");
