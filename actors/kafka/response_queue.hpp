@@ -33,6 +33,21 @@ class ResponseQueue {
   bool is_open(std::uint64_t number) const {
     return number >= first_ && number - first_ < places_.size() && !places_[number - first_].answered;
   }
+  /// It turns out to take so much more.
+  void add(std::uint64_t number, std::size_t bytes) {
+    if (is_open(number)) charge(places_[number - first_], places_[number - first_].charged_bytes + bytes);
+  }
+  /// What a request that is about to be answered was counted as: it counts once more, until it is released.
+  struct Held {
+    std::size_t bytes = 0;
+  };
+  Held hold(std::uint64_t number) {
+    if (!is_open(number)) return {};
+    const Place& place = places_[number - first_];
+    bytes_ += place.charged_bytes;
+    return {place.charged_bytes};
+  }
+  void release(Held held) { bytes_ -= held.bytes; }
   /// At `deadline_ms` the session calls `expired`, unless the request has been answered.
   void set_deadline(std::uint64_t number, std::int64_t deadline_ms, std::function<void()> expired) {
     if (!is_open(number)) return;

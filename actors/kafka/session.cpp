@@ -325,10 +325,9 @@ void Session::set_deadline(const Call& call, std::int64_t after_ms, std::functio
   watch();
 }
 
-std::size_t Session::hold_beyond_answer(const Call& call) {
-  const std::size_t bytes = working_bytes(call.key, call.request_bytes) + ResponseQueue::kRequestOverheadBytes;
-  hold_bytes(bytes);
-  return bytes;
+void Session::release_held(ResponseQueue::Held held) {
+  queue_.release(held);
+  if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
 }
 
 void Session::release_bytes(std::size_t bytes) {

@@ -159,8 +159,11 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Bytes that are kept beyond a request's answer (an append that nobody waits for) count against the limit too.
   void hold_bytes(std::size_t bytes) { held_bytes_ += bytes; }
   void release_bytes(std::size_t bytes);
-  /// Holds what the request was counted as, for one that is answered before its work is done; returns how much.
-  std::size_t hold_beyond_answer(const Call& call);
+  /// The request takes more than its size has told.
+  void count_more(const Call& call, std::size_t bytes) { queue_.add(call.number, bytes); }
+  /// Holds what the request was counted as, for one that is answered before its work is done.
+  ResponseQueue::Held hold_beyond_answer(const Call& call) { return queue_.hold(call.number); }
+  void release_held(ResponseQueue::Held held);
   void end_after_decode_error(const Call& call, const DecodeError& error);
   /// Ends the connection behind what was answered; `reason` completes the line "closed: ...".
   void disconnect(std::string_view reason);

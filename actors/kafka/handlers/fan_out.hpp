@@ -44,15 +44,15 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
 
  private:
   void answer_late() {
-    held_bytes_ = session.hold_beyond_answer(call);
+    held_ = session.hold_beyond_answer(call);
     session.respond(call, response);
   }
   void one_done() {
     if (--left_ > 0) return;
     if (session.is_open(call)) return session.respond(call, response);
-    session.release_bytes(held_bytes_);
+    session.release_held(held_);
   }
-  std::size_t held_bytes_ = 0;
+  ResponseQueue::Held held_;
   std::size_t left_ = 1;  ///< questions without a reply, and the handler itself
 };
 

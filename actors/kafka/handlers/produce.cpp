@@ -16,6 +16,7 @@
 #include "actors/kafka/produce_batch.hpp"
 #include "actors/kafka/record_count.hpp"
 #include "actors/kafka/session.hpp"
+#include "model/record_batch.hpp"
 
 namespace braid::kafka {
 
@@ -26,6 +27,8 @@ constexpr std::int16_t kFirstProduceWithIds = 13, kFirstProduceWithLeaderHints =
 
 /// Of one connection, which keeps some fifteen kilobytes for them at most.
 constexpr std::size_t kMostPutOff = 256;
+/// What session, partition and journal keep beside a batch until the disk has answered.
+constexpr std::size_t kAppendBytes = 1024;
 
 /// Refusals behind which a producer sends the same batch again.
 bool is_for_now(ErrorCode error) {
@@ -48,8 +51,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Call call;
   std::int16_t acks;
   ProduceResponse response;
-  std::size_t left = 1;        ///< appends under way, and the handler itself
-  std::size_t held_bytes = 0;  ///< when it is answered before they are done
+  std::size_t left = 1;      ///< appends under way, and the handler itself
+  ResponseQueue::Held held;  ///< when it is answered before they are done
   bool failed = false;
   bool may_not_be_late = false;                                         ///< see `have_sent_again`
   std::map<const ProduceResponse::Partition*, NumberedBatch> numbered;  ///< of idempotent producers
@@ -112,7 +115,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     one_done();
   }
   void answer_late() {
-    held_bytes = session.hold_beyond_answer(call);
+    held = session.hold_beyond_answer(call);
     may_not_be_late ? have_sent_again("it is not finished in time") : session.respond(call, response);
   }
   /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
@@ -121,7 +124,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void one_done() {
     if (--left > 0) return;
     if (session.is_open(call)) return session.respond(call, response);
-    session.release_bytes(held_bytes);
+    session.release_held(held);
     // A producer that waits for no answer learns of a failure by the end of the connection only.
     if (failed && acks == kNoAcks) session.disconnect("a Produce with acks=0 failed");
   }
@@ -434,8 +437,11 @@ class Appender {
 
 void produce(Session& session, const Call& call, ProduceRequest request) {
   const auto work = std::make_shared<ProduceWork>(session, call, request.acks);
+  std::size_t batches = 0;
+  for (const ProduceRequest::Topic& topic : request.topic_data) batches += topic.partition_data.size();
+  session.count_more(call, std::min(batches, call.request_bytes / kBatchHeaderBytes) * kAppendBytes);
   if (request.acks == kNoAcks) {
-    work->held_bytes = session.hold_beyond_answer(call);
+    work->held = session.hold_beyond_answer(call);
     session.respond_nothing(call);
   }
   in_slices(session, [appender = Appender(work, std::move(request))]() mutable { return appender.step(); });

@@ -258,6 +258,27 @@ TEST_CASE("short connections of Kafka leave no more for the disk than the memory
   CHECK(last.responses.at(0).partition_responses.at(0).error_code == ErrorCode::none);
 }
 
+TEST_CASE("tiny batches that wait for the disk count with what each append takes") {
+  const bool wants_answer = GENERATE(true, false);
+  CAPTURE(wants_answer);
+  KafkaWorld world([](Settings& settings) { settings.limits.max_inflight_bytes = 1u << 20; });
+  world.create_topic("t", 100);
+  auto& client = world.client();
+  ProduceRequest request = produce_to("t", 0, make_batch({"a"}));
+  for (std::int32_t partition = 1; partition < 100; ++partition)
+    request.topic_data[0].partition_data.push_back({partition, kafka::Records(make_batch({"a"}))});
+  client.call<ProduceResponse>(request, 7);
+  const std::uint64_t before = requests_begun(world);
+  if (!wants_answer) request.acks = 0;
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 30; ++i) client.send(request, 7);
+  world.world().run_for(1000);
+  CHECK(requests_begun(world) - before < 20);
+  hang_disk(world.machine(), false);
+  const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 31);
+}
+
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
   KafkaWorld world([](Settings& settings) { settings.limits.max_send_buffer_bytes = 256 << 10; });
   world.create_topic("t");
