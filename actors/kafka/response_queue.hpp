@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <limits>
+#include <list>
 #include <utility>
 #include <vector>
 
@@ -17,15 +18,50 @@
 
 namespace braid::kafka {
 
+/// The receive blocks that requests keep alive, each counted once.
+class RequestBlocks {
+ public:
+  struct Pin {
+    const void* block = nullptr;
+    std::size_t bytes = 0, users = 0;
+    std::list<Pin>::iterator place = {};
+  };
+  /// Frames come in the order of their blocks.
+  Pin* use(const Bytes& frame) {
+    if (pins_.empty() || pins_.back().block != frame.block()) {
+      const auto place = pins_.insert(pins_.end(), Pin{frame.block(), frame.pinned()});
+      place->place = place;
+      bytes_ += place->bytes;
+    }
+    return use_again(&pins_.back());
+  }
+  Pin* use_again(Pin* pin) {
+    if (pin) ++pin->users;
+    return pin;
+  }
+  void release(Pin* pin) {
+    if (!pin || --pin->users > 0) return;
+    bytes_ -= pin->bytes;
+    pins_.erase(pin->place);
+  }
+  std::size_t bytes() const { return bytes_; }
+
+ private:
+  std::list<Pin> pins_;
+  std::size_t bytes_ = 0;
+};
+
 class ResponseQueue {
  public:
   static constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
   /// What a request costs beside its bytes: a client that sends tiny ones without reading answers is stopped too.
   static constexpr std::size_t kRequestOverheadBytes = 512;
 
-  /// Takes a request's place; returns its number.
-  std::uint64_t open(std::size_t request_bytes) {
+  /// Takes a request's place; returns its number. A slice of it keeps its whole block alive, which counts where that is
+  /// much more.
+  std::uint64_t open(std::size_t request_bytes, const Bytes& slice = {}) {
     places_.emplace_back();
+    if (slice.pinned() > 2 * request_bytes + 4 * kRequestOverheadBytes) places_.back().pin = blocks_.use(slice);
     places_.back().charged_bytes = request_bytes + kRequestOverheadBytes;
     bytes_ += places_.back().charged_bytes;
     return first_ + places_.size() - 1;
@@ -40,14 +76,18 @@ class ResponseQueue {
   /// What a request that is about to be answered was counted as: it counts once more, until it is released.
   struct Held {
     std::size_t bytes = 0;
+    RequestBlocks::Pin* pin = nullptr;
   };
   Held hold(std::uint64_t number) {
     if (!is_open(number)) return {};
     const Place& place = places_[number - first_];
     bytes_ += place.charged_bytes;
-    return {place.charged_bytes};
+    return {place.charged_bytes, blocks_.use_again(place.pin)};
   }
-  void release(Held held) { bytes_ -= held.bytes; }
+  void release(Held held) {
+    bytes_ -= held.bytes;
+    blocks_.release(held.pin);
+  }
   /// At `deadline_ms` the session calls `expired`, unless the request has been answered.
   void set_deadline(std::uint64_t number, std::int64_t deadline_ms, std::function<void()> expired) {
     if (!is_open(number)) return;
@@ -63,7 +103,9 @@ class ResponseQueue {
   /// Nothing is done for it as yet, and what it has to keep is counted by whom it waits for.
   void set_waiting(std::uint64_t number) {
     if (!is_open(number)) return;
-    charge(places_[number - first_], kRequestOverheadBytes);
+    Place& place = places_[number - first_];
+    charge(place, kRequestOverheadBytes);
+    blocks_.release(std::exchange(place.pin, nullptr));
   }
   /// It is not begun before another one is answered.
   void set_standing(std::uint64_t number) {
@@ -116,8 +158,8 @@ class ResponseQueue {
     return std::all_of(places_.begin(), places_.end(),
                        [](const Place& place) { return place.answered || place.patient; });
   }
-  /// Requests that are worked on, and answers that wait for their turn.
-  std::size_t bytes() const { return bytes_; }
+  /// Requests that are worked on, and answers that wait for their turn. What is counted lies in the blocks, mostly.
+  std::size_t bytes() const { return standing_bytes_ + std::max(bytes_ - standing_bytes_, blocks_.bytes()); }
   /// Those of them that only wait for their turn, behind a request that may wait for as long as its client likes.
   std::size_t standing_bytes() const { return standing_bytes_; }
 
@@ -127,6 +169,7 @@ class ResponseQueue {
     bool patient = false;
     bool stands = false;
     std::size_t charged_bytes = 0;
+    RequestBlocks::Pin* pin = nullptr;
     std::int64_t deadline_ms = kNever;
     std::function<void()> expired;
     std::vector<Bytes> chunks;
@@ -138,9 +181,11 @@ class ResponseQueue {
   }
   void stand(Place& place) {
     if (!std::exchange(place.stands, true)) standing_bytes_ += place.charged_bytes;
+    blocks_.release(std::exchange(place.pin, nullptr));
   }
 
   std::deque<Place> places_;
+  RequestBlocks blocks_;
   std::uint64_t first_ = 0;  ///< number of the first place
   std::size_t bytes_ = 0, standing_bytes_ = 0;
 };

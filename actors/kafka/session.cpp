@@ -284,7 +284,7 @@ void Session::start(Bytes frame) {
     client_id_ = client_id;
     count_kept();
   }
-  call.number = queue_.open(working_bytes(call.key, bytes));
+  call.number = queue_.open(working_bytes(call.key, bytes), request->body);
   if (call.key == ApiKey::fetch && !fetches_.empty()) queue_.set_standing(call.number);
   // Before these it may yet say who it is.
   if (services_.hooks && call.key != ApiKey::api_versions && call.key != ApiKey::sasl_handshake &&

@@ -279,6 +279,29 @@ TEST_CASE("tiny batches that wait for the disk count with what each append takes
   CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 31);
 }
 
+TEST_CASE("tiny batches that wait for the disk count with the blocks that they were received in") {
+  const bool is_late = GENERATE(false, true);
+  CAPTURE(is_late);
+  KafkaWorld world([](Settings& settings) { settings.limits.max_inflight_bytes = 512u << 10; });
+  world.create_topic("t");
+  auto& client = world.client();
+  ProduceRequest tiny = produce_to("t", 0, make_batch({"a"}));
+  const ProduceRequest refused = produce_to("t", 1, make_batch({std::string(30'000, 'x')}));
+  client.call<ProduceResponse>(tiny, 7);
+  const std::uint64_t before = requests_begun(world);
+  if (is_late) tiny.timeout_ms = 1;
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 200; ++i) {
+    client.send(tiny, 7);
+    client.send(refused, 7);
+  }
+  world.world().run_for(5000);
+  CHECK(requests_begun(world) - before < 300);
+  hang_disk(world.machine(), false);
+  const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 201);
+}
+
 TEST_CASE("a client that does not read its answers is not read either, and gets them all when it does") {
   KafkaWorld world([](Settings& settings) { settings.limits.max_send_buffer_bytes = 256 << 10; });
   world.create_topic("t");
