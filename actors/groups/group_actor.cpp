@@ -15,6 +15,16 @@ using kafka::ErrorCode;
 
 namespace {
 constexpr std::size_t kAnswersAtOnce = 500;
+
+std::size_t bytes_of_answer(const SyncedGroup& synced) {
+  return sizeof synced + synced.assignment.size();
+}
+
+std::size_t bytes_of_answer(const JoinedGroup& joined) {
+  std::size_t bytes = sizeof joined;
+  for (const GroupMember& each : joined.members) bytes += sizeof each + each.member.size() + each.metadata.size();
+  return bytes;
+}
 }  // namespace
 
 GroupActor::behavior_type GroupActor::make_behavior() {
@@ -153,15 +163,18 @@ void GroupActor::settle(GroupAnswers& answers) {
       keep();
   }
   if (keeping_) {
-    const auto hold = [](auto& from, auto& into) {
+    std::size_t bytes = held_memory_.bytes();
+    const auto hold = [&bytes](auto& from, auto& into) {
       const auto bad = [](const auto& answer) { return answer.second.error != ErrorCode::none; };
       const auto first_good = std::stable_partition(from.begin(), from.end(), bad);
+      for (auto good = first_good; good != from.end(); ++good) bytes += bytes_of_answer(good->second);
       std::move(first_good, from.end(), std::back_inserter(into));
       from.erase(first_good, from.end());
     };
     // A join that begins a generation has nothing to lose yet; one that returns to a stable group has.
     if (group_.state() == GroupState::stable) hold(answers.joins, held_.joins);
     hold(answers.syncs, held_.syncs);
+    count_held(bytes);
   }
   deliver(answers);
   set_timer();
@@ -203,13 +216,22 @@ void GroupActor::kept(ErrorCode error) {
   keeping_ = must_keep();
   if (keeping_) return keep();
   if (error != ErrorCode::none) --kept_version_;  // who asks again has it written again
+  give_out_held(error);
+  for (auto& [promise, left] : std::exchange(leaves_, {})) promise.deliver(std::move(left));
+}
+
+void GroupActor::count_held(std::size_t bytes) {
+  held_memory_.set(this, bytes, [this] { give_out_held(ErrorCode::coordinator_not_available); });
+}
+
+void GroupActor::give_out_held(ErrorCode error) {
   GroupAnswers answers = std::exchange(held_, {});
+  count_held(0);
   for (auto& [ticket, answer] : answers.joins)
     if (error != ErrorCode::none) answer.error = error;
   for (auto& [ticket, answer] : answers.syncs)
     if (error != ErrorCode::none) answer.error = error;
   deliver(answers);
-  for (auto& [promise, left] : std::exchange(leaves_, {})) promise.deliver(std::move(left));
 }
 
 void GroupActor::deliver(GroupAnswers& answers) {

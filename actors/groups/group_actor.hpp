@@ -94,6 +94,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
         group_(limits_(GroupKind::classic)),
         owner_(std::move(owner)),
         kept_memory_(budget),
+        held_memory_(budget),
         directory_(directory),
         restored_(std::move(restored)),
         restored_consumers_(std::move(consumers)) {}
@@ -129,6 +130,8 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   bool must_keep() const;
   void keep();
   void kept(kafka::ErrorCode error);
+  void count_held(std::size_t bytes);
+  void give_out_held(kafka::ErrorCode error);
   void set_timer();
   template <class Answer>
   caf::result<Answer> wait(std::unordered_map<GroupTicket, Waiting<Answer>>& into, GroupTicket ticket,
@@ -172,6 +175,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   Group group_;
   GroupOwner owner_;
   KeptMemory kept_memory_;
+  KeptMemory held_memory_;  ///< of `held_`, which may have answers of many generations
   const Directory& directory_;
   std::optional<GroupSnapshot> restored_;
   OffsetTable::Consumers restored_consumers_;

@@ -2,6 +2,7 @@
 //
 // What members make a group keep: counted, given back when they go, and taken from who keeps most when memory is short.
 #include "actors/node/node.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/group_harness.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 
@@ -89,6 +90,31 @@ TEST_CASE("members whose connection ends while they join leave nothing behind") 
   world.world().run_for(1000);
   CHECK(kept() < before + kLarge);
   CHECK(stays.call<JoinGroupResponse>(join_request("g", member), 3).members.size() == 1);
+}
+
+TEST_CASE("assignments of earlier generations count while their answers wait for the disk") {
+  constexpr std::size_t assigned_bytes = 15'000;
+  KafkaWorld world;
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  world.create_topic("t");
+  fetch(world.client(), "g");  // its coordinator is ready
+  const std::string member = alone(world.client(), "g");
+  const std::uint64_t before = kept();
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 20; ++i) {
+    auto& client = world.client();
+    SyncGroupRequest sync;
+    sync.group_id = Text("g");
+    sync.generation_id = client.call<JoinGroupResponse>(join_request("g", member), 3).generation_id;
+    sync.member_id = Text(member);
+    sync.assignments.push_back({Text(member), Bytes::copy(std::string(assigned_bytes, 'a'))});
+    client.send(sync, 3);
+    world.world().run_for(100);
+  }
+  CHECK(kept() > before + 15 * assigned_bytes);
+  hang_disk(world.machine(), false);
+  world.world().run_for(1000);
+  CHECK(kept() < before + 5 * assigned_bytes);
 }
 
 TEST_CASE("when memory is short the group that keeps most is refused, and others are not") {
