@@ -177,6 +177,9 @@ void Node::open_lanes() {
     options.serves = has_data();
     if (!all.empty()) options.copies_paid_until_us = all.front()->options().copies_paid_until_us;
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
+    // A quarter of the budget together, but enough to go on while the disk syncs.
+    options.unsynced_bytes =
+        std::clamp<std::uint64_t>(budget_.limit_bytes() / 4 / loops_.size(), 8u << 20, options.unsynced_bytes);
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     options.version = common_version_at(start_.link);
     options.is_disk_low = [space = services->disk_space] { return space->low(); };

@@ -5,6 +5,7 @@
 // loop.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 
@@ -25,6 +26,8 @@ struct LaneOptions {
   std::size_t history_bytes = 32 << 20;
   /// Not committed, or one batch; past it residents are refused. Sessions hold their clients back long before.
   std::size_t tail_bytes = 256 << 20;
+  /// Past it, or a quarter of `tail_bytes`, a follower takes no entries until its disk has caught up.
+  std::size_t unsynced_bytes = 64 << 20;
   std::size_t most_producers = SIZE_MAX;  ///< of a partition
   CommonVersion version{};                ///< for residents: what they write, another node may have to read
   std::function<bool()> is_disk_low = [] { return false; };
@@ -88,7 +91,7 @@ class Lane {
   bool serves() const { return serves_; }
   bool is_wanted_as_leader() const { return order_->leader == order_->own.node && !has_ending(); }
   bool has_ending() const { return !ending_.empty(); }
-  bool is_disk_behind() const { return unsynced_bytes_ > options_.tail_bytes / 4; }
+  bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
   bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
   void count_copied(std::size_t bytes);
   Errc refusal_of(const Bytes& batch) const;

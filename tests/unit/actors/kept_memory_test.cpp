@@ -4,6 +4,7 @@
 // who keeps most gives way, and what nobody can be asked to give up is not taken. Groups: group_memory_test.cpp.
 #include "actors/vhosts/stream_reader.hpp"
 #include "amqp_world.hpp"
+#include "cluster/shards/lane.hpp"
 #include "mqtt_world.hpp"
 #include "persistence/compaction/batch_rewrite.hpp"
 #include "runtime/simulation/sim_faults.hpp"
@@ -223,4 +224,21 @@ TEST_CASE("a client is not read on while long filters of its session wait for th
   CHECK(world.metrics().mqtt_packets_received - before < 20);
   hang_disk(world.machine(), false);
   CHECK(client.wait([&] { return client.unsubacks == 30; }));
+}
+
+TEST_CASE("what a follower takes ahead of its disk goes by the memory budget") {
+  const bool is_scarce = GENERATE(false, true);
+  MqttWorld world(test_seed(), [&](Settings& settings) {
+    settings.loops = 1;
+    settings.limits.memory_budget_bytes = is_scarce ? 64u << 20 : 1u << 30;
+  });
+  braid::cluster::Lane* const lane = world.node().services(0).lane;
+  REQUIRE(lane);
+  bool is_behind = false;
+  world.world().on(world.machine().loop(0), [&] {
+    lane->write_began(20u << 20);
+    is_behind = lane->is_disk_behind();
+    lane->write_ended(20u << 20, Errc::none);
+  });
+  CHECK(is_behind == is_scarce);
 }
