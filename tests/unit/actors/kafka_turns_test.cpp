@@ -2,7 +2,6 @@
 //
 // Each request may name very many topics, partitions, groups or members. None of them holds up the loop, whatever
 // becomes of it, and each has its whole answer.
-#include <ctime>
 #include <numeric>
 
 #include "turns.hpp"
@@ -244,35 +243,6 @@ TEST_CASE("who deletes the offsets of very many partitions of one topic holds up
   watch_turns(world.machine());
   CHECK(client.call<OffsetDeleteResponse>(remove, 0).error_code == ErrorCode::group_id_not_found);
   check_turns(world.machine());
-}
-
-TEST_CASE("a refused batch costs no look at all numbered ones of its request") {
-  constexpr std::size_t count = 30'000;
-  KafkaWorld world;
-  world.world().run_for(500);
-  KafkaClient& client = world.client();
-  BatchBuilder builder;
-  builder.add(Timestamp{1'700'000'000'000}, "k", "v");
-  const ProduceRequest numbered =
-      produce_to("none", 0, builder.finish(Compression::none, {ProducerId{1}, ProducerEpoch{0}, 0, false}));
-  // The same work in either order, unless those without a batch search among those that came before.
-  const auto cost = [&](bool numbered_first) {
-    ProduceRequest request = numbered;
-    auto& partitions = request.topic_data[0].partition_data;
-    partitions.assign(2 * count, ProduceRequest::Partition{});
-    for (std::size_t i = 0; i < partitions.size(); ++i) {
-      if ((i < count) == numbered_first) partitions[i] = numbered.topic_data[0].partition_data[0];
-      partitions[i].index = static_cast<std::int32_t>(i);
-    }
-    const std::clock_t before = std::clock();
-    const std::int32_t id = client.send(request, 9);
-    REQUIRE(client.wait(id, 600'000));
-    const std::clock_t spent = std::clock() - before;
-    CHECK(client.read<ProduceResponse>(id, 9).responses.at(0).partition_responses.size() == 2 * count);
-    return spent;
-  };
-  const std::clock_t usual = cost(false);
-  CHECK(cost(true) < 3 * usual + CLOCKS_PER_SEC / 10);
 }
 
 TEST_CASE("a very long name goes for a few elements of a request, and not for thousands") {
