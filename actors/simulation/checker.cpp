@@ -167,7 +167,9 @@ void Checker::see_received(const Event& event, Reader& reader) {
       wrong("doubled", "again, and it is not marked so");
     return;
   }
-  if (is_queue && message.number <= reader.sent_before_it) reader.may_lack_mark.insert(event.value);
+  // The first delivery, to another consumer, may be held up on its way and come behind the second.
+  const bool has_overtaken = event.is_again && reader.clients > 1;
+  if (is_queue && (message.number <= reader.sent_before_it || has_overtaken)) reader.may_lack_mark.insert(event.value);
   // What goes back to a queue comes late, and those who share messages overtake each other.
   if (is_queue && (event.is_again || message.was_sent_again)) return;
   if (reader.clients > 1 && !reader.plan->member) return;

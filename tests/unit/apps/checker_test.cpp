@@ -60,6 +60,9 @@ TEST_CASE("the checker of simulations finds each broken promise, and no other", 
 
   CHECK(rules_broken(queue, queue, {b, again(a), again(b)}) == "");
   CHECK(rules_broken(queue, queue, {a, b, b}) == "doubled");
+  CHECK(rules_broken(queue, queue, {again(a), a, b}) == "doubled");
+  CHECK(rules_broken(queue, queue, {again(by("s", received, "a")), a, b}, queue) == "");
+  CHECK(rules_broken(queue, queue, {by("s", received, "a"), a, b}, queue) == "doubled");
   CHECK(rules_broken(queue, queue, {b, a}) == "reordered");
 
   CHECK(rules_broken(kafka, kafka, {a0, b1, rewind, a0, b1}) == "");
