@@ -330,11 +330,6 @@ void Session::release_held(ResponseQueue::Held held) {
   if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
 }
 
-void Session::release_bytes(std::size_t bytes) {
-  held_bytes_ -= bytes;
-  if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
-}
-
 void Session::release_requests() {
   --holds_;
   if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
@@ -344,9 +339,9 @@ void Session::release_requests() {
 
 bool Session::overloaded() {
   const LimitSettings& limits = services_.settings.limits;
-  budget_.set(queue_.bytes() - std::min(standing_bytes_, queue_.standing_bytes()) + held_bytes_);
+  budget_.set(queue_.bytes() - std::min(standing_bytes_, queue_.standing_bytes()));
   return holds_ > 0 || share_fetches_ > 1 || routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
-         queue_.bytes() + held_bytes_ > limits.max_inflight_bytes || budget_.should_wait() ||
+         queue_.bytes() > limits.max_inflight_bytes || budget_.should_wait() ||
          stream().unsent_bytes() > limits.max_send_buffer_bytes;
 }
 
@@ -357,8 +352,8 @@ void Session::put_back_pressure() {
   bool pause = overloaded() || draining_;
   // Not before there is some room, so that a socket is not stopped and started for every request.
   if (paused_ && !pause)
-    pause = queue_.bytes() + held_bytes_ > limits.max_inflight_bytes / 2 ||
-            stream().unsent_bytes() > limits.max_send_buffer_bytes / 2;
+    pause =
+        queue_.bytes() > limits.max_inflight_bytes / 2 || stream().unsent_bytes() > limits.max_send_buffer_bytes / 2;
   if (pause == paused_) return;
   paused_ = pause;
   if (pause)

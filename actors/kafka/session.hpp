@@ -156,13 +156,12 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// The request waits for other clients: an ordered end does not wait for it.
   void set_patient(const Call& call) { queue_.set_patient(call.number); }
   void set_waiting(const Call& call) { queue_.set_waiting(call.number); }
-  /// Bytes that are kept beyond a request's answer (an append that nobody waits for) count against the limit too.
-  void hold_bytes(std::size_t bytes) { held_bytes_ += bytes; }
-  void release_bytes(std::size_t bytes);
   /// The request takes more than its size has told.
   void count_more(const Call& call, std::size_t bytes) { queue_.add(call.number, bytes); }
   /// Holds what the request was counted as, for one that is answered before its work is done.
-  ResponseQueue::Held hold_beyond_answer(const Call& call) { return queue_.hold(call.number); }
+  ResponseQueue::Held hold_beyond_answer(const Call& call) { return queue_.hold_beyond_answer(call.number); }
+  /// Holds what a part of a request takes for a while.
+  ResponseQueue::Held hold_bytes(std::size_t bytes) { return queue_.hold(ResponseQueue::Held{bytes}); }
   void release_held(ResponseQueue::Held held);
   void end_after_decode_error(const Call& call, const DecodeError& error);
   /// Ends the connection behind what was answered; `reason` completes the line "closed: ...".
@@ -303,8 +302,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string peer_, peer_ip_, client_id_, software_name_, software_version_;
   ResponseQueue queue_;
   std::map<std::uint64_t, std::shared_ptr<PartsOfRequest>> parts_;  ///< by the number of their request
-  std::size_t held_bytes_ = 0;
-  int holds_ = 0;                                   ///< large requests that are being worked on
+  int holds_ = 0;                                                   ///< large requests that are being worked on
   std::size_t routing_delayed_ = 0;                 ///< routers that are busy with what the client produced
   std::deque<std::shared_ptr<FetchWork>> fetches_;  ///< the first one is at work when `fetching_`
   bool fetching_ = false;

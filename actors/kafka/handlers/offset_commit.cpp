@@ -78,11 +78,10 @@ struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
     const auto begin = commit.offsets.begin() + static_cast<std::ptrdiff_t>(from);
     part.offsets.assign(std::make_move_iterator(begin),
                         std::make_move_iterator(begin + static_cast<std::ptrdiff_t>(count)));
-    const std::size_t held_bytes = bytes_of_names(part);
-    session.hold_bytes(held_bytes);
-    ask_part(std::move(part), [self = this->shared_from_this(), from, count, held_bytes](
-                                  const OffsetsCommitted& committed, ErrorCode otherwise) {
-      self->session.release_bytes(held_bytes);
+    const ResponseQueue::Held names = session.hold_bytes(bytes_of_names(part));
+    ask_part(std::move(part), [self = this->shared_from_this(), from, count, names](const OffsetsCommitted& committed,
+                                                                                    ErrorCode otherwise) {
+      self->session.release_held(names);
       for (std::size_t i = 0; i < count; ++i) {
         const auto [t, p] = self->places[from + i];
         self->response.topics[t].partitions[p].error_code =
