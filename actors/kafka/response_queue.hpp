@@ -24,7 +24,7 @@ namespace braid::kafka {
 class ResponseQueue {
  public:
   static constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
-  /// What a request costs beside its bytes: a client that sends tiny ones without reading answers is stopped too.
+  /// What a place costs beside the bytes of request or answer: who sends tiny ones, or wants no answer, is stopped too.
   static constexpr std::size_t kRequestOverheadBytes = 512;
 
   /// What some work is counted as, from `hold` to `release`.
@@ -89,7 +89,7 @@ class ResponseQueue {
   void answer(std::uint64_t number, std::vector<Bytes> chunks) {
     if (!is_open(number)) return;
     Place& place = places_[number - first_];
-    std::size_t bytes = 0;
+    std::size_t bytes = kRequestOverheadBytes;
     for (const Bytes& chunk : chunks) bytes += chunk.size();
     count_as(place, Held{}, bytes);
     place.answered = true;

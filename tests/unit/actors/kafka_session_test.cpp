@@ -239,6 +239,20 @@ TEST_CASE("what stands behind a fetch that waits does not use up the memory budg
   CHECK_FALSE(world.node().services(0).budget.exceeded());
 }
 
+TEST_CASE("requests without an answer do not pile up behind a fetch that waits") {
+  KafkaWorld world([](Settings& settings) { settings.limits.max_inflight_bytes = 64u << 10; });
+  world.create_topic("t", 2);
+  auto& client = world.client();
+  client.send(fetch_from("t", {{1, 0}}, 20'000), 11);
+  world.world().run_for(100);
+  const std::uint64_t before = requests_begun(world);
+  for (int i = 0; i < 200; ++i) client.send(produce_to("t", 0, make_batch({"a"}), 0), 7);
+  world.world().run_for(5000);
+  CHECK(requests_begun(world) - before < 150);
+  const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 200);
+}
+
 TEST_CASE("short connections of Kafka leave no more for the disk than the memory budget") {
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
   world.create_topic("t");
