@@ -285,7 +285,10 @@ void Session::start(Bytes frame) {
     count_kept();
   }
   call.number = queue_.open(working_bytes(call.key, bytes), request->body);
-  if (call.key == ApiKey::fetch && !fetches_.empty()) queue_.set_standing(call.number);
+  if (call.key == ApiKey::fetch && !fetches_.empty()) {
+    queue_.set_standing(call.number);
+    request->body = request->body.compact();  // its block does not count any more
+  }
   // Before these it may yet say who it is.
   if (services_.hooks && call.key != ApiKey::api_versions && call.key != ApiKey::sasl_handshake &&
       call.key != ApiKey::sasl_authenticate)

@@ -4,6 +4,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/node/node.hpp"
 #include "runtime/simulation/sim_faults.hpp"
+#include "support/heap.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 
 namespace braid::test {
@@ -251,6 +252,22 @@ TEST_CASE("requests without an answer do not pile up behind a fetch that waits")
   CHECK(requests_begun(world) - before < 150);
   const auto last = client.call<ProduceResponse>(produce_to("t", 0, make_batch({"last"})), 7);
   CHECK(last.responses.at(0).partition_responses.at(0).base_offset == 200);
+}
+
+TEST_CASE("fetches behind one that waits do not keep the blocks that they were received in") {
+  KafkaWorld world;
+  world.create_topic("t");
+  auto& client = world.client();
+  const ProduceRequest refused = produce_to("t", 1, make_batch({std::string(30'000, 'x')}));
+  for (int i = 0; i < 300; ++i) {
+    client.send(fetch_from("t", {{0, 0}}, 3600'000), 11);
+    client.send(refused, 7);
+  }
+  REQUIRE(world.world().run_until([&] { return requests_begun(world) >= 600; }, 60'000));
+  const std::size_t with_them = heap_bytes_in_use();
+  client.close();
+  world.world().run_for(1000);
+  CHECK(with_them < heap_bytes_in_use() + 4'000'000);
 }
 
 TEST_CASE("short connections of Kafka leave no more for the disk than the memory budget") {
