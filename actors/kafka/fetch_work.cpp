@@ -42,7 +42,10 @@ void FetchWork::start() {
   wanted_ = std::min<std::int64_t>(request_.min_bytes, std::max<std::int64_t>(budget_, 1));
   if (request_.max_wait_ms <= 0 || wanted_ <= 0 || session_.draining()) due_ = true;
   if (!due_) session_.set_deadline(call_, request_.max_wait_ms, [self] { self->hurry(); });
-  if (quiet_) return go_on();
+  if (quiet_) {
+    count_as_kept();
+    return go_on();
+  }
   directory_version_ = session_.access().version();
   ++reads_;  // so that nothing ends the round before it has begun everywhere
   kept_session_ ? take_from_session() : take_from_request();
@@ -205,11 +208,14 @@ void FetchWork::begin_reads() {
     session_.parked().forget_others(number_,
                                     [this](PartitionId partition) { session_.access().unpark(&session_, partition); });
     if (--reads_ == 0) go_on();
-    if (answered_) return {.more = false};
-    session_.count_fetch(this);
-    session_.set_waiting(call_);
+    if (!answered_) count_as_kept();
     return {.more = false};
   });
+}
+
+void FetchWork::count_as_kept() {
+  session_.count_fetch(this);
+  session_.set_waiting(call_);
 }
 
 /// A read that waits there since an earlier fetch serves this one too. Not for a fetch that does not wait itself: a
@@ -364,6 +370,11 @@ void FetchWork::hurry() {
   if (reads_ == 0) go_on();
 }
 
+void FetchWork::give_up() {
+  given_up_ = true;
+  hurry();
+}
+
 // -- the answer -------------------------------------------------------------------------------------------------------
 
 void FetchWork::answer() {
@@ -497,6 +508,7 @@ void FetchWork::keep_new_session() {
 void FetchWork::respond() {
   const auto self = shared_from_this();
   session_.give_way(has_cold_);
+  if (given_up_) session_.keep_quiet_fetch(nullptr);
   session_.respond(call_, response_);
   session_.fetch_finished();
 }

@@ -38,11 +38,14 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void wake(std::size_t source);
   /// Answers with what there is.
   void hurry();
-  /// Of its partitions, here and where reads are parked; nothing for a consumer of some partitions, which is not worth
-  /// counting.
+  /// The same, and leaves nothing for the next fetch: memory is short.
+  void give_up();
+  /// Of its request, and of its partitions here and where reads are parked; nothing for a consumer of some partitions,
+  /// which is not worth counting.
   std::size_t memory_bytes() const {
-    constexpr std::size_t parked_bytes = 200, few = 64;
-    return sources_.size() <= few ? 0 : sources_.size() * (sizeof(Source) + parked_bytes);
+    constexpr std::size_t parked_bytes = 200, few = 64, small_bytes = 4u << 10;
+    if (sources_.size() <= few && call_.request_bytes <= small_bytes) return 0;
+    return call_.request_bytes + sources_.size() * (sizeof(Source) + parked_bytes);
   }
 
  private:
@@ -90,6 +93,8 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void fail(Source& source, ErrorCode error);
 
   void begin_reads();
+  /// From here on it waits for as long as its client likes: it is kept, and not on its way.
+  void count_as_kept();
   bool adopt_parked(std::size_t index);
   void read(std::size_t index, bool at_least_one);
   void have(std::size_t index, const BatchesRead& read);
@@ -128,7 +133,7 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   std::int64_t bytes_ = 0;   ///< there
   std::size_t reads_ = 0;    ///< under way
   bool due_ = false;         ///< answer as soon as no read is under way
-  bool answered_ = false;
+  bool answered_ = false, given_up_ = false;
   bool has_cold_ = false;  ///< batches from an object store
   bool quiet_ = false;     ///< all reads are those that the last fetch left parked, and none was woken
   /// What the parked reads rest on: when the first of them was made, and what the topics were.

@@ -407,7 +407,7 @@ void Session::count_kept() {
     if (client_id_.size() > fetch_bytes_) return disconnect("memory is short, and its client id is very long");
     quiet_fetch_.reset();
     if (fetching_)
-      fetches_.front()->hurry();
+      fetches_.front()->give_up();
     else
       count_fetch(nullptr);
   });

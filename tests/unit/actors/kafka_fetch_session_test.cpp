@@ -220,6 +220,32 @@ TEST_CASE("what a session remembers is counted, and when memory is short the lar
   CHECK(std::count_if(large.begin(), large.end(), is_gone) >= static_cast<std::ptrdiff_t>(large.size() / 2 - 1));
 }
 
+TEST_CASE("the request of a fetch that waits counts as kept, and is given up when memory is short") {
+  const bool follows_a_wait = GENERATE(false, true);
+  CAPTURE(follows_a_wait);
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t");
+  MemoryBudget& budget = world.node().services(0).budget;
+  SessionConsumer consumer{world.client()};
+  consumer.fetch(wanting("t", {0}));
+  if (follows_a_wait) consumer.fetch(nothing_new(10));
+  world.world().run_for(100);
+  const std::uint64_t used = budget.used_bytes(), kept = budget.kept_bytes();
+  FetchRequest padded = consumer.request(nothing_new(3600'000));
+  padded.rack_id = Text(std::string(30'000, 'r'));
+  const auto id = consumer.client.send(padded, 12);
+  world.world().run_for(1000);
+  CHECK(budget.kept_bytes() > kept + 20'000);
+  CHECK(budget.used_bytes() < used + 500'000);
+  {
+    std::deque<KeptMemory> others;  // each too small to be asked
+    for (int i = 0; i < 600; ++i) others.emplace_back(budget).set(world.machine().loop(0), 4000, [] {});
+    CHECK(consumer.client.wait(id, 1000));
+  }
+  world.world().run_for(100);
+  CHECK(budget.kept_bytes() < kept + 20'000);
+}
+
 TEST_CASE("a wait over nothing ends on time and tells of nothing") {
   KafkaWorld world;
   world.create_topic("t");
