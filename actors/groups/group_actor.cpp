@@ -15,16 +15,6 @@ using kafka::ErrorCode;
 
 namespace {
 constexpr std::size_t kAnswersAtOnce = 500;
-
-std::size_t bytes_of_answer(const SyncedGroup& synced) {
-  return sizeof synced + synced.assignment.size();
-}
-
-std::size_t bytes_of_answer(const JoinedGroup& joined) {
-  std::size_t bytes = sizeof joined;
-  for (const GroupMember& each : joined.members) bytes += sizeof each + each.member.size() + each.metadata.size();
-  return bytes;
-}
 }  // namespace
 
 GroupActor::behavior_type GroupActor::make_behavior() {
@@ -221,7 +211,11 @@ void GroupActor::kept(ErrorCode error) {
 }
 
 void GroupActor::count_held(std::size_t bytes) {
-  held_memory_.set(this, bytes, [this] { give_out_held(ErrorCode::coordinator_not_available); });
+  held_memory_.set(this, bytes, [this] {
+    give_out(after_keep_, ErrorCode::coordinator_not_available);
+    give_out(after_next_keep_, ErrorCode::coordinator_not_available);
+    give_out_held(ErrorCode::coordinator_not_available);
+  });
 }
 
 void GroupActor::give_out_held(ErrorCode error) {

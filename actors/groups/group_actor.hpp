@@ -21,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/groups/answer_bytes.hpp"
 #include "actors/groups/consumer_group.hpp"
 #include "actors/groups/group.hpp"
 #include "actors/groups/interface.hpp"
@@ -116,6 +117,12 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
     caf::actor_addr address;
     std::set<GroupTicket> tickets;
   };
+  /// Answers of a group that is no classic one, which wait until the same changes are durable.
+  struct AfterKeep {
+    static constexpr std::size_t kPromiseBytes = 256;
+    std::vector<std::function<void(kafka::ErrorCode)>> answers;
+    std::size_t bytes = 0;
+  };
 
   caf::result<JoinedGroup> join(const JoinGroup& request);
   caf::result<SyncedGroup> sync(const SyncGroup& request);
@@ -156,6 +163,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   /// What `settle` is for a classic group.
   void settle_consumers();
   void keep_consumers();
+  void give_out(AfterKeep& waiting, kafka::ErrorCode error);
   void assign_elsewhere(AssignmentInput input);
   /// Settles, and gives the answer when all that has changed so far is durable.
   template <class Answer>
@@ -163,10 +171,13 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
     settle_consumers();
     if (!is_keeping_consumers_) return answer;
     const auto promise = std::make_shared<Promise<Answer>>(this);
-    (unkept_ ? after_next_keep_ : after_keep_).push_back([promise, answer](kafka::ErrorCode error) mutable {
+    AfterKeep& waiting = unkept_ ? after_next_keep_ : after_keep_;
+    waiting.bytes += AfterKeep::kPromiseBytes + bytes_of_answer(answer);
+    waiting.answers.push_back([promise, answer](kafka::ErrorCode error) mutable {
       if (error != kafka::ErrorCode::none) answer = {}, answer.error = error;
       promise->deliver(std::move(answer));
     });
+    count_held(after_keep_.bytes + after_next_keep_.bytes);
     return promise->later();
   }
 
@@ -175,7 +186,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   Group group_;
   GroupOwner owner_;
   KeptMemory kept_memory_;
-  KeptMemory held_memory_;  ///< of `held_`, which may have answers of many generations
+  KeptMemory held_memory_;  ///< of answers that wait for the disk: `held_`, or else those of AfterKeep
   const Directory& directory_;
   std::optional<GroupSnapshot> restored_;
   OffsetTable::Consumers restored_consumers_;
@@ -183,7 +194,7 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   std::optional<StreamsGroup> streams_;
   std::optional<ConsumerChanges> unkept_;
   bool is_keeping_consumers_ = false, is_assigning_ = false;
-  std::vector<std::function<void(kafka::ErrorCode)>> after_keep_, after_next_keep_;
+  AfterKeep after_keep_, after_next_keep_;
   std::uint64_t kept_version_ = 0;  ///< that the coordinator has, or is about to have
   bool keeping_ = false;
   std::vector<std::pair<Promise<LeftGroup>, LeftGroup>> leaves_;  ///< not answered before the generation is kept

@@ -120,20 +120,26 @@ void GroupActor::settle_consumers() {
 void GroupActor::keep_consumers() {
   if (is_keeping_consumers_ || !unkept_) return;
   is_keeping_consumers_ = true;
-  after_keep_ = std::exchange(after_next_keep_, {});
+  after_keep_ = std::exchange(after_next_keep_, AfterKeep{});
   const auto changes = std::make_shared<ConsumerChanges>(*std::exchange(unkept_, std::nullopt));
   const auto kept = [this, changes](ErrorCode error) {
     is_keeping_consumers_ = false;
-    for (const auto& answer : std::exchange(after_keep_, {})) answer(error);
+    give_out(after_keep_, error);
     if (error == ErrorCode::none && consumers_) return settle_consumers();
     // With whatever comes next.
     (unkept_ ? *unkept_ : unkept_.emplace()).merge(*changes);
-    for (const auto& answer : std::exchange(after_next_keep_, {})) answer(ErrorCode::coordinator_not_available);
+    give_out(after_next_keep_, ErrorCode::coordinator_not_available);
   };
   ask(
       this, owner_, KeepConsumers{id_, consumers_->epoch(), *changes, consumers_->kind()},
       [kept](const GroupError& result) { kept(result.error); },
       [kept](const caf::error&) { kept(ErrorCode::coordinator_not_available); });
+}
+
+void GroupActor::give_out(AfterKeep& waiting, ErrorCode error) {
+  const AfterKeep all = std::exchange(waiting, AfterKeep{});
+  count_held(after_keep_.bytes + after_next_keep_.bytes);
+  for (const auto& give : all.answers) give(error);
 }
 
 void GroupActor::assign_elsewhere(AssignmentInput input) {

@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
 //
 // Groups of KIP-848 through a whole node: their errors, their times, and what a restart leaves of them.
+#include "actors/node/node.hpp"
 #include "codecs/kafka/messages/consumer_protocol.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 #include "unit/actors/turns.hpp"
 
@@ -94,6 +96,24 @@ TEST_CASE("a consumer is out when it is silent for its session, or keeps what it
   world.world().run_for(4000);
   CHECK(second.beat_and_count() == 2);
   CHECK(first.beat() == ErrorCode::unknown_member_id);
+}
+
+TEST_CASE("what consumers are told counts as kept while it waits for the disk") {
+  KafkaWorld world;
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  world.create_topic("t", 4);
+  WireConsumer first(loaded_client(world), "first"), second(world.client(), "second");
+  REQUIRE(first.beat_and_count() == 4);
+  const std::uint64_t before = kept();
+  hang_disk(world.machine(), true);
+  second.client->send(second.request, 1);
+  world.world().run_for(100);
+  for (int i = 0; i < 200; ++i) first.client->send(first.request, 1);
+  world.world().run_for(1000);
+  CHECK(kept() > before + 50'000);
+  hang_disk(world.machine(), false);
+  world.world().run_for(2000);
+  CHECK(kept() < before + 20'000);
 }
 
 TEST_CASE("a static consumer finds its partitions again, and its instance is nobody else's meanwhile") {
