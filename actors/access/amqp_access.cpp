@@ -3,6 +3,7 @@
 
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
+#include "actors/vhosts/topology/vhost.hpp"
 
 namespace braid::amqp {
 
@@ -209,10 +210,15 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     last_.versions = versions;
   }
   if (!properties.has(PropertyFlag::headers)) return true;
+  // Before the rules are asked about each of them: that limit is what bounds the time.
+  if (const auto refused = check_sender_selected(properties)) {
+    refusal_ = *refused;
+    return false;
+  }
   for (const std::string_view header : {"CC", "BCC"})
-    if (const auto keys = properties.headers.find(header); keys && keys->type() == FieldType::array)
+    if (const auto keys = properties.headers.find(header))
       for (const Field each : keys->as_array())
-        if (each.value.is_bytes() && !need_way(exchange, each.value.as_text())) return false;
+        if (each.value.is_text() && !need_way(exchange, each.value.as_text())) return false;
   return true;
 }
 

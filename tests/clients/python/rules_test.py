@@ -66,6 +66,17 @@ class RulesTest(SecuredCase):
         self.paho("ada", client_id="own").publish("pay/own", "own")
         self.assertEqual([self.records("admin", each) for each in ("stream", "pay")], [[], ["own"]])
 
+    def test_the_rules_are_not_asked_about_more_keys_than_a_message_may_have(self):
+        self.user("ada", "write exchange:amq.default")
+        self.rules("deny user:ada write queue:closed")
+        with self.pika("ada") as ada:
+            def publish(keys):
+                return lambda channel: channel.basic_publish("", "open", "x", pika.BasicProperties(headers={"CC": keys}))
+            self.assert_refused(ada, publish(["closed"]))
+            channel = ada.channel()
+            channel.confirm_delivery()
+            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", publish(["k" * 100] * 400 + ["closed"]), channel)
+
     def test_no_name_widens_a_rule(self):
         self.rules("allow * all mqtt:dev/%c/#", "allow * all mqtt:home/%u", "allow * read mqtt:end")
         for name in ("#", "+", "other/x"):
