@@ -2,6 +2,7 @@
 #include "runtime/machine_facts.hpp"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <fstream>
@@ -43,6 +45,17 @@ std::uint64_t control_group_memory_bytes() {
 std::uint64_t usable_memory_bytes() {
   return std::min(static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE)),
                   control_group_memory_bytes());
+}
+
+/// The system gives out the lowest number that is free, so that says how many are taken at least.
+bool has_spare_descriptors(unsigned parts) {
+  constexpr rlim_t kSpare = 128;
+  ::rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return true;
+  const int lowest = ::open("/", O_PATH | O_CLOEXEC);
+  if (lowest < 0) return errno != EMFILE && errno != ENFILE;
+  ::close(lowest);
+  return static_cast<rlim_t>(lowest) + std::min(kSpare, limit.rlim_cur / 2) / parts <= limit.rlim_cur;
 }
 
 MachineFacts read_machine_facts() {

@@ -20,6 +20,9 @@ struct MachineFacts {
 MachineFacts read_machine_facts();
 /// Its `memory_bytes` alone.
 std::uint64_t usable_memory_bytes();
+/// Whether one in `parts` of the process's spare file descriptors is free. Those are the last 128 of its limit, or half
+/// of a small one. Does not block, so loops may ask.
+bool has_spare_descriptors(unsigned parts);
 
 struct DiskFacts {
   std::int64_t usual_sync_us = 0, longest_sync_us = 0;  ///< of a few small writes

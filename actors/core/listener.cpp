@@ -4,6 +4,7 @@
 #include "actors/core/proxy_handshake.hpp"
 #include "config/ports.hpp"
 #include "runtime/log.hpp"
+#include "runtime/machine_facts.hpp"
 #include "runtime/rounds.hpp"
 
 namespace braid {
@@ -58,6 +59,9 @@ void ProtocolListener::accept(std::unique_ptr<Stream> stream) {
 }
 
 std::optional<Admission> ProtocolListener::admit(const Address& peer, const std::string& counted_as) {
+  // Journals, the catalog and other nodes need them. Who steers the broker gets in when clients do not.
+  if (!has_spare_descriptors(terms_.settings.protocol == ListenerProtocol::http ? 2 : 1))
+    return refuse(peer, "the node has as many connections as its limit of open files allows");
   switch (terms_.gate.admit(counted_as)) {
     case ConnectionGate::Verdict::admitted:
       break;

@@ -2,6 +2,8 @@
 //
 // Any bytes on any port: a protocol error or a closed connection and a line in the log, and other clients notice
 // nothing.
+#include <sys/resource.h>
+
 #include <catch2/catch.hpp>
 #include <fstream>
 #include <memory>
@@ -153,6 +155,27 @@ TEST_CASE("connections that say nothing are closed after the handshake time, and
   RawConnection sixth(broker.mqtt());
   CHECK(sixth.closed(3000));
   CHECK(broker.logs("limits.max_connections"));
+}
+
+TEST_CASE("idle connections do not take the file descriptors that journals and the admin port need") {
+  Broker broker({"node.loops=2", "storage.file_bytes=1MiB", "topic_defaults.max_message_bytes=512KiB",
+                 "limits.handshake_timeout=120s"});
+  KafkaProducer producer(broker.bootstrap());
+  producer.send("t", {}, "first", {}, 0);
+  REQUIRE(producer.flush());
+  const rlimit limit{200, 200};
+  REQUIRE(::prlimit(broker.pid(), RLIMIT_NOFILE, &limit, nullptr) == 0);
+  std::vector<std::unique_ptr<RawConnection>> idle;
+  while (idle.size() < limit.rlim_cur) idle.push_back(std::make_unique<RawConnection>(broker.mqtt()));
+  REQUIRE(broker.logs("open files"));
+  for (int i = 0; i < 8; ++i) {
+    producer.send("t", {}, std::string(400'000, 'x'), {}, 0);
+    REQUIRE(producer.flush());
+  }
+  CHECK(producer.acknowledged() == 9);
+  RawConnection admin(broker.http());
+  admin.send(kHttpGet);
+  CHECK(admin.receive_some().starts_with("HTTP/1.1"));
 }
 
 TEST_CASE("wrong settings stop the start with what is wrong and what was expected") {
