@@ -16,11 +16,15 @@
 #include <cerrno>
 #include <climits>
 #include <cstring>
+#include <utility>
 
 #include "runtime/uv/uv_loop.hpp"
 
 namespace braid {
 namespace {
+
+/// Four for each of the threads that the pool has for a loop, so that these need not wait for its turns.
+constexpr std::size_t kReadsInPool = 16;
 
 IoError io_error(const char* operation, const std::string& path, int error) {
   IoErrc code = IoErrc::failed;
@@ -146,13 +150,14 @@ class UvFile final : public File {
   }
   void read(std::uint64_t position, std::size_t length, std::function<void(IoResult<Bytes>)> done) override {
     auto answer = std::make_shared<IoResult<Bytes>>(Bytes());
-    loop_.offload(
-        [file = descriptor_, answer, position, length] {
-          *answer = file->read(position, length);
-          if (*answer && (*answer)->size() < length)
-            *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
-        },
-        [answer, done = std::move(done)] { done(std::move(*answer)); });
+    static_cast<UvDisk&>(loop_.disk())
+        .offload_read(
+            [file = descriptor_, answer, position, length] {
+              *answer = file->read(position, length);
+              if (*answer && (*answer)->size() < length)
+                *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
+            },
+            [answer, done = std::move(done)] { done(std::move(*answer)); });
   }
 
   IoResult<std::uint64_t> size_now() override {
@@ -316,6 +321,29 @@ void UvDisk::allocate(const std::string& path, std::uint64_t bytes, IoDone done)
         *answer = Unexpected{io_error("allocating", path, error)};
       },
       [answer, done = std::move(done)] { done(*answer); });
+}
+
+void UvDisk::offload_read(std::function<void()> work, std::function<void()> done) {
+  if (loop_.stopped()) return;
+  waiting_reads_.push_back({std::move(work), std::move(done)});
+  begin_reads();
+}
+
+void UvDisk::begin_reads() {
+  while (reads_in_pool_ < kReadsInPool && !waiting_reads_.empty()) {
+    Read next = std::move(waiting_reads_.front());
+    waiting_reads_.pop_front();
+    loop_.offload(std::move(next.work), [this, done = std::move(next.done)] {
+      --reads_in_pool_;
+      begin_reads();
+      done();
+    });
+    ++reads_in_pool_;
+  }
+}
+
+void UvDisk::drop_waiting_reads() {
+  std::exchange(waiting_reads_, {}).clear();
 }
 
 void UvDisk::at_turn_end(std::function<void()> work) {

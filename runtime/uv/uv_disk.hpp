@@ -4,6 +4,9 @@
 // back to the loop that asked.
 #pragma once
 
+#include <deque>
+#include <functional>
+
 #include "persistence/disk.hpp"
 
 namespace braid {
@@ -29,8 +32,21 @@ class UvDisk final : public Disk {
   void at_turn_end(std::function<void()> work) override;
   void in_next_turn(std::function<void()> work) override;
 
+  /// As Loop::offload, but only a few are in the pool at a time. Clients can ask for any number, and the pool has one
+  /// line for them and for a journal's next file, the catalog, and every handshake.
+  void offload_read(std::function<void()> work, std::function<void()> done);
+  /// At the loop's end; nobody is told.
+  void drop_waiting_reads();
+
  private:
+  struct Read {
+    std::function<void()> work, done;
+  };
+  void begin_reads();
+
   UvLoop& loop_;
+  std::deque<Read> waiting_reads_;
+  std::size_t reads_in_pool_ = 0;
 };
 
 }  // namespace braid

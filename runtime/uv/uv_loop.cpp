@@ -309,6 +309,7 @@ void UvLoop::shut_down() {
   while (ringing_.load() != 0) std::this_thread::yield();
   uv_close(reinterpret_cast<uv_handle_t*>(&wake_), nullptr);
   uv_close(reinterpret_cast<uv_handle_t*>(&next_timer_), nullptr);
+  disk_->drop_waiting_reads();
   // Whatever libuv's pool is still working on finishes first; nobody is told.
   uv_run(&uv_, UV_RUN_DEFAULT);
   uv_loop_close(&uv_);

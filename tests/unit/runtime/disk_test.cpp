@@ -215,6 +215,26 @@ TEST_CASE_METHOD(DiskTest, "Writes and syncs do not wait behind other work that 
   CHECK(wait<Outcome<IoError>>([&](auto done) { (*file)->sync(done); }));
 }
 
+TEST_CASE_METHOD(DiskTest, "Other work of the pool does not wait for all reads that were asked for") {
+  constexpr int reads = 1000;
+  auto file = *disk().open(root + "/file", Disk::Open::create_new);
+  REQUIRE(file->write_now(0, Bytes::copy("old")));
+  std::promise<void> other_work;
+  Inbox<bool> was_later;
+  runtime.run_on(0, [&] {
+    for (int i = 0; i < reads; ++i)
+      file->read(0, 3, [&](const IoResult<Bytes>& read) { was_later.put(read && read->view() == "new"); });
+    auto other_is_done = other_work.get_future();
+    runtime.loop(0).offload([&] { other_work.set_value(); }, nullptr);
+    other_is_done.wait();
+    (void)file->write_now(0, Bytes::copy("new"));
+  });
+  int later = 0;
+  for (int i = 0; i < reads; ++i) later += was_later.take() == true ? 1 : 0;
+  CHECK(later > reads / 2);
+  runtime.run_on(0, [&] { file.reset(); });
+}
+
 TEST_CASE_METHOD(DiskTest, "A file is closed beside the loop, whoever had it last") {
   const bool is_read = GENERATE(false, true);
   auto file = *disk().open(root + "/file", Disk::Open::create_new);
