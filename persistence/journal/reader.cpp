@@ -231,7 +231,13 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       }
       add(std::move(bytes), piece.entry.base_offset, piece.entry.last_offset());
     }
-    step();
+    is_one_of_crowd() ? finish(Errc::none) : step();
+  }
+
+  /// Who waits for the disk again does so behind all others, with what it has, and nobody counts that. Readers of
+  /// blocks have little of each, and should stay together.
+  bool is_one_of_crowd() const {
+    return blocks_.use_count() > kTogether && (!in_blocks_ || result_.bytes >= kExtentBytes);
   }
 
   /// The batch, if what lies there is the entry that the index means, intact.

@@ -85,3 +85,21 @@ TEST_CASE("Readers of scattered batches who begin far from each other come toget
   const auto statistics = fixture.journal->statistics();
   CHECK(statistics.disk_reads < 5 * statistics.disk_bytes / (64 << 10));
 }
+
+TEST_CASE("Of many readers hardly any waits for the disk again with what it has read") {
+  constexpr std::size_t kWritten = 300;
+  JournalFixture fixture(3, {.file_bytes = 32 << 10, .tail_cache_bytes = 0});
+  fixture.open();
+  for (std::size_t i = 0; i < kWritten; ++i)
+    REQUIRE(fixture.append(kFirst, plain_batch(static_cast<std::int64_t>(i), 500)) == Errc::none);
+  CHECK(fixture.read(kFirst, 0, 1000, 1 << 20).batches.size() == kWritten);
+  int with_some = 0, with_all = 0;
+  for (int i = 0; i < 100; ++i)
+    fixture.journal->read({kFirst, Offset(0), Offset(INT64_MAX)}, [&](const ReadResult& result) {
+      if (!result.batches.empty() && result.batches.front() == plain_batch(0, 500)) ++with_some;
+      if (result.batches.size() == kWritten) ++with_all;
+    });
+  fixture.loop.run();
+  CHECK(with_some == 100);
+  CHECK(with_all < 50);
+}
