@@ -312,6 +312,7 @@ void FetchWork::go_on() {
   if (answered_) return;
   if (!quiet_ && offer_left_over()) return;
   if (due_ || bytes_ >= wanted_) return answer();
+  if (bytes_ > 0) session_.count_fetch(this);
   if (!quiet_) park_at_end();
 }
 

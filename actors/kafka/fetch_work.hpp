@@ -40,12 +40,13 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   void hurry();
   /// The same, and leaves nothing for the next fetch: memory is short.
   void give_up();
-  /// Of its request, and of its partitions here and where reads are parked; nothing for a consumer of some partitions,
-  /// which is not worth counting.
+  /// Of the records that it has gathered; and of its request and its partitions, here and where reads are parked,
+  /// unless those are so small that it is not worth counting.
   std::size_t memory_bytes() const {
     constexpr std::size_t parked_bytes = 200, few = 64, small_bytes = 4u << 10;
-    if (sources_.size() <= few && call_.request_bytes <= small_bytes) return 0;
-    return call_.request_bytes + sources_.size() * (sizeof(Source) + parked_bytes);
+    const auto gathered = static_cast<std::size_t>(bytes_);
+    if (sources_.size() <= few && call_.request_bytes <= small_bytes) return gathered;
+    return gathered + call_.request_bytes + sources_.size() * (sizeof(Source) + parked_bytes);
   }
 
  private:

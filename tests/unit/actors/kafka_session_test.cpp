@@ -270,6 +270,26 @@ TEST_CASE("fetches behind one that waits do not keep the blocks that they were r
   CHECK(with_them < heap_bytes_in_use() + 4'000'000);
 }
 
+TEST_CASE("fetches that wait for min_bytes keep no more records than the memory budget") {
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t");
+  auto& writer = world.client();
+  for (int i = 0; i < 4; ++i)
+    writer.call<ProduceResponse>(produce_to("t", 0, make_batch({std::string(100'000, 'x')})), 7);
+  std::vector<std::pair<KafkaClient*, std::int32_t>> asked;
+  for (int i = 0; i < 15; ++i) {  // the budget has room for 10
+    auto& reader = world.client();
+    asked.emplace_back(&reader, reader.send(fetch_from("t", {{0, 0}}, 3600'000, 500'000), 11));
+    world.world().run_for(200);
+  }
+  world.world().run_for(3000);
+  int waiting = 0;
+  for (const auto& [reader, id] : asked)
+    if (!reader->answered(id) && !reader->is_closed()) ++waiting;
+  CHECK(waiting > 0);
+  CHECK(waiting < 10);
+}
+
 TEST_CASE("short connections of Kafka leave no more for the disk than the memory budget") {
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
   world.create_topic("t");
