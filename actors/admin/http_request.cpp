@@ -1,0 +1,274 @@
+// Braid, Apache-2.0.
+//
+// One request of the admin port, from its head to the call of its route: who sends it, whether it is let in, its body,
+// and the rights that it needs.
+#include <algorithm>
+#include <optional>
+
+#include "actors/admin/conditional.hpp"
+#include "actors/admin/http_login.hpp"
+#include "actors/admin/http_session_actor.hpp"
+#include "actors/admin/live_list.hpp"
+#include "actors/admin/openapi/calls.hpp"
+#include "actors/admin/page.hpp"
+#include "config/address.hpp"
+#include "runtime/log.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::size_t kMaxPathBytes = 2048;
+/// Of a body that a route has no use for.
+constexpr std::size_t kIgnoredBodyBytes = 16 << 10;
+/// What is longer is parsed beside the loop.
+constexpr std::size_t kParsedHereBytes = 16 << 10;
+/// How much of the memory budget a byte of JSON takes, as the tree that it becomes.
+constexpr std::size_t kTreeBytesPerByte = 8;
+
+}  // namespace
+
+void HttpSession::begin_request() {
+  const auto& head = parser_.head();
+  std::string_view target = head.target;
+  if (target.starts_with("http://")) target.remove_prefix(std::min(target.find('/', 7), target.size()));
+  path_ = target.substr(0, target.find('?'));
+  query_ = target.substr(std::min(path_.size() + 1, target.size()));
+  route_ = find_route(head.method, path_);
+  caller_.leave();
+  const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
+  session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
+  if (!claim) return await_body(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
+  caller_.log_in(this, *claim, [this](Login login) {
+    if (phase_ == Phase::verifying) {
+      enter_phase(Phase::reading, port_.request_ms);
+      read_on();
+    }
+    if (phase_ == Phase::reading) await_body(login);
+  });
+  if (!caller_.is_logging_in()) return;
+  enter_phase(Phase::verifying, port_.answer_ms);
+  stream().pause_reading();
+}
+
+/// `login`: nothing when the request does not say who it is, and should.
+void HttpSession::await_body(std::optional<Login> login) {
+  const auto& head = parser_.head();
+  refusal_ = check_head(login);
+  // Behind a refused head nobody reads on, unless nothing more comes of that request.
+  if (refusal_ && head.has_body) return refuse(std::move(*refusal_));
+  const bool wanted = route_.route && route_.route->body != AdminRoute::Body::none;
+  parser_.allow_body(wanted ? most_body_bytes() : kIgnoredBodyBytes);
+  if (head.has_body && head.field("expect") == "100-continue")
+    stream().write(Bytes::copy("HTTP/1.1 100 Continue\r\n\r\n"));
+}
+
+/// What a route takes, as far as a small broker has room for its tree.
+std::size_t HttpSession::most_body_bytes() const {
+  const std::size_t room = services_.budget.largest_request_bytes() / kTreeBytesPerByte;
+  return std::min<std::size_t>(route_.route->max_body_bytes, std::max<std::size_t>(room, AdminRoute::kUsualBodyBytes));
+}
+
+std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login) {
+  const auto& head = parser_.head();
+  const auto refused = [&](int status, std::string_view code, std::string message) {
+    return error_at(path_, status, code, std::move(message));
+  };
+  if (path_.size() > kMaxPathBytes)
+    return refused(414, "path_too_long", "the path is longer than " + std::to_string(kMaxPathBytes) + " bytes");
+  if (!is_addressed_to_us(head.field("host")))
+    return refused(421, "wrong_host", "this port answers to an address or to localhost, not to other names");
+  if (const std::string own = std::to_string(services_.settings.node_id);
+      !head.field("braid-node").empty() && head.field("braid-node") != own)
+    return refused(421, "wrong_node", "it is meant for another node, and has come to node " + own);
+  // A link to the page may stand anywhere.
+  if (is_cross_site(head) && path_ != "/")
+    return refused(403, "cross_site", "a page of another site has no business here");
+  if (login != Login::accepted && !(route_.route && route_.route->need.of == Need::Of::nothing && !head.has_body)) {
+    if (login == Login::unavailable) return refused(503, "login_unavailable", "the log-in cannot be checked now");
+    if (!login) caller_.note_unnamed();
+    auto refusal = refused(401, "not_authorized", login ? "the log-in is refused" : "this broker needs a log-in");
+    // Or a browser would come with it for ever, also to a broker that asks for none.
+    if (!session_.empty()) refusal.session = "";
+    return refusal;
+  }
+  if (!route_.route) return std::move(route_.refusal);
+  if (const Need need = route_.route->need; need.of == Need::Of::cluster && !caller_.allow(need.verb, kCluster))
+    return denied(need.verb, kCluster);
+  if (route_.route->body == AdminRoute::Body::none) return {};
+  if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
+    return refused(411, "length_required", "the request has no length");
+  if (!head.has_body) return {};
+  if (!is_json(head.field("content-type")) || !head.field("content-encoding").empty())
+    return refused(415, "wrong_content_type", "the content type has to be application/json, uncompressed");
+  if (head.length.value_or(0) > most_body_bytes())
+    return refused(413, "too_large", "the body is longer than " + std::to_string(most_body_bytes()) + " bytes");
+  if (head.length.value_or(most_body_bytes()) > AdminRoute::kUsualBodyBytes && services_.budget.exceeded())
+    return overloaded();
+  return {};
+}
+
+bool HttpSession::is_json(std::string_view type) const {
+  type = type.substr(0, type.find(';'));
+  return type == "application/json" || is_extension_path(path_) ||
+         (is_registry_path(path_) && (type == kRegistryType || type == "application/vnd.schemaregistry+json" ||
+                                      type == "application/octet-stream"));
+}
+
+/// Audits what is refused, and what is allowed to change something.
+bool HttpSession::allows(Verb verb, const Resource& resource) {
+  if (caller_.allow(verb, resource)) return true;
+  respond(denied(verb, resource));
+  return false;
+}
+
+AdminResponse HttpSession::denied(Verb verb, const Resource& resource) const {
+  const std::string& user = caller_.principal().name;
+  return denial_at(path_, user, fmt::format("{} may not {} {}", user, to_string(verb), to_string(resource)));
+}
+
+AdminResponse HttpSession::overloaded() const {
+  return error_at(path_, 503, "overloaded", "the broker's memory is taken; try again later");
+}
+
+/// When memory is short the longest body is not waited for.
+void HttpSession::count_body(std::size_t bytes) {
+  kept_.set(this, bytes, [this] {
+    if (phase_ == Phase::reading) refuse(overloaded());
+  });
+}
+
+bool HttpSession::is_addressed_to_us(std::string_view host) {
+  const bool is_local = port_.is_behind_entrance ? is_loopback(stream().local_address().ip) : port_.local_only;
+  if (!is_local || host.empty()) return true;
+  const auto name = host.front() == '[' ? host.substr(1, host.find(']') - 1) : host.substr(0, host.find(':'));
+  return name == "localhost" || is_ip_address(std::string(name));
+}
+
+void HttpSession::finish_request() {
+  enter_phase(Phase::answering, port_.answer_ms);
+  stream().pause_reading();
+  body_bytes_ = kTreeBytesPerByte * parser_.body().size();
+  count_body(0);
+  if (parser_.body().size() > AdminRoute::kUsualBodyBytes && !services_.budget.has_room_for(body_bytes_))
+    refusal_ = overloaded();
+  memory_.set(body_bytes_);
+  if (refusal_) return respond(std::move(*refusal_));
+  auto query = parse_query(query_);
+  if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not in percent form"));
+  query_values_ = std::move(*query);
+  // From a browser that has lost its stream of events.
+  if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
+  if (!route_.asks_cluster) return parse_body();
+  port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
+    if (number != answers_) return;
+    // The news may be that it has to log in.
+    if (caller_.is_unlimited() ? caller_.needs_login()
+                               : caller_.principal().name == security::kAnonymous && !caller_.takes_anonymous())
+      return respond(error_at(path_, 401, "not_authorized", "this broker needs a log-in"));
+    caught ? parse_body() : respond(error_at(path_, 503, "unavailable", caught.error().text));
+  }));
+}
+
+void HttpSession::parse_body() {
+  auto text = std::make_shared<std::string>(parser_.take_body());
+  const auto wanted = route_.route->body;
+  if (wanted == AdminRoute::Body::none || (wanted == AdminRoute::Body::optional && text->empty())) return run(Json());
+  if (is_extension_path(path_)) return run(Json(std::move(*text)));
+  if (text->size() <= kParsedHereBytes) return run(parse_json(*text));
+  auto json = std::make_shared<Result<Json, std::string>>(Json());
+  loop().offload([text, json] { *json = parse_json(*text); }, guard([this, json, number = answers_] {
+                   if (number == answers_) run(std::move(*json));
+                 }));
+}
+
+void HttpSession::run(Result<Json, std::string> body) {
+  if (!body) return respond(error_at(path_, 400, "bad_request", "the body is not JSON: " + body.error()));
+  // Of the cluster once more: a body may take its time.
+  const Need need = route_.route->need;
+  if (!meets(need, route_.names.empty() ? body->text("name") : route_.names.front())) return;
+  if (need.of >= Need::Of::cluster &&
+      (need.verb == Verb::alter ||
+       (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write)))
+    caller_.note_change(parser_.head().method + ' ' + path_);
+  rights_changed_ = false;
+  caller_.watch(this, [this] {
+    rights_changed_ = true;
+    if (outlet_) end();
+  });
+  const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {
+    // It may come behind the answer that its time was up.
+    if (number != answers_) return;
+    const auto& denial = response.denial;
+    if (!denial || allows(denial->verb, denial->topic ? Resource{Kind::topic, *denial->topic} : kCluster))
+      respond(std::move(response));
+  });
+  auto given = std::make_shared<const Json>(std::move(*body));
+  const auto& head = parser_.head();
+  if (route_.route->method != "GET" && !head.field("if-match").empty()) return run_if_matches(given, reply);
+  if (head.field("accept").starts_with("text/event-stream") && is_paged(route_.route->method, route_.route->path))
+    return answer_live(
+        loop(), guard([this, given](AdminAnswer to) { call(route_, query_values_, given, std::move(to)); }), reply);
+  call(route_, std::move(query_values_), std::move(given), reply);
+}
+
+/// False: it is denied, and that is answered.
+bool HttpSession::meets(Need need, const std::string& name) {
+  if (need.of < Need::Of::cluster) return true;
+  const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
+  return allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic});
+}
+
+void HttpSession::call(const FoundRoute& found, std::map<std::string, std::string> query,
+                       std::shared_ptr<const Json> body, AdminAnswer reply) {
+  const bool is_of_cluster = found.route->need.of == Need::Of::cluster;
+  const AdminRequest request{
+      .names = found.names,
+      .query = std::move(query),
+      .body = std::move(body),
+      .rights = caller_.rights(),
+      .accounts = is_of_cluster ? caller_.read_accounts() : nullptr,
+      .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& to) { change_accounts(edit, to); }),
+      .iterations = services_.settings.security.scram_iterations,
+      .caller = &caller_,
+      .session = session_,
+      .body_bytes = body_bytes_,
+      .route = found.route,
+      .head = &parser_.head()};
+  if (is_of_cluster && !request.accounts) return reply(denied(Verb::describe, kCluster));
+  found.route->answer(port_.api, request, std::move(reply));
+}
+
+void HttpSession::run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply) {
+  if (!has_entity_tag(route_.route->path))
+    return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "leave If-Match out"));
+  if (port_.is_entrance()) return respond(error_at(path_, 503, "not_leader", "the data node is not in reach"));
+  const FoundRoute getter = find_route("GET", path_);
+  if (!meets(getter.route->need, getter.names.empty() ? "" : getter.names.front())) return;
+  const auto look = guard([this, getter, number = answers_](AdminAnswer to) {
+    if (number == answers_) call(getter, {}, std::make_shared<const Json>(), std::move(to));
+  });
+  const auto change = guard([this, body, number = answers_](AdminAnswer to) {
+    if (number != answers_) return;
+    // Its turn may have been long in coming.
+    if (rights_changed_ && !meets(route_.route->need, route_.names.empty() ? "" : route_.names.front())) return;
+    call(route_, std::move(query_values_), body, std::move(to));
+  });
+  change_if_matches(loop(), {path_, std::string(parser_.head().field("if-match")), look, change, reply});
+}
+
+void HttpSession::change_accounts(const AccountsRoute& edit, const AdminAnswer& reply) {
+  const auto response = std::make_shared<AdminResponse>();
+  const bool allowed = caller_.change_accounts(
+      [edit, response](security::Accounts& accounts) -> Outcome<std::string> {
+        *response = edit(accounts);
+        if (response->status >= 400) return Unexpected{"refused"};
+        return ok;
+      },
+      [reply, response, path = path_](Errc error, const std::string& reason) {
+        const bool is_its_own = error == Errc::none || response->status >= 400;
+        reply(is_its_own ? std::move(*response) : error_at(path, status_of(error), "not_changed", reason));
+      });
+  if (!allowed) reply(denied(Verb::alter, kCluster));
+}
+
+}  // namespace braid
