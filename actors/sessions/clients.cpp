@@ -145,6 +145,16 @@ void Registry::let_in() {
   }
 }
 
+void Registry::opened(Entry& entry) {
+  if (--opening_ < portion(kMostOpening) && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
+  Client& client = entry.second;
+  const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
+  if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
+  if (opening->failed) refuse(entry, opening->claim);
+  undo(entry);
+  go_on(entry);
+}
+
 void Registry::refuse(const Entry& entry, Claim& claim) {
   BRAID_LOG_LIMITED(error, "mqtt", {{"client", entry.first}}, "refused: the session cannot be stored");
   ClientClaimed refused;

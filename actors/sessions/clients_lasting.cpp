@@ -8,6 +8,8 @@
 //   QoS 2 PUBLISH  its name is kept first (actors/log/publish_names.hpp): sent again, the message comes once
 //   DISCONNECT     until the connection is closed the expiry and the will may be those of before
 //   connected      the session, away since the broker died; its will is published when its delay has passed
+//
+// What is done when one ends: clients_ending.cpp.
 #include <functional>
 #include <map>
 
@@ -16,19 +18,10 @@
 #include "actors/sessions/client_registry.hpp"
 #include "actors/sessions/subscription_requests.hpp"
 #include "config/json.hpp"
-#include "model/portion.hpp"
 #include "model/tenant.hpp"
-#include "persistence/queue/message_run.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
-
-namespace {
-constexpr std::size_t kDrainedAtOnce = 100;
-constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000;
-/// Subscriptions of a session that is over; it may have a hundred thousand.
-constexpr std::size_t kForgottenAtOnce = 1000;
-}  // namespace
 
 // -- connections ------------------------------------------------------------------------------------------------------
 
@@ -70,16 +63,6 @@ void Registry::open(Entry& entry, Claim claim) {
     rebind(session, subscriber, [one_done] { one_done(true); });
   }
   one_done(true);
-}
-
-void Registry::opened(Entry& entry) {
-  if (--opening_ < portion(kMostOpening) && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
-  Client& client = entry.second;
-  const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
-  if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
-  if (opening->failed) refuse(entry, opening->claim);
-  undo(entry);
-  go_on(entry);
 }
 
 void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise) {
@@ -331,172 +314,6 @@ void Registry::take_ids(Lasting& session, const UnreleasedIds& unreleased) {
     changes.push_back({encode_session_key({'I', session.number, {}, id}), std::nullopt});
   });
   if (!changes.empty()) put(shard_of_session(session), std::move(changes), [](bool) {});
-}
-
-// -- the end ----------------------------------------------------------------------------------------------------------
-
-void Registry::end(Entry& entry) {
-  unschedule(entry);
-  const std::shared_ptr<Lasting> session = std::move(entry.second.session);
-  if (entry.second.presence) entry.second.presence->before.reset();
-  if (session->is_away) count_away(-1);
-  --services_.lasting_sessions->all;
-  --services_.metrics.mqtt_sessions;
-  tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
-  if (session->will) publish(session->will, entry.first);
-  session->kept.set(this, 0, [] {});
-  StateChange change{encode_session_key({'S', session->number}), std::nullopt};
-  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
-  if (has_shared_filters(session->filters)) change.value = encode_session({entry.first});
-  keep_until_drained(entry.first, *session);
-  if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
-    put(shard_of_session(*session), {std::move(change)}, [](bool) {});
-  } else {
-    if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
-    ++entry.second.presence->ending;
-    store_end(entry, std::move(change));
-  }
-  forget(session);
-}
-
-void Registry::store_end(Entry& entry, StateChange change) {
-  put(*shard_of_client(entry.first), {change}, [this, &entry, change](bool stored) {
-    Client& client = entry.second;
-    if (stored) {
-      --client.presence->ending;
-      return go_on(entry);
-    }
-    unstored_ends_.emplace_back(&entry, change);
-    if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(entry, *client.presence->next);
-  });
-}
-
-struct Registry::Draining {
-  LastingRef session;
-  std::size_t under_way = 0;  ///< to routers
-  bool asking = false, empty = false;
-};
-
-void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
-  // Answers come behind all that the routers have sent to the queue.
-  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
-  std::size_t left = portion(kForgottenAtOnce);
-  const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
-    if (left-- == 0) return false;
-    const std::size_t router = is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value;
-    requests.add(0, router).filters.push_back(Bytes::copy(filter));
-    return true;
-  });
-  const auto missing = std::make_shared<std::size_t>(1);
-  const auto one_done = [this, session, walk, is_last, missing] {
-    if (--*missing != 0) return;
-    if (!is_last) return forget(session, walk);
-    if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
-    drop(*session);
-  };
-  for (auto& part : requests.parts()) {
-    ++*missing;
-    part.request.session = session->number;
-    ask(
-        this, services_.routers[part.receiver], std::move(part.request),
-        [one_done](const Unsubscribed&) { one_done(); }, [one_done](caf::error) { one_done(); });
-  }
-  one_done();
-}
-
-void Registry::drain(const std::shared_ptr<Draining>& draining) {
-  const Lasting& session = *draining->session;
-  if (draining->empty && draining->under_way == 0) {
-    drop_record(session);
-    return drop(session);
-  }
-  if (draining->asking || draining->empty || draining->under_way >= portion(kDrainedAtOnce)) return;
-  draining->asking = true;
-  // Nothing is acknowledged: until all have been given on the queue has them, and a restart begins anew.
-  GetMessage request;
-  request.queue = queue_of_session(session.number);
-  request.session = QueueConsumer(ClientRegistry(this));
-  ask(
-      this, services_.queues[loop().index().value], std::move(request),
-      [this, draining](const MessageGot& got) {
-        const auto go_on = [this, draining] {
-          draining->asking = false;
-          drain(draining);
-        };
-        if (got.error == QueueErrc::overloaded) return void(loop().after(kDrainAgainMs, guard(go_on)));
-        draining->empty = got.runs.empty();
-        if (!draining->empty) give_on(draining, got.runs.front());
-        go_on();
-      },
-      [](caf::error) {});
-}
-
-void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run) {
-  RunWalker walker(run);
-  RecordView record;
-  if (!walker.next(record)) return;
-  auto delivery = read_delivery(walker, record);
-  // Of QoS 2 nobody can say whether the client has it [MQTT-4.8.2-5].
-  if (!delivery || delivery->share == 0 || delivery->qos != 1) return;
-  ++draining->under_way;
-  const auto answered = [this, draining, run](const Redispatched& reply) {
-    if (!reply.taken)
-      return void(loop().after(kGiveOnAgainMs, guard([=, this] {
-                                 give_on(draining, run);
-                                 --draining->under_way;
-                               })));
-    --draining->under_way;
-    drain(draining);
-  };
-  const std::uint64_t share = delivery->share;
-  ask(this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
-      Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered, [](caf::error) {});
-}
-
-void Registry::keep_until_drained(const std::string& client_id, const Lasting& session) {
-  FilterSet::Walk walk;
-  session.filters.walk(walk, [&](std::string_view filter, const char* note) {
-    if (!is_shared(filter)) return true;
-    // One such filter is enough for a start to drain its queue.
-    shard_of_session(session).draining[session.number] = {
-        {encode_session_key({'S', session.number}), encode_session({client_id})},
-        {encode_session_key({'F', session.number, Bytes::copy(filter)}), Bytes::copy({note, subscription_note_bytes})}};
-    return false;
-  });
-}
-
-void Registry::drop_record(const Lasting& session) {
-  shard_of_session(session).draining.erase(session.number);
-  put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::nullopt}}, [](bool) {});
-}
-
-void Registry::drop(const Lasting& session) {
-  send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session.number)});
-}
-
-void Registry::count_kept(Entry& entry) {
-  Lasting& session = *entry.second.session;
-  std::uint64_t bytes = sizeof(Entry) + sizeof(Lasting) + 128 + 2 * session.filters.memory_bytes() +
-                        session.filters.size() * indexed_filter_bytes + session.unreleased.memory_bytes();
-  if (session.will) bytes += session.will->memory_bytes();
-  if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
-  session.kept.set(this, bytes, [this, &entry, number = session.number] {
-    // No session ends while the start is putting them in force, and its will would pass others by.
-    services_.clients_may_come.when_open(guard([this, client_id = entry.first, number] {
-      if (Entry* known = find(client_id, number)) end_for_memory(*known);
-    }));
-  });
-}
-
-void Registry::end_for_memory(Entry& entry) {
-  Client& client = entry.second;
-  if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
-  if (client.is_opening()) return;
-  BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
-                    "a session whose client is away ends: memory is short, and it takes more than others");
-  ++services_.metrics.mqtt_sessions_ended;
-  end(entry);
-  go_on(entry);
 }
 
 // -- time -------------------------------------------------------------------------------------------------------------
