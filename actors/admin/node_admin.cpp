@@ -24,7 +24,7 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
-/// A data node that starts anew puts the epoch that is over into its own row (actors/member/member.cpp).
+/// A data node that starts anew puts the epoch that is over into its own row (actors/member/kafka_dues.cpp).
 bool still_serves(const cluster::MemberStatus& status, const cluster::KafkaEndpoints& served_last) {
   const auto row = std::ranges::find(status.brokers, served_last.node, &cluster::KafkaEndpoints::node);
   return status.leads_in_reach(served_last.node) && (row == status.brokers.end() || row->epoch != served_last.epoch);

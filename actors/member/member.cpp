@@ -5,12 +5,11 @@
 #include "actors/member/member.hpp"
 
 #include "actors/door/follower.hpp"
-#include "actors/log/lending.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
-#include "actors/member/lender.hpp"
+#include "actors/member/kafka_dues.hpp"
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
@@ -29,9 +28,6 @@ constexpr std::int64_t kNoMajorityAfterMs = 5000;
 /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
 constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
-constexpr std::int64_t kDistrustDiskMs = 30'000;
-/// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
-constexpr std::int64_t kGuestLacksRoomMs = 5000;
 constexpr int kRoundsToMakeWay = 10;
 
 class Member final : public Pinned<caf::event_based_actor>, cluster::MemberRequests {
@@ -88,13 +84,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void follow_facts() {
     const auto before = std::exchange(noted_, facts_.data_node());
-    brokers_ = facts_.brokers();
     wishes_ = facts_.wishes();
-    served_ = facts_.kafka();
-    loans_ = std::make_shared<const cluster::Loans>(facts_.loans());
-    borrowers_ = facts_.borrowers();
-    of_loans_ = followers_of_loans(*loans_, borrowers_);
-    guests_in_sync_ = guests_in_sync(*loans_, borrowers_, data_node().value_or(NodeId{}));
+    dues_.follow_facts(data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
     if (before && noted_ && before->replica != noted_->replica)
@@ -128,24 +119,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     auto shown = noted_;
     if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
       shown->in_sync.erase(options_.place.node);
+    const KafkaDues::Known& known = dues_.known();
     std::set<NodeId> with_copies;
-    for (const cluster::Borrower& each : borrowers_)
+    for (const cluster::Borrower& each : known.borrowers)
       if (each.has_copies) with_copies.insert(each.node);
-    return {status_,
-            options_.place.address,
-            shown,
-            awaited(),
-            lacks_data,
-            brokers_,
-            wishes_,
-            in_force_.cluster.replicas,
-            lacks_majority(),
-            reached_at_ms_,
-            loans_,
-            state_.shards,
-            waits_for_disk(),
-            guests_in_sync_,
-            with_copies};
+    return {status_,          options_.place.address, shown,       awaited(),
+            lacks_data,       known.brokers,          wishes_,     in_force_.cluster.replicas,
+            lacks_majority(), reached_at_ms_,         known.loans, state_.shards,
+            waits_for_disk(), known.guests_in_sync,   with_copies};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
@@ -197,8 +178,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
   bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
+  bool has_anybody_served() const { return dues_.known().served.has_value(); }
   /// Somebody has served, or could.
-  bool have_shards_begun() const { return served_ || (noted_ && noted_->copies.size() > 1); }
+  bool have_shards_begun() const { return has_anybody_served() || (noted_ && noted_->copies.size() > 1); }
   /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
   bool is_founder() const {
     const bool is_there = data_node() && status_.roster.card_of(*data_node());
@@ -230,106 +212,20 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (Bytes command = owed_appointment(); !command.empty()) return command;
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
       if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
-    if (Bytes command = owed_endpoints(); !command.empty()) return command;
-    return owed_for_loans();
+    if (Bytes command = dues_.owed_endpoints(); !command.empty()) return command;
+    return dues_.owed_for_loans();
   }
 
   Situation situation() {
     return {
         status_,    *noted_,         lanes(), options_.duty == Duty::data, loop().now_ms() >= data_node_missed_at_ms_,
-        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  of_loans_};
+        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
   }
 
   Bytes owed_appointment() {
     if (!noted_ || (!is_noted_for_data() && !have_shards_begun())) return {};
     const cluster::DataNode next = next_appointment(situation());
     return next == *noted_ ? Bytes() : facts_.note(next);
-  }
-
-  Bytes owed_endpoints() const {
-    const bool serves = endpoints_ && endpoints_->epoch.value != 0;
-    if (is_noted_for_data() && serves && endpoints_ != served_) return facts_.note(*endpoints_);
-    const auto row = std::ranges::find(brokers_, options_.place.node, &cluster::KafkaEndpoints::node);
-    if (options_.duty == Duty::waiting || (!endpoints_ && row == brokers_.end())) return {};
-    cluster::KafkaEndpoints own = endpoints_ ? *endpoints_ : *row;
-    // Its row names an epoch that is over: nothing else tells the others when a data node follows itself.
-    own.epoch =
-        is_noted_for_data() && !serves && served_ && served_->node == own.node ? served_->epoch : LeaderEpoch{0};
-    if (std::ranges::count(brokers_, own) > 0) return {};
-    const auto enrolled = status_.roster.enrolled();
-    auto all = brokers_;
-    std::erase_if(all, [&](const cluster::KafkaEndpoints& each) {
-      return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
-    });
-    all.push_back(own);
-    return facts_.note(all, status_.roster.version());
-  }
-
-  Bytes owed_for_loans() {
-    if (!noted_ || options_.duty == Duty::waiting || status_.roster.version() < cluster::version_of_loans) return {};
-    const Bytes command = owed_loans();
-    return command.empty() ? owed_word_as_borrower() : command;
-  }
-
-  /// Not while a data node begins: it counts on the shards that it has found at home.
-  Bytes owed_loans() {
-    cluster::ShardClaims& claims = options_.link->claims();
-    const LeaderEpoch epoch = epoch_of_index(state_.applied_index + 1);
-    cluster::Loans next;
-    if (is_noted_for_data() && endpoints_ && endpoints_->epoch.value != 0) {
-      std::set<NodeId> willing;
-      if (served_ && takes_part_in_loans(in_force_)) willing = willing_borrowers(borrowers_, brokers_, *served_);
-      if (is_stopping_) willing.erase(options_.place.node);
-      const Fitness fitness = lender_.judge(situation(), willing, *loans_, guests_in_sync_, loop().now_ms());
-      auto asked = claims.take(*loans_, fitness.is_settled);
-      hold_back_recalls(asked, *loans_, borrowers_, fitness, options_.place.node);
-      next = next_loans(*loans_, asked, fitness, epoch);
-    } else if (served_ && served_->node == data_node() && !is_noted_for_data()) {
-      next = with_recalls(*loans_, claims.take(*loans_, false).recalled, epoch);
-      if (next == *loans_ && declines_to_be_guest()) next = without_guest(next, options_.place.node);
-    }
-    return next.changes > loans_->changes ? facts_.note(next) : Bytes();
-  }
-
-  /// Of a keeper the data node's own shards tell that.
-  bool is_guest_cut_off() const {
-    const auto is_reached = [this](NodeId node) { return status_.peers.contains(node); };
-    return !noted_->copies.empty() && !noted_->copies.contains(options_.place.node) &&
-           2 * std::ranges::count_if(noted_->copies, is_reached) <= std::ssize(noted_->copies);
-  }
-
-  bool declines_to_be_guest() const {
-    return loop().now_ms() < guest_again_from_ms_ && !noted_->copies.contains(options_.place.node);
-  }
-  void look_at_room() {
-    const auto own = cluster::shards_of(loans_->guests, options_.place.node) > 0 ? lanes() : std::nullopt;
-    if (!own || !own->is_disk_low) had_room_at_ms_ = loop().now_ms();
-    if (loop().now_ms() - had_room_at_ms_ >= kGuestLacksRoomMs && !declines_to_be_guest()) {
-      log::warning("cluster",
-                   "the disk is low: this node gives up its share of the shards, and takes none for an hour");
-      guest_again_from_ms_ = loop().now_ms() + GuestBook::kDismissedAfterMs;
-    }
-  }
-
-  Bytes owed_word_as_borrower() const {
-    const auto own = lanes();
-    const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
-                          loop().now_ms() >= disk_trusted_from_ms_;
-    const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
-    cluster::Borrower word{options_.place.node,
-                           is_sound && listens && !is_stopping_ && options_.place.traits.is_journal &&
-                               takes_part_in_loans(in_force_) && !is_guest_cut_off() && !declines_to_be_guest(),
-                           own ? own->borrowed : std::nullopt};
-    if (own && status_.roster.version() >= cluster::version_of_guests) {
-      word.guests_in_sync = own->guests_in_sync;
-      word.has_copies = own->has_copies;
-    }
-    const auto said = std::ranges::find(borrowers_, word.node, &cluster::Borrower::node);
-    if (word == (said == borrowers_.end() ? cluster::Borrower{word.node} : *said)) return {};
-    auto all = borrowers_;
-    std::erase_if(all, [&](const auto& each) { return each.node == word.node || !status_.roster.card_of(each.node); });
-    all.push_back(word);
-    return facts_.note(all, status_.roster.version());
   }
 
   // -- what the node is to do -----------------------------------------------------------------------------------------
@@ -357,14 +253,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return options_.duty == Duty::data && is_noted_for_data() && !options_.link->status()->reaches_majority();
   }
   bool is_start_due() const {
-    return options_.duty == Duty::waiting && (is_noted_for_data() || served_ || (noted_ && !noted_->copies.empty()));
+    return options_.duty == Duty::waiting &&
+           (is_noted_for_data() || has_anybody_served() || (noted_ && !noted_->copies.empty()));
   }
   bool is_promotion_due() const {
     const auto told = lanes();
     if (options_.duty != Duty::catalog || !is_noted_for_data() || !told || !told->leads_all || !told->ending.empty())
       return false;
     // The first message of a cluster that was formed of three is on a majority of them, too.
-    return served_ || 2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
+    return has_anybody_served() ||
+           2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
   }
 
   /// A round lasts as long as a callback holds this.
@@ -383,8 +281,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
-    if (options_.duty != Duty::data) lender_ = {};  // what it has seen is of another time
-    look_at_room();
+    dues_.look();
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
@@ -447,7 +344,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.link->release();
     options_.link = options_.link->successor();
     accounts_ = {};
-    endpoints_.reset();
+    dues_.note_endpoints(std::nullopt);
     started_node_at_ms_ = loop().now_ms();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
@@ -481,14 +378,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->read([reply](const ApplyResult& read) { reply({read.error, read.reason}); });
   }
   void announce(cluster::KafkaEndpoints endpoints) override {
-    endpoints_ = std::move(endpoints);
+    dues_.note_endpoints(std::move(endpoints));
     look_soon();
   }
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void look_at_lanes() override {
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
       makes_way_ = true;
-      disk_trusted_from_ms_ = loop().now_ms() + kDistrustDiskMs;
+      dues_.note_failed_disk();
     }
     look_soon();
   }
@@ -505,14 +402,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void hurry() override {
     options_.ended = nullptr;
-    is_stopping_ = true;
+    dues_.note_stopping();
     if (!status_.leader) return replica_->close([] {});
     give_up_loans();
     next_round_ = after(kRoundMs, [this] { hurry(); });
   }
   void give_up_loans() {
     if (!round_.expired() || makes_way_) return;
-    const Bytes command = owed_for_loans();
+    const Bytes command = dues_.owed_for_loans();
     if (command.empty()) return;
     const Round round = std::make_shared<char>();
     round_ = round;
@@ -559,24 +456,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   SharedSettings shared_;
   cluster::Facts facts_;
   std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
-  std::vector<cluster::KafkaEndpoints> brokers_;
   cluster::Wishes wishes_;
-  std::optional<cluster::KafkaEndpoints> served_;
-  std::shared_ptr<const cluster::Loans> loans_ = std::make_shared<const cluster::Loans>();
-  std::vector<cluster::Borrower> borrowers_;
-  std::optional<cluster::Followers> of_loans_;
-  cluster::Guests guests_in_sync_;
   bool has_authority_ = false;
   security::Accounts accounts_;  ///< only while the node waits
 
   std::optional<Administrator>
       first_administrator_;  ///< the same in each round: any of them may be the one that counts
-  std::optional<cluster::KafkaEndpoints> endpoints_;
   std::vector<DamagedRange> suspects_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false, is_stopping_ = false;
-  Lender lender_;
-  std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN, had_room_at_ms_ = loop().now_ms();
+  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
   std::map<NodeId, std::int64_t> reached_at_ms_;
@@ -585,6 +473,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, [this] { return own_status(); }};
+  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_,
+                                     [this] { return lanes(); }, [this] { return situation(); }}};
 };
 
 }  // namespace

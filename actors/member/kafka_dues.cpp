@@ -1,0 +1,126 @@
+// Braid, Apache-2.0.
+#include "actors/member/kafka_dues.hpp"
+
+#include <algorithm>
+
+#include "actors/log/lending.hpp"
+#include "cluster/nodes/common_version.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::member {
+namespace {
+
+constexpr std::int64_t kDistrustDiskMs = 30'000;
+/// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
+constexpr std::int64_t kGuestLacksRoomMs = 5000;
+
+}  // namespace
+
+void KafkaDues::follow_facts(NodeId data_node) {
+  known_.brokers = member_.facts.brokers();
+  known_.served = member_.facts.kafka();
+  known_.loans = std::make_shared<const cluster::Loans>(member_.facts.loans());
+  known_.borrowers = member_.facts.borrowers();
+  known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
+  known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
+}
+
+void KafkaDues::note_failed_disk() {
+  disk_trusted_from_ms_ = member_.loop.now_ms() + kDistrustDiskMs;
+}
+
+void KafkaDues::look() {
+  if (member_.options.duty != cluster::Duty::data) lender_ = {};  // what it has seen is of another time
+  const std::int64_t now_ms = member_.loop.now_ms();
+  const auto own = cluster::shards_of(known_.loans->guests, own_node()) > 0 ? member_.lanes() : std::nullopt;
+  if (!own || !own->is_disk_low) had_room_at_ms_ = now_ms;
+  if (now_ms - had_room_at_ms_ >= kGuestLacksRoomMs && !declines_to_be_guest()) {
+    log::warning("cluster", "the disk is low: this node gives up its share of the shards, and takes none for an hour");
+    guest_again_from_ms_ = now_ms + GuestBook::kDismissedAfterMs;
+  }
+}
+
+Bytes KafkaDues::owed_endpoints() const {
+  const auto& served = known_.served;
+  if (is_noted_for_data() && serves() && endpoints_ != served) return member_.facts.note(*endpoints_);
+  const auto row = std::ranges::find(known_.brokers, own_node(), &cluster::KafkaEndpoints::node);
+  if (member_.options.duty == cluster::Duty::waiting || (!endpoints_ && row == known_.brokers.end())) return {};
+  cluster::KafkaEndpoints own = endpoints_ ? *endpoints_ : *row;
+  // Its row names an epoch that is over: nothing else tells the others when a data node follows itself.
+  own.epoch = is_noted_for_data() && !serves() && served && served->node == own.node ? served->epoch : LeaderEpoch{0};
+  if (std::ranges::count(known_.brokers, own) > 0) return {};
+  const auto enrolled = member_.status.roster.enrolled();
+  auto all = known_.brokers;
+  std::erase_if(all, [&](const cluster::KafkaEndpoints& each) {
+    return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
+  });
+  all.push_back(own);
+  return member_.facts.note(all, member_.status.roster.version());
+}
+
+Bytes KafkaDues::owed_for_loans() {
+  if (!member_.noted || member_.options.duty == cluster::Duty::waiting ||
+      member_.status.roster.version() < cluster::version_of_loans)
+    return {};
+  const Bytes command = owed_loans();
+  return command.empty() ? owed_word_as_borrower() : command;
+}
+
+/// Not while a data node begins: it counts on the shards that it has found at home.
+Bytes KafkaDues::owed_loans() {
+  cluster::ShardClaims& claims = member_.options.link->claims();
+  const LeaderEpoch epoch = epoch_of_index(member_.state.applied_index + 1);
+  const cluster::Loans& loans = *known_.loans;
+  cluster::Loans next;
+  if (is_noted_for_data() && serves()) {
+    std::set<NodeId> willing;
+    if (known_.served && takes_part_in_loans(member_.in_force))
+      willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served);
+    if (is_stopping_) willing.erase(own_node());
+    const Fitness fitness =
+        lender_.judge(member_.situation(), willing, loans, known_.guests_in_sync, member_.loop.now_ms());
+    auto asked = claims.take(loans, fitness.is_settled);
+    hold_back_recalls(asked, loans, known_.borrowers, fitness, own_node());
+    next = next_loans(loans, asked, fitness, epoch);
+  } else if (known_.served && known_.served->node == member_.noted->replica.node && !is_noted_for_data()) {
+    next = with_recalls(loans, claims.take(loans, false).recalled, epoch);
+    if (next == loans && declines_to_be_guest()) next = without_guest(next, own_node());
+  }
+  return next.changes > loans.changes ? member_.facts.note(next) : Bytes();
+}
+
+/// Of a keeper the data node's own shards tell that.
+bool KafkaDues::is_guest_cut_off() const {
+  const std::set<NodeId>& copies = member_.noted->copies;
+  const auto is_reached = [this](NodeId node) { return member_.status.peers.contains(node); };
+  return !copies.empty() && !copies.contains(own_node()) &&
+         2 * std::ranges::count_if(copies, is_reached) <= std::ssize(copies);
+}
+
+bool KafkaDues::declines_to_be_guest() const {
+  return member_.loop.now_ms() < guest_again_from_ms_ && !member_.noted->copies.contains(own_node());
+}
+
+Bytes KafkaDues::owed_word_as_borrower() const {
+  const cluster::Roster& roster = member_.status.roster;
+  const auto own = member_.lanes();
+  const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
+                        member_.loop.now_ms() >= disk_trusted_from_ms_;
+  const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
+  cluster::Borrower word{own_node(),
+                         is_sound && listens && !is_stopping_ && member_.options.place.traits.is_journal &&
+                             takes_part_in_loans(member_.in_force) && !is_guest_cut_off() && !declines_to_be_guest(),
+                         own ? own->borrowed : std::nullopt};
+  if (own && roster.version() >= cluster::version_of_guests) {
+    word.guests_in_sync = own->guests_in_sync;
+    word.has_copies = own->has_copies;
+  }
+  const auto said = std::ranges::find(known_.borrowers, word.node, &cluster::Borrower::node);
+  if (word == (said == known_.borrowers.end() ? cluster::Borrower{word.node} : *said)) return {};
+  auto all = known_.borrowers;
+  std::erase_if(all, [&](const auto& each) { return each.node == word.node || !roster.card_of(each.node); });
+  all.push_back(word);
+  return member_.facts.note(all, roster.version());
+}
+
+}  // namespace braid::member

@@ -1,0 +1,68 @@
+// Braid, Apache-2.0.
+//
+// What a member owes the catalog so that Kafka's clients find their leaders: where its node listens, the loans, and its
+// word as a borrower. Each is a command that is worked out from the facts as they are; or empty.
+#pragma once
+
+#include "actors/member/lender.hpp"
+#include "actors/member/member.hpp"
+
+namespace braid::member {
+
+class KafkaDues {
+ public:
+  /// It is a part of the member, and so is all that it refers to.
+  struct Sources {
+    Loop& loop;
+    const MemberOptions& options;
+    const Settings& in_force;
+    const cluster::ReplicaStatus& status;
+    const CatalogState& state;
+    const cluster::Facts& facts;
+    const std::optional<cluster::DataNode>& noted;
+    std::function<std::optional<cluster::LaneStatus>()> lanes;
+    std::function<Situation()> situation;
+  };
+  explicit KafkaDues(Sources sources) : member_(std::move(sources)) {}
+
+  /// As the facts have them, which each round would parse.
+  struct Known {
+    std::vector<cluster::KafkaEndpoints> brokers;
+    std::optional<cluster::KafkaEndpoints> served;
+    std::shared_ptr<const cluster::Loans> loans = std::make_shared<const cluster::Loans>();
+    std::vector<cluster::Borrower> borrowers;
+    std::optional<cluster::Followers> of_loans;
+    cluster::Guests guests_in_sync;
+  };
+  const Known& known() const { return known_; }
+  void follow_facts(NodeId data_node);
+
+  /// Nothing: the node that listened there ends.
+  void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) { endpoints_ = std::move(endpoints); }
+  void note_failed_disk();
+  void note_stopping() { is_stopping_ = true; }
+  /// Whenever the member looks, also while it can propose nothing.
+  void look();
+
+  Bytes owed_endpoints() const;
+  Bytes owed_for_loans();
+
+ private:
+  NodeId own_node() const { return member_.options.place.node; }
+  bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
+  bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
+  Bytes owed_loans();
+  bool is_guest_cut_off() const;
+  bool declines_to_be_guest() const;
+  Bytes owed_word_as_borrower() const;
+
+  const Sources member_;
+  Known known_;
+  std::optional<cluster::KafkaEndpoints> endpoints_;
+  Lender lender_;
+  bool is_stopping_ = false;
+  std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
+  std::int64_t had_room_at_ms_ = member_.loop.now_ms();
+};
+
+}  // namespace braid::member
