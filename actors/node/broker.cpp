@@ -59,6 +59,10 @@ class Chores {
     waiting_.push_back(std::move(chore));
     process_.wake();
   }
+  bool has_any() {
+    const std::lock_guard lock(mutex_);
+    return !waiting_.empty();
+  }
   void do_next() {
     std::unique_lock lock(mutex_);
     while (waiting_.empty()) {
@@ -123,6 +127,8 @@ class Broker {
         run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
       });
       certificates_ = threads.node->certificates_in_use();
+      // A signal that has come meanwhile is not to wait until the next node has read its journals.
+      while (!is_stopping_ && chores_.has_any()) chores_.do_next();
     } while (!is_stopping_);
     if (member_)
       wait_for(process_,

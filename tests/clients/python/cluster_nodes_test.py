@@ -52,6 +52,23 @@ class Forming(ClusterCase):
                 self.assertEqual(["forms cluster" in node.text() for node in nodes], [True, False, False])
                 self.doCleanups()
 
+    def test_a_signal_between_two_nodes_of_a_process_spares_it_the_journals(self):
+        *others, late = self.seeds()
+        late.launch()
+        late.says("http on")
+        # The node that waits for its cluster does not end before this request has.
+        with socket.create_connection((HOST, late.ports["http"]), PATIENCE_S) as slow:
+            slow.sendall(b"POST /api/v1/topics HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                         b"Content-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+            self.assertIn(b" 100 ", slow.recv(100))
+            for node in others:
+                node.launch()
+            eventually(lambda: not late.listens("http"), late.text)
+            late.process.send_signal(signal.SIGTERM)
+            late.says("signal 15")
+        self.assertEqual(late.process.wait(PATIENCE_S), 0, late.text())
+        self.assertNotIn("mqtt on", late.text())
+
     def test_two_emptied_nodes_found_nothing_and_the_third_can_go_on_alone(self):
         one, *others = self.formed()
         self.kcat(one, "-P", "-t", "kept", input="before")
