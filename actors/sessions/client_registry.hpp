@@ -3,8 +3,9 @@
 // The actor behind clients.hpp.
 //
 //   clients.cpp           claims of client identifiers, how connections leave them, wills
-//   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they end
-//   clients_restore.cpp   the same in the log: the start, and snapshots
+//   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they are due
+//   clients_ending.cpp    their end
+//   clients_restore.cpp   all that in the log: the start, and snapshots
 //   clients_facts.cpp     what an operator sees of them
 #pragma once
 
@@ -127,6 +128,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void go_on(Entry& entry);
   /// As many as may come at once.
   void let_in();
+  void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);
   void refuse(const Entry& entry, Claim& claim);
   /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
@@ -146,7 +148,6 @@ class Registry : public Pinned<ClientRegistry::base> {
 
   // clients_lasting.cpp
   void open(Entry& entry, Claim claim);
-  void opened(Entry& entry);
   void depart(Entry& entry, const Departure* departure);
   void undo(Entry& entry);
   /// Says how many sessions of the whole node are without their client now.
@@ -167,6 +168,14 @@ class Registry : public Pinned<ClientRegistry::base> {
   void note(const NoteIds& request, Promise<IdsNoted> promise);
   void take_ids(Lasting& session, const UnreleasedIds& unreleased);
   void retained_sent(const RetainedSent& told);
+  void schedule(Entry& entry);
+  void unschedule(Entry& entry);
+  void arm();
+  void fire();
+  /// Of a client that is away, if its delay has passed.
+  void publish_due_will(Entry& entry);
+
+  // clients_ending.cpp
   /// The session of `entry` is over. Whoever calls this goes on with the entry.
   void end(Entry& entry);
   void store_end(Entry& entry, StateChange change);
@@ -182,12 +191,6 @@ class Registry : public Pinned<ClientRegistry::base> {
   void drop(const Lasting& session);
   void count_kept(Entry& entry);
   void end_for_memory(Entry& entry);
-  void schedule(Entry& entry);
-  void unschedule(Entry& entry);
-  void arm();
-  void fire();
-  /// Of a client that is away, if its delay has passed.
-  void publish_due_will(Entry& entry);
 
   // clients_facts.cpp
   struct Walk;
