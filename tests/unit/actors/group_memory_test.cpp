@@ -147,14 +147,14 @@ TEST_CASE("while memory is short clients add next to nothing to their offsets, a
     request.topics[0].partitions[0].committed_metadata = Text(std::string(metadata, 'm'));
     return client.call<OffsetCommitResponse>(request, 7).topics.at(0).partitions.at(0).error_code;
   };
-  CHECK(commit_with(4096) == ErrorCode::none);
+  CHECK(commit_with(3000) == ErrorCode::none);
   {
     BudgetShare others(world.node().services(0).budget);
     others.set(17 << 20);
-    CHECK(commit_with(4096) == ErrorCode::offset_metadata_too_large);
+    CHECK(commit_with(3000) == ErrorCode::offset_metadata_too_large);
     CHECK(commit_with(20) == ErrorCode::none);
   }
-  CHECK(commit_with(4096) == ErrorCode::none);
+  CHECK(commit_with(3000) == ErrorCode::none);
 }
 
 TEST_CASE("when committed offsets take too much memory no new ones are taken, and those that are there go on") {
