@@ -176,8 +176,9 @@ void Publisher::send(Self* self, Sealed sealed, LoopSet loops, const Done& done)
   if (sealed.retains) {
     retained = {next_token_++, self};
     storing_.push_back({retained.token, std::move(sealed.retained)});
-    // The keeper answers before the disk has its copies, and nothing else counts those.
-    in_flight_bytes_ += storing_.back().bytes = sealed.batch.size();
+    // The keeper answers before the disk has them, and nothing else counts its copies: to show, as a change, as a
+    // batch.
+    in_flight_bytes_ += storing_.back().bytes = 3 * sealed.batch.size();
   }
   if (sealed.topic) return append(self, std::move(sealed), std::move(retained), done);
   if (sealed.retains || at_keeper_ != 0)
