@@ -1,8 +1,11 @@
-# What is in deploy/: dashboards and alerts against a real Prometheus, and the packages.
+# What is in deploy/: dashboards and alerts against a real Prometheus, the packages, and how they are built.
 set(environment PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/tests/clients/python)
 braid_client_suite("dashboards and alerts" ENVIRONMENT ${environment}
   SETTINGS "tier.stores=[{name: unused, kind: directory, url: /nonexistent}]"
   COMMAND /usr/bin/python3 -m unittest -v monitoring_test)
+
+add_test(NAME "deploy: the compiler's cache" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test)
+set_tests_properties("deploy: the compiler's cache" PROPERTIES ENVIRONMENT "${environment}")
 
 # `./dev test long packages` also fetches a fresh Debian 12 and installs into it.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
