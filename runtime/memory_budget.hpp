@@ -61,6 +61,9 @@ class MemoryBudget {
     const std::uint64_t there = in_flight_bytes_.load(std::memory_order_relaxed);
     return there + bytes <= limit_bytes_ / 4 || there <= limit_bytes_ / 16;
   }
+  /// Whether a connection that has nothing on its way, as each new one, is to wait with the `bytes` that it has sent:
+  /// past the budget it waits for what others have, and nobody wakes it. Pings, log-ins and their like go on.
+  bool holds_back(std::uint64_t bytes) const { return bytes > kSmallBytes && !has_room_for(0) && exceeded(); }
   std::uint64_t used_bytes() const { return moving_bytes() + cached_bytes() + defined_bytes(); }
   std::uint64_t kept_bytes() const { return kept_bytes_.load(std::memory_order_relaxed); }
   std::uint64_t limit_bytes() const { return limit_bytes_; }
@@ -73,6 +76,7 @@ class MemoryBudget {
   friend class BudgetShare;
   friend class DefinedMemory;
   friend class KeptMemory;
+  static constexpr std::uint64_t kSmallBytes = 4 << 10;
   /// Somebody who keeps enough to be asked.
   struct Holder {
     Holder(Loop& on, std::function<void()> ask) : loop(on), give_up(std::move(ask)) {}

@@ -142,7 +142,8 @@ class Network {
   /// Both ends of a connection within this process, likewise.
   virtual Result<std::array<std::unique_ptr<Stream>, 2>, std::string> open_pair();
 
-  /// `host` is a name or an address. `connected` runs on the loop, later, exactly once.
+  /// `host` is a name or an address. Each address of a name has `timeout_ms`, and looking it up has no limit.
+  /// `connected` runs on the loop, later, exactly once.
   virtual void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) = 0;
 };
 

@@ -184,19 +184,17 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
 }
 
 /// A few hundred kilobytes may take a hundred times as much: when many come at once, they begin one after the other.
-/// And past the budget a connection that has nothing on its way, as each new one, waits for what others have. Ended
-/// ones too: a session is destroyed, and its share given back, only when nobody owes it an answer.
+/// What ended connections have counts too: a session gives its share back only when nobody owes it an answer.
 bool Session::has_room_for(std::string_view frame) {
-  constexpr std::size_t small_bytes = 4u << 10, large_bytes = 1u << 20;
+  constexpr std::size_t large_bytes = 1u << 20;
   constexpr std::int64_t look_again_ms = 20;
   const auto key = load_big<std::uint16_t>(reinterpret_cast<const std::uint8_t*>(frame.data()) + frame_prefix_bytes);
   const std::size_t bytes = working_bytes(static_cast<ApiKey>(key), frame.size());
-  if (frame.size() <= small_bytes || draining_) return true;
   const MemoryBudget& budget = services_.budget;
-  if (bytes <= large_bytes && (budget.has_room_for(0) || !budget.exceeded())) return true;
   // The parts of the budget add up to more than the whole. What goes past that waits as the largest would: for all
   // others.
-  if (budget.has_room_for(budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes))
+  const auto asked = [&] { return budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes; };
+  if (draining_ || (bytes <= large_bytes ? !budget.holds_back(frame.size()) : budget.has_room_for(asked())))
     return true;
   room_timer_ = after(look_again_ms, [this] {
     if (!ended_ && has_stream()) put_back_pressure();

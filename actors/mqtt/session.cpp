@@ -18,7 +18,6 @@ constexpr std::size_t kMaxUnacknowledged = 1u << 17;
 /// left.
 constexpr std::size_t kMostCursors = 1000, kFewCursors = 500;
 /// A read that is taken however much is on its way: what all connections can add so is a quarter of the budget.
-constexpr std::size_t kSmallReadBytes = 4u << 10;
 constexpr std::int64_t kLookForMemoryMs = 50;
 
 /// What is answered by one packet, now or later.
@@ -139,12 +138,10 @@ void Session::received(ReceiveBuffer& buffer) {
   finish_read();
 }
 
-/// Past the budget a connection waits for what it has on its way. One that has nothing there, as each new one, waits
-/// for what others have, and nobody wakes it.
+/// One that has something on its way waits for that instead, and is woken by it.
 bool Session::waits_for_memory(std::size_t read_bytes) {
   if (awaits_memory_) return true;
-  if (read_bytes <= kSmallReadBytes || budget_.bytes() != 0 || is_stranded_) return false;
-  if (services_.budget.has_room_for(0) || !services_.budget.exceeded()) return false;
+  if (!services_.budget.holds_back(read_bytes) || budget_.bytes() != 0 || is_stranded_) return false;
   awaits_memory_ = true;
   loop().after(kLookForMemoryMs, guard([this] {
                  awaits_memory_ = false;

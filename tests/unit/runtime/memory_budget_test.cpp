@@ -134,6 +134,20 @@ TEST_CASE("A large request waits for others, but begins when there are hardly an
   CHECK_FALSE(budget.has_room_for(2 * mib + 1));
 }
 
+TEST_CASE("Past the budget who has nothing on its way waits for what others have, but for a few bytes") {
+  MemoryBudget budget(16 * mib);
+  BudgetShare others(budget), cache(budget, true);
+  others.set(5 * mib);
+  CHECK_FALSE(budget.holds_back(1 * mib));
+  cache.set(12 * mib);
+  CHECK(budget.holds_back(4097));
+  CHECK_FALSE(budget.holds_back(4096));
+  // Nothing would end the wait.
+  others.set(0);
+  cache.set(20 * mib);
+  CHECK_FALSE(budget.holds_back(1 * mib));
+}
+
 TEST_CASE("Definitions are full at a quarter of the budget, but not for a kind that takes little of it") {
   MemoryBudget budget(16 * mib);
   DefinedMemory queues(budget, MemoryOf::queues), retained(budget, MemoryOf::retained_messages);
