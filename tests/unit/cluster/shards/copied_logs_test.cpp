@@ -82,6 +82,60 @@ struct Copying {
   }
 };
 
+/// A node that has been alone gets a second one, so nobody else has what it cannot read.
+struct Joining {
+  static constexpr PartitionId partition{1};
+  ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
+  Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
+  std::vector<Bytes> batches;
+  std::map<std::int64_t, std::int32_t> sequences;
+
+  void add_record(std::int64_t producer) {
+    BatchBuilder builder;
+    builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
+    batches.push_back(
+        builder.finish(Compression::none, {ProducerId(producer), ProducerEpoch(0), sequences[producer]++, true}));
+  }
+  void add_marker(std::int64_t producer, Marker marker) {
+    batches.push_back(encode_marker({ProducerId(producer), ProducerEpoch(0)}, marker, 0, Timestamp(1)));
+  }
+  void push_out_of_cache(std::uint64_t first_id, std::uint64_t last_id) {
+    for (std::uint64_t id = first_id; id <= last_id; ++id) {
+      shards.on(leader, [this, id] { submit_record(leader, PartitionId(id), 20'000, Durability::sync, [](Errc) {}); });
+      shards.run_for(500);
+    }
+  }
+  void join() {
+    shards.order = {.generation = 7, .leader = leader.id, .founds = true};
+    shards.tell_order();
+    REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
+    shards.order.founds = false;
+    shards.order.keepers = {leader.id, joining.id};
+    shards.tell_order();
+  }
+  const TransactionIndex& copy_without(std::size_t lost) {
+    shards.on(leader, [&] {
+      ShardLog& log = leader.logs.at(0);
+      for (Bytes& batch : batches) {
+        const Offset end = log.state(partition).end;
+        stamp_batch(batch, end, LeaderEpoch(0));
+        log.append({.partition = partition, .batch = batch, .base_offset = end, .last_offset = end}, [](Errc) {});
+        log.producers(partition).appended(*read_batch_header(batch), batch, end, Timestamp(1));
+      }
+      log.producers(partition).transactions().settle(log.state(partition).end);
+    });
+    shards.run_for(100);
+    push_out_of_cache(2, 4);
+    damage_stored_batch(leader, batches[lost]);
+    join();
+    REQUIRE(shards.run_until([&] { return joining.journal->knows(PartitionId(4)); }, 60'000));
+    REQUIRE(joining.journal->state(partition).end == leader.journal->state(partition).end);
+    const TransactionIndex* copied = joining.journal->transactions(partition);
+    REQUIRE(copied != nullptr);
+    return *copied;
+  }
+};
+
 }  // namespace
 
 TEST_CASE_METHOD(Copying, "the copy of a compacted log begins where that does, behind a restart too", "[shards]") {
@@ -185,47 +239,44 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
     CHECK(shards.read(joining, partition).value().records.size() == 1);
 }
 
-TEST_CASE("a copy knows that a transaction was aborted when its marker cannot be read", "[shards]") {
-  ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
-  Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
-  const PartitionId partition(1);
-  const ProducerIdentity producer{ProducerId(7), ProducerEpoch(0)};
-  std::vector<Bytes> batches;
+TEST_CASE_METHOD(Joining, "a copy knows that a transaction was aborted when its marker cannot be read", "[shards]") {
   for (const Marker marker : {Marker::abort, Marker::commit}) {
-    BatchBuilder builder;
-    builder.add(Timestamp(1), std::nullopt, std::string(200, 'x'));
-    batches.push_back(
-        builder.finish(Compression::none, {producer.id, producer.epoch, marker == Marker::abort ? 0 : 1, true}));
-    batches.push_back(encode_marker(producer, marker, 0, Timestamp(1)));
+    add_record(7);
+    add_marker(7, marker);
   }
-  shards.on(leader, [&] {
-    ShardLog& log = leader.logs.at(0);
-    for (Bytes& batch : batches) {
-      const Offset end = log.state(partition).end;
-      stamp_batch(batch, end, LeaderEpoch(0));
-      log.append({.partition = partition, .batch = batch, .base_offset = end, .last_offset = end}, [](Errc) {});
-      log.producers(partition).appended(*read_batch_header(batch), batch, end, Timestamp(1));
-    }
-  });
-  shards.run_for(100);
-  for (std::uint64_t id = 2; id <= 4; ++id) {  // these push it out of the cache
-    shards.on(leader, [&leader, id] { submit_record(leader, PartitionId(id), 20'000, Durability::sync, [](Errc) {}); });
-    shards.run_for(500);
-  }
-  damage_stored_batch(leader, batches[1]);
-  shards.order = {.generation = 7, .leader = leader.id, .founds = true};
-  shards.tell_order();
-  REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
-  shards.order.founds = false;
-  shards.order.keepers = {leader.id, joining.id};
-  shards.tell_order();
-  REQUIRE(shards.run_until([&] { return joining.journal->state(partition).end == Offset(4); }, 60'000));
+  const TransactionIndex& copied = copy_without(1);
+  CHECK(copied.find_aborted(*read_batch_header(batches[0])).has_value());
+  CHECK(!copied.find_aborted(*read_batch_header(batches[2])).has_value());
+  CHECK(!copied.first_unstable().has_value());
+}
 
-  const TransactionIndex* copied = joining.journal->transactions(partition);
-  REQUIRE(copied != nullptr);
-  CHECK(copied->find_aborted(*read_batch_header(batches[0])).has_value());
-  CHECK(!copied->find_aborted(*read_batch_header(batches[2])).has_value());
-  CHECK(!copied->first_unstable().has_value());
+TEST_CASE_METHOD(Joining, "a copy knows that a transaction was committed when its marker cannot be read", "[shards]") {
+  const std::int64_t producer = GENERATE(1, 2, 3);
+  const bool has_neighbours = GENERATE(false, true), aborts_next = GENERATE(false, true);
+  std::vector<std::int64_t> neighbours;
+  if (has_neighbours) neighbours = {producer % 3 + 1, (producer + 1) % 3 + 1};
+  add_record(producer);
+  for (const std::int64_t neighbour : neighbours) add_record(neighbour);
+  const std::size_t lost = batches.size();
+  add_marker(producer, Marker::commit);
+  if (aborts_next) {
+    add_record(producer);
+    add_marker(producer, Marker::abort);
+  }
+  for (const std::int64_t neighbour : neighbours) add_marker(neighbour, Marker::commit);
+
+  const TransactionIndex& copied = copy_without(lost);
+  CHECK(!copied.first_unstable().has_value());
+  CHECK(!copied.find_aborted(*read_batch_header(batches[0])).has_value());
+  if (aborts_next) CHECK(copied.find_aborted(*read_batch_header(batches[lost + 1])).has_value());
+}
+
+TEST_CASE_METHOD(Joining, "a copy commits no transaction that goes on behind what cannot be read", "[shards]") {
+  for (const std::int64_t producer : {1, 2, 3}) add_record(producer);
+  add_marker(1, Marker::abort);
+  const TransactionIndex& copied = copy_without(2);
+  CHECK(copied.find_aborted(*read_batch_header(batches[0])).has_value());
+  CHECK(copied.open_from(ProducerId(2)) == Offset(1));
 }
 
 TEST_CASE_METHOD(Copying, "a copy does not go on behind a gap whose next batch was cut off", "[shards]") {
