@@ -5,7 +5,6 @@
 
 #include "model/empty_batch.hpp"
 #include "model/portion.hpp"
-#include "model/transaction_marker.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -56,26 +55,6 @@ void write_past_batches(const std::vector<CopiedBatch>& batches, const LogRange&
   }
 }
 
-/// Made anew, for the aborted transactions that reach into `lost`. Without them a follower would take such a one for
-/// open, and for committed with its producer's next.
-std::vector<CopiedBatch> abort_markers_in(Journal& journal, const LogRange& lost) {
-  const TransactionIndex* transactions = journal.transactions(lost.partition);
-  if (!transactions) return {};
-  const auto& producers = journal.producers(lost.partition).all();
-  const TransactionIndex::Contents contents = transactions->as_of(lost.end);
-  std::vector<CopiedBatch> markers;
-  for (const AbortedTransaction& aborted : contents.aborted) {
-    if (aborted.first >= lost.start || aborted.marker < lost.start) continue;
-    const auto known = producers.find(aborted.producer);
-    const ProducerEpoch epoch = known == producers.end() ? ProducerEpoch(0) : known->second.epoch;
-    Bytes marker = encode_marker({aborted.producer, epoch}, Marker::abort, 0, Timestamp(0));
-    stamp_batch(marker, aborted.marker, LeaderEpoch(-1));
-    markers.push_back({aborted.marker, std::move(marker)});
-  }
-  std::ranges::sort(markers, {}, &CopiedBatch::base_offset);
-  return markers;
-}
-
 /// A log that was dropped since its offer is as one whose start has passed all, also when something has made it again.
 Offset start_for(const Journal& journal, const LogRange& wanted) {
   const LogState log = journal.state(wanted.partition);
@@ -114,7 +93,8 @@ void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_byt
                    piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
                  if (read.error != Errc::none && piece.batches.empty()) {
                    piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
-                   piece.batches = abort_markers_in(journal, {wanted.partition, wanted.start, piece.lost_until});
+                   piece.batches = name_uncommitted(
+                       journal, {wanted.partition, wanted.start, std::min(piece.lost_until, wanted.end)});
                  }
                  done(std::move(piece));
                });
@@ -149,18 +129,17 @@ ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write wri
 
 std::optional<LogRange> ShardCopy::wanted() const {
   if (current_ == offer_.logs.size()) return std::nullopt;
-  return LogRange{offer_.logs[current_].partition, next_, offer_.logs[current_].end};
+  return LogRange{offer_.logs[current_].partition, lost_ ? lost_->looked_to() : next_, offer_.logs[current_].end};
 }
 
 void ShardCopy::open_logs() {
   for (; current_ < offer_.logs.size(); finish_log()) {
     const LogState own = journal_.state(log().partition);
-    next_ = own.end;
-    is_resumed_ = own.end.value > 0;
+    next_ = resumed_at_ = own.end;
     has_taken_ = false;
     const bool ends_in_memory = own.end > std::max(own.disk_end, own.log_start);  // others have other records there
     if (ends_in_memory || own.end < log().start || own.end > log().end || own.log_start > log().start) begin_log_anew();
-    if (is_resumed_) journal_.advance_start(shard_, {log().partition, log().start});  // room first
+    if (is_resumed()) journal_.advance_start(shard_, {log().partition, log().start});  // room first
     if (next_ < log().end) return;
   }
 }
@@ -175,7 +154,9 @@ void ShardCopy::begin_log_anew() {
   if (journal_.knows(log().partition)) journal_.drop(log().partition, nullptr);
   // Who asks for what is gone is told the start, and the producers before it. Queues have none.
   next_ = is_queue_partition(log().partition) ? log().start : Offset(0);
-  is_resumed_ = has_taken_ = false;
+  resumed_at_ = Offset(0);
+  has_taken_ = false;
+  lost_.reset();
 }
 
 void ShardCopy::fill_to(Offset end) {
@@ -185,24 +166,30 @@ void ShardCopy::fill_to(Offset end) {
   has_taken_ = true;
 }
 
+void ShardCopy::pass_lost_range() {
+  for (const auto& [offset, marker] : lost_->take_markers()) {
+    write_({{{log().partition, offset}}, marker});
+    next_ = Offset(offset.value + 1);
+    has_taken_ = true;
+  }
+  if (next_ < lost_->end()) fill_to(lost_->end());
+  lost_.reset();
+}
+
 bool ShardCopy::take(const CopyPiece& piece) {
   if (piece.wanted != wanted()) return true;  // asked twice
-  if (piece.log_start > next_) {
+  if (piece.log_start > piece.wanted.start) {
     log().start = std::min(piece.log_start, log().end);
     begin_log_anew();
     write_past_batches(piece.batches, log(), write_);
     next_ = log().start;
+  } else if (lost_) {
+    lost_->look_at(piece);
   } else if (piece.lost_until > next_) {
-    const Offset end = std::min(piece.lost_until, log().end);
-    for (const auto& [offset, marker] : piece.batches) {
-      if (offset < next_ || offset >= end || !decode_marker(marker)) continue;
-      write_({{{log().partition, offset}}, marker});
-      next_ = Offset(offset.value + 1);
-      has_taken_ = true;
-    }
-    if (next_ < end) fill_to(end);
+    const LogRange lost{log().partition, next_, std::min(piece.lost_until, log().end)};
+    lost_.emplace(journal_, lost, resumed_at_, piece.batches);
   } else if (piece.batches.empty()) {
-    is_resumed_ ? begin_log_anew() : fill_to(log().end);
+    is_resumed() ? begin_log_anew() : fill_to(log().end);
   } else {
     for (const auto& [base_offset, bytes] : piece.batches) {
       const auto header = read_batch_header(bytes);
@@ -211,12 +198,13 @@ bool ShardCopy::take(const CopyPiece& piece) {
       if (behind > log().end || behind <= next_) return false;
       // What compaction has taken out may be the end of a transaction, or of a key, that is still here.
       const bool is_as_written = base_offset == next_ && header->record_count == behind.value - base_offset.value;
-      if (is_resumed_ ? !is_as_written : has_taken_ && base_offset < next_) return begin_log_anew(), true;
+      if (is_resumed() ? !is_as_written : has_taken_ && base_offset < next_) return begin_log_anew(), true;
       write_({{{log().partition, base_offset}}, bytes, header->last_offset_delta, header->max_timestamp});
       next_ = behind;
       has_taken_ = true;
     }
   }
+  if (lost_ && (lost_->has_room_for_all() || lost_->looked_to() >= log().end)) pass_lost_range();
   if (next_ < log().end) return true;
   finish_log();
   open_logs();

@@ -5,6 +5,7 @@
 // not lost. A log is fetched whole where the two may have parted: the leader's was compacted there, or merged.
 #pragma once
 
+#include "cluster/shards/lost_range.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "persistence/journal/journal.hpp"
 
@@ -46,12 +47,14 @@ class ShardCopy {
 
  private:
   LogRange& log() { return offer_.logs[current_]; }
+  bool is_resumed() const { return resumed_at_.value > 0; }
   /// Up to the first log that lacks something.
   void open_logs();
   void finish_log();
   void begin_log_anew();
   /// A batch without records keeps the offsets before `end` used.
   void fill_to(Offset end);
+  void pass_lost_range();
 
   Journal& journal_;
   const ShardId shard_;
@@ -59,8 +62,9 @@ class ShardCopy {
   const Write write_;
   std::size_t current_ = 0;
   Offset next_;
-  bool is_resumed_ = false;  ///< the log had batches before this offer
-  bool has_taken_ = false;   ///< a batch of the log
+  Offset resumed_at_;              ///< the log had the batches before it before this offer
+  bool has_taken_ = false;         ///< a batch of the log
+  std::optional<LostRange> lost_;  ///< from `next_` on, while it looks ahead
 };
 
 }  // namespace braid::cluster
