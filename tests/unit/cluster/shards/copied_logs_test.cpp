@@ -239,6 +239,19 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
     CHECK(shards.read(joining, partition).value().records.size() == 1);
 }
 
+TEST_CASE_METHOD(Joining, "behind what a copy has left out, the next place has all its tries", "[shards]") {
+  const PartitionId second(2), last(10);
+  push_out_of_cache(partition.value, last.value);
+  join();
+  leader.node.disk().fail_by_chance(SimDisk::Operation::read, 1'000'000);
+  REQUIRE(shards.run_until([&] { return joining.journal->knows(partition); }, 60'000));
+  const std::uint64_t failed = leader.journal->statistics().failed_reads;
+  REQUIRE(shards.run_until([&] { return leader.journal->statistics().failed_reads > failed + 4; }));
+  leader.node.disk().heal();
+  REQUIRE(shards.run_until([&] { return joining.journal->knows(last); }));
+  CHECK(shards.read(joining, second).value().records.size() == 1);
+}
+
 TEST_CASE_METHOD(Joining, "a copy knows that a transaction was aborted when its marker cannot be read", "[shards]") {
   for (const Marker marker : {Marker::abort, Marker::commit}) {
     add_record(7);
