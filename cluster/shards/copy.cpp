@@ -76,10 +76,10 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
 }
 
 void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
-                std::function<void(CopyPiece)> done) {
+                std::function<void(CopyPiece, Errc)> done) {
   const Offset start = start_for(journal, wanted);
   if (start > wanted.start)
-    return done({wanted, start, {}, past_batches(journal, wanted.partition, std::min(start, wanted.end))});
+    return done({wanted, start, {}, past_batches(journal, wanted.partition, std::min(start, wanted.end))}, Errc::none);
   journal.read({.partition = wanted.partition,
                 .from = wanted.start,
                 .limit = wanted.end,
@@ -96,7 +96,7 @@ void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_byt
                    piece.batches = name_uncommitted(
                        journal, {wanted.partition, wanted.start, std::min(piece.lost_until, wanted.end)});
                  }
-                 done(std::move(piece));
+                 done(std::move(piece), read.error);
                });
 }
 

@@ -124,6 +124,7 @@ class ShardReplica final : public Quorum {
   struct Offer {
     bool is_made = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
+    LogRange failed{};          ///< what the last read that failed was for
     LogRange sent{};            ///< what the last piece was for
     std::uint32_t repeats = 0;  ///< of the fetch for that
   };

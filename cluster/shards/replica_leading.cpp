@@ -17,7 +17,7 @@ constexpr raft::Limits answers_soon{.election_ticks = 4}, answers_at_all{.electi
 constexpr std::uint32_t offer_ticks = 8;
 /// Behind a loan's move a follower that has not answered yet is not taken to be behind.
 constexpr std::uint32_t first_ticks = 4;
-/// In a row. A follower asks twice a second, and a disk may only be busy.
+/// In a row, of one place. A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
 
 /// A piece that is asked for again may only be slow, and each double of it holds up the next one. So it is sent ever
@@ -112,13 +112,16 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (fetch->wanted.start == fetch->wanted.end) return;
   if (fetch->wanted == offer->second.sent && !is_sent_again(++offer->second.repeats)) return;
   const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
-  read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece) {
+  read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece, Errc error) {
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
     if (piece.lost_until > piece.wanted.start) {
       if (!is_wanted())  // else the catalog sees to it
         for (const auto voter : mark_.members.voters)
           if (in_sync().contains(voter.node)) (void)raft_->transfer_leadership(voter);
+      // That the disk refused one place says nothing of the next. What it brings damaged need not be waited for again.
+      if (std::exchange(open->second.failed, piece.wanted) != piece.wanted && error != Errc::damaged)
+        open->second.failed_reads = 0;
       // A voter that is away may have it. The shard rather stands still.
       const auto lacks_it_too = [this](raft::ReplicaId voter) { return voter == id() || offers_.contains(voter); };
       if (++open->second.failed_reads < reads_before_loss || !std::ranges::all_of(mark_.members.voters, lacks_it_too))

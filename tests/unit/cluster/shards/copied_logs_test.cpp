@@ -320,7 +320,8 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   append(1);
   const LogRange wanted{partition, Offset(5), Offset(10)};
   std::optional<CopyPiece> piece;
-  shards.on(leader, [&] { read_piece(*leader.journal, wanted, 1024, [&](CopyPiece got) { piece = std::move(got); }); });
+  shards.on(leader,
+            [&] { read_piece(*leader.journal, wanted, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); }); });
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   CHECK(piece->lost_until <= wanted.start);
   CHECK(piece->log_start == wanted.end);
