@@ -97,6 +97,23 @@ class NoDisk final : public Disk {
 
 }  // namespace
 
+TEST_CASE("The partitions of a shard are found without a look at those of others") {
+  constexpr std::uint32_t shards = 1024, in_one_turn = 16;  // so many replicas may leave at a tick
+  Turns turns;
+  NoDisk disk(turns);
+  auto opened = Journal::open(disk, {.directory = "/journal"});
+  REQUIRE(opened);
+  Journal& journal = **opened;
+  for (std::uint64_t id = 0; id < kPartitions; ++id)
+    journal.create(PartitionId(id), ShardId(static_cast<std::uint32_t>(id % shards)));
+  std::size_t found = 0;
+  turns.take([&] {
+    for (std::uint32_t shard = 0; shard < in_one_turn; ++shard) found += journal.partitions_of(ShardId(shard)).size();
+  });
+  CHECK(found == in_one_turn * (kPartitions / shards + 1));
+  CHECK(turns.longest_ms < kLongestMs);
+}
+
 TEST_CASE("However many partitions there are, no turn of the journal's loop takes long") {
   Turns turns;
   NoDisk disk(turns);
