@@ -29,7 +29,7 @@ constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 constexpr std::size_t parcel_bytes = 1 << 20;
 /// Each has a megabyte on its way at most.
 constexpr std::size_t most_open_offers = 8;
-/// At a tick. To clear a shard takes a look at all of its journal's partitions, as an offer does.
+/// At a tick. To clear a shard takes a look at all of its partitions, as an offer does.
 constexpr std::size_t most_leaving = 16;
 /// History is for followers that are behind. When none has been for so long, what is as old goes.
 constexpr std::int64_t history_ms = 60'000;

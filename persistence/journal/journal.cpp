@@ -175,10 +175,7 @@ class FileJournal final : public Journal {
     writer_.write_log_starts({&number, 1}, nullptr);
   }
   std::vector<PartitionId> partitions_of(ShardId shard) const override {
-    std::vector<PartitionId> found;
-    for (std::uint32_t number = 0; number < store_.partitions.row_limit(); ++number)
-      if (const Row& row = store_.partitions[number]; row.used && row.shard == shard) found.push_back(row.partition);
-    return found;
+    return store_.partitions.partitions_of(shard);
   }
   bool is_halted() const override { return writer_.is_halted(); }
 

@@ -37,6 +37,7 @@ std::uint32_t PartitionTable::find_or_insert(PartitionId partition, ShardId shar
   std::uint32_t row;
   if (free_.empty()) {
     row = static_cast<std::uint32_t>(rows_.size());
+    assert(row < 1u << kRowBits);
     rows_.emplace_back();
   } else {
     row = free_.back();
@@ -46,6 +47,9 @@ std::uint32_t PartitionTable::find_or_insert(PartitionId partition, ShardId shar
   // One entry may be for queues of several shards.
   rows_[row].shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : shard;
   rows_[row].used = true;
+  const auto [first, is_alone] = first_of_shard_.try_emplace(rows_[row].shard, row);
+  if (!is_alone) link(rows_[first->second].previous_of_shard, row);
+  link(row, first->second);
   const std::uint64_t part = mix(partition.value) >> kPartBits;
   // Between a half and three quarters full: the parts fill alike, and would all grow in the same turn.
   if (++used_slots_[part] * 4ull * kParts > slots_[part].size() * (2 * kParts + part)) grow(slots_[part]);
@@ -71,11 +75,31 @@ void PartitionTable::erase(std::uint32_t row) {
   }
   slots[hole] = 0;
   --used_slots_[hash >> kPartBits];
+  const std::uint32_t next_of_shard = rows_[row].next_of_shard;
+  link(rows_[row].previous_of_shard, next_of_shard);
+  if (next_of_shard == row)
+    first_of_shard_.erase(rows_[row].shard);
+  else
+    first_of_shard_[rows_[row].shard] = next_of_shard;
   const std::uint32_t next_append = rows_[row].next_append;
   rows_[row] = Row{};
   rows_[row].next_append = next_append;
   free_.push_back(row);
   --count_;
+}
+
+std::vector<PartitionId> PartitionTable::partitions_of(ShardId shard) const {
+  const auto first = first_of_shard_.find(shard);
+  if (first == first_of_shard_.end()) return {};
+  std::vector<PartitionId> found{rows_[first->second].partition};
+  for (std::uint32_t row = rows_[first->second].next_of_shard; row != first->second; row = rows_[row].next_of_shard)
+    found.push_back(rows_[row].partition);
+  return found;
+}
+
+void PartitionTable::link(std::uint32_t row, std::uint32_t next) {
+  rows_[row].next_of_shard = next;
+  rows_[next].previous_of_shard = row & ((1u << kRowBits) - 1);
 }
 
 void PartitionTable::insert(Slots& slots, std::uint32_t row) {

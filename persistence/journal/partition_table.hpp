@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <unordered_map>
 #include <vector>
 
 #include "model/ids.hpp"
@@ -39,13 +40,17 @@ struct Segment {
   bool is_memory() const { return file == kMemoryFile; }
 };
 
+inline constexpr unsigned kRowBits = 28;  ///< of a row's number, so that the flags have room beside one
+
 struct Row {
   PartitionId partition;
   ShardId shard;
-  bool used = false;
-  bool stored = false;  ///< something of it was given to the disk at some time
-  bool erased = false;  ///< something was erased: a gap at its start says nothing of batches that were in memory only
-  bool keeps_batches = false;  ///< somebody writes it anew, and goes by where its batches end
+  std::uint32_t previous_of_shard : kRowBits = 0;  ///< the table's: a shard's rows are a ring
+  bool used : 1 = false;
+  bool stored : 1 = false;  ///< something of it was given to the disk at some time
+  /// Something was erased: a gap at its start says nothing of batches that were in memory only.
+  bool erased : 1 = false;
+  bool keeps_batches : 1 = false;  ///< somebody writes it anew, and goes by where its batches end
   Offset log_start{0};
   Offset end{0};
   Offset disk_end{0};  ///< end of what was given to the disk; lower than `end` behind batches in memory
@@ -59,6 +64,7 @@ struct Row {
   std::uint32_t next_append = 0;
   std::uint32_t unacknowledged = 0;    ///< appends on their way through the writer: the last so many
   std::uint32_t waiting_for_sync = 0;  ///< of these, written and not synced yet
+  std::uint32_t next_of_shard = 0;
 
   Offset segment_end(std::size_t number) const {
     const Segment& segment = segments[number];
@@ -87,6 +93,7 @@ class PartitionTable {
   std::uint32_t find(PartitionId) const;
   std::uint32_t find_or_insert(PartitionId, ShardId);
   void erase(std::uint32_t row);
+  std::vector<PartitionId> partitions_of(ShardId) const;
 
   Row& operator[](std::uint32_t row) { return rows_[row]; }
   const Row& operator[](std::uint32_t row) const { return rows_[row]; }
@@ -104,9 +111,11 @@ class PartitionTable {
 
   void insert(Slots&, std::uint32_t row);
   void grow(Slots&);
+  void link(std::uint32_t row, std::uint32_t next);
 
   std::deque<Row, Pooled<Row>> rows_;  // a row never moves
   std::vector<std::uint32_t> free_;
+  std::unordered_map<ShardId, std::uint32_t> first_of_shard_;
   std::array<Slots, kParts> slots_;
   std::array<std::uint32_t, kParts> used_slots_{};
   std::uint32_t count_ = 0;
