@@ -211,6 +211,29 @@ TEST_CASE_METHOD(Copying, "a copy has nothing of what is in memory before a batc
   CHECK(!copied.records.contains(Offset(100)));
 }
 
+TEST_CASE_METHOD(Copying, "a copy ends before what was in memory, also when the tail behind that was recovered",
+                 "[shards]") {
+  Keeper &leader = shards.appointed(), &away = shards.keepers[2];
+  shards.crash(away);
+  append(100);
+  // Else a start does not know that these are committed.
+  bool is_noted = false;
+  shards.on(leader, [&] { leader.journal->checkpoint([&](Errc) { is_noted = true; }); });
+  REQUIRE(shards.run_until([&] { return is_noted; }));
+  append(40, Durability::memory);
+  shards.crash(shards.keepers[1]);  // so the commit has to wait for the copy
+  shards.on(leader, [&] { submit_record(leader, partition, 200, Durability::sync, [](Errc) {}); });
+  shards.run_for(500);
+  shards.crash(leader, false);
+  shards.start(leader);
+  REQUIRE(leader.journal->state(partition).end == Offset(141));
+  shards.start(away);
+  REQUIRE(shards.run_until([&] {
+    return away.journal->knows(partition) && !decode_mark(away.journal->shard_position(ShardId(0)).mark)->is_copying;
+  }));
+  CHECK(away.journal->state(partition).disk_end == Offset(100));
+}
+
 TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards]") {
   ShardWorld shards{{.seed = test_seed()}, 2, 1 << 10};
   Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
