@@ -22,7 +22,7 @@ constexpr std::uint32_t fresh_loan_ticks = 8;
 }  // namespace
 
 ShardReplica::Written ShardReplica::Written::of(const ReplicatedEntry& entry, std::size_t bytes) {
-  Written written{{entry.term, entry.index}, {}, Offset{-1}, bytes};
+  Written written{{entry.term, entry.index}, {}, Offset{-1}, bytes, entry.gaps};
   const auto* batch = std::get_if<ShardBatch>(&entry.content);
   if (!batch) return written;
   written.targets = batch->targets;

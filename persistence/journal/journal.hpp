@@ -100,6 +100,7 @@ struct ReplicatedEntry {
   Term term;
   RaftIndex index;
   std::variant<Bytes, ShardBatch> content;
+  std::vector<LogCut> gaps{};  ///< from `take_tail`: where its logs ended on the disk, if that was before it
 };
 
 struct AppendRequest {

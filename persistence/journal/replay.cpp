@@ -71,8 +71,14 @@ void Replay::keep_batch(const ShardEntry& at, const FileScan::Entry& entry, std:
                    static_cast<std::int32_t>(header.last_offset_delta),
                    header.max_timestamp,
                    header.arrived};
-  for (const SharedTarget& target : targets) batch.targets.push_back({target.partition, target.base_offset});
-  store_.shards.restore_tail(at.shard, {at.term, at.index, std::move(batch)});
+  std::vector<LogCut> gaps;
+  for (const SharedTarget& target : targets) {
+    batch.targets.push_back({target.partition, target.base_offset});
+    if (!target.gap_before) continue;
+    const std::uint32_t row = store_.partitions.find(target.partition);
+    gaps.push_back({target.partition, row == PartitionTable::kNone ? Offset(0) : store_.partitions[row].disk_end});
+  }
+  store_.shards.restore_tail(at.shard, {at.term, at.index, std::move(batch), std::move(gaps)});
 }
 
 void Replay::log_start(FileInfo& file, ShardId shard, const LogStart& start) {
@@ -132,16 +138,16 @@ void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry
   const EntryHeader& header = entry.header;
   const bool gap_before = header.flags & EntryHeader::kGapBefore;
   const SharedTarget target{header.partition, header.base_offset, gap_before};
-  Row& row = add(file, header, target, position);
   keep_batch(header.shard_entry(), entry, {&target, 1});
+  Row& row = add(file, header, target, position);
   if (entry.body_intact) note_producer(row, header, entry.body);
 }
 
 void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {
   if (const auto prefix = decode_prefix(entry.header, entry.body.span())) {
     for (const ShardEntry& group : prefix->groups) count_entry(group);
-    for (const SharedTarget& target : prefix->targets) add(file, entry.header, target, position);
     if (prefix->groups.size() == 1) keep_batch(prefix->groups.front(), entry, prefix->targets);
+    for (const SharedTarget& target : prefix->targets) add(file, entry.header, target, position);
     return;
   }
   // The list is damaged as well: only the first target is known, from the header. Whether something was before it does

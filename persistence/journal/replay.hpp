@@ -37,7 +37,7 @@ class Replay {
   void count_entry(const ShardEntry&);
   void shard_table(const FileScan::Entry&);
   void shard_position(FileInfo&, const FileScan::Entry&);
-  /// Of a replicated shard the entry may be in the tail.
+  /// Of a replicated shard the entry may be in the tail. Before it is added to its logs.
   void keep_batch(const ShardEntry&, const FileScan::Entry&, std::span<const SharedTarget>);
   void log_start(FileInfo&, ShardId, const LogStart&);
   /// Fences the offsets between a log's end and where its next batch begins.
