@@ -282,7 +282,6 @@ class Journal {
   virtual void note_commit(ShardId, Term, RaftIndex, Bytes mark) = 0;
   /// As `set_log_start`, but past the end too, which then moves along.
   virtual void advance_start(ShardId, LogStart) = 0;
-  /// Looks at all partitions of the journal.
   virtual std::vector<PartitionId> partitions_of(ShardId) const = 0;
   /// The disk has refused an entry, and only Raft may take one back: the journal writes nothing until it is opened
   /// anew.
