@@ -362,6 +362,29 @@ TEST_CASE("an assignment is handed out only when the generation would survive") 
   }
 }
 
+TEST_CASE("an assignment is not handed out when the next rebalance has come before its turn to be written") {
+  KafkaWorld world;
+  const std::string member = alone(world.client(), "g");
+  const auto rebalance = [&] { return world.client().call<JoinGroupResponse>(join_request("g", member), 3); };
+  const auto assign = [&](KafkaClient& client) {
+    SyncGroupRequest sync;
+    sync.group_id = Text("g");
+    sync.generation_id = rebalance().generation_id;
+    sync.member_id = Text(member);
+    sync.assignments.push_back({Text(member), Bytes::copy("all")});
+    const auto id = client.send(sync, 3);
+    world.world().run_for(100);
+    return id;
+  };
+  hang_disk(world.machine(), true);
+  assign(world.client());  // its write is under way
+  auto& overtaken = world.client();
+  const auto id = assign(overtaken);
+  REQUIRE(rebalance().generation_id == 4);
+  hang_disk(world.machine(), false);
+  CHECK(overtaken.read<SyncGroupResponse>(id, 3).error_code == ErrorCode::rebalance_in_progress);
+}
+
 TEST_CASE("an assignment that the disk has refused is handed out only when it has been written after all") {
   KafkaWorld world;
   auto& client = world.client();
