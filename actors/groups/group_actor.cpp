@@ -206,7 +206,9 @@ void GroupActor::kept(ErrorCode error) {
   keeping_ = must_keep();
   if (keeping_) return keep();
   if (error != ErrorCode::none) --kept_version_;  // who asks again has it written again
-  give_out_held(error);
+  // A generation that has come and gone during the write will never be written.
+  const bool is_overtaken = error == ErrorCode::none && group_.kept_version() != kept_version_;
+  give_out_held(is_overtaken ? ErrorCode::rebalance_in_progress : error);
   for (auto& [promise, left] : std::exchange(leaves_, {})) promise.deliver(std::move(left));
 }
 
