@@ -1,7 +1,9 @@
 // Braid, Apache-2.0.
 //
 // Share groups through a whole node: what no client library sends, what takes time, and what is large.
+#include "actors/node/node.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "support/heap.hpp"
 #include "unit/actors/kafka_log.hpp"
 #include "unit/actors/shares/member.hpp"
 #include "unit/actors/turns.hpp"
@@ -171,6 +173,26 @@ TEST_CASE("a share session outlives its topic, and goes on with one of the same 
   member.epoch = 0;
   member.fetch();
   CHECK(member.held.size() == 1);
+}
+
+TEST_CASE("a share fetch that waits counts with the partitions that it names, and does not keep its request") {
+  ShareWorld world;
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  ShareMember member(world, "m");
+  ShareFetchRequest request = member.fetch_request(500, 100, ShareMember::accept);
+  for (std::int32_t p = 1; p < 5000; ++p) request.topics[0].partitions.push_back({p, {}});
+  REQUIRE(member.client->call<ShareFetchResponse>(request, 2).error_code == ErrorCode::none);
+  request.share_session_epoch = 1;
+  request.max_wait_ms = 3600'000;
+  request.forgotten_topics_data.resize(200'000);
+  const std::uint64_t before = kept(), heap_before = heap_bytes_in_use();
+  const std::int32_t id = member.client->send(request, 2);
+  CHECK(world.world().run_until([&] { return kept() > before + 500'000; }, 20'000));
+  CHECK(heap_bytes_in_use() < heap_before + 6'000'000);
+  CHECK_FALSE(member.client->answered(id));
+  world.add(0, 1);
+  REQUIRE(member.client->wait(id));
+  CHECK(world.world().run_until([&] { return kept() < before + 100'000; }, 20'000));
 }
 
 TEST_CASE("no handler is long for a share session of very many partitions and records") {
