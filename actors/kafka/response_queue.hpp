@@ -4,8 +4,8 @@
 // requests by position. An answer that is ready waits here until all before it are. What waits, requests and answers,
 // is counted in bytes, so that the session can stop reading. Pure: no sockets and no clock.
 //
-// Bytes are of two kinds. Those of work end without the client's help. Standing ones only wait for their turn, behind a
-// request that may wait for as long as its client likes.
+// Bytes are of two kinds. Those of work end without the client's help. Standing ones are those of a request that may
+// wait for as long as its client likes, and of all that only waits for its turn behind one.
 #pragma once
 
 #include <algorithm>
@@ -70,14 +70,15 @@ class ResponseQueue {
     places_[number - first_].expired = std::move(expired);
   }
   /// This one waits for other clients and may do so for long (joining a group): nobody waits for it at the end.
-  void set_patient(std::uint64_t number) {
+  void set_patient(std::uint64_t number, std::size_t kept_bytes = 0) {
     if (!is_open(number)) return;
     places_[number - first_].patient = true;
-    set_waiting(number);
+    set_waiting(number, kept_bytes);
   }
-  /// Nothing is done for it as yet, and what it has to keep is counted by whom it waits for.
-  void set_waiting(std::uint64_t number) {
-    if (is_open(number)) count_as(places_[number - first_], Held{kRequestOverheadBytes}, 0);
+  /// Nothing is done for it as yet. What it has to keep is counted by whom it waits for, but for `kept_bytes`, which
+  /// stand.
+  void set_waiting(std::uint64_t number, std::size_t kept_bytes = 0) {
+    if (is_open(number)) count_as(places_[number - first_], Held{kRequestOverheadBytes}, kept_bytes);
   }
   /// It is not begun before another one is answered.
   void set_standing(std::uint64_t number) {

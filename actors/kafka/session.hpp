@@ -153,8 +153,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Runs `expired` when `after_ms` have passed, unless the request was answered before.
   void set_deadline(const Call& call, std::int64_t after_ms, std::function<void()> expired);
   void drop_deadline(const Call& call) { queue_.set_deadline(call.number, ResponseQueue::kNever, nullptr); }
-  /// The request waits for other clients: an ordered end does not wait for it.
-  void set_patient(const Call& call) { queue_.set_patient(call.number); }
+  /// The request waits for other clients: an ordered end does not wait for it. Of all that it was counted as
+  /// `kept_bytes` remain.
+  void set_patient(const Call& call, std::size_t kept_bytes = 0) { queue_.set_patient(call.number, kept_bytes); }
   void set_waiting(const Call& call) { queue_.set_waiting(call.number); }
   /// The request takes more than its size has told.
   void count_more(const Call& call, std::size_t bytes) { queue_.add(call.number, bytes); }

@@ -16,6 +16,8 @@ namespace {
 
 /// No session holds so many records.
 constexpr std::size_t kMostVerdicts = 2 * ShareRecords::kMostHeld;
+/// The place of a partition in the answer, here and at the group.
+constexpr std::size_t kNamedShareBytes = 2 * (sizeof(SharedKey) + sizeof(RecordsShared::Partition) + 6 * sizeof(void*));
 constexpr std::int8_t kWholeBatches = 0, kExactNumber = 1;
 
 /// Nothing when they are malformed.
@@ -102,7 +104,9 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     wish_.epoch = request_.share_session_epoch;
     if (kFetches) wish_.refusal = session_.access().read_refusals();
     if (kFetches) session_.begin_share_fetch();
-    if (wish_.wait_ms > 0) session_.set_patient(call_);
+    group_id_ = request_.group_id->str();
+    request_ = {};  // its names keep the whole block that it came in
+    if (wish_.wait_ms > 0) session_.set_patient(call_, named_.size() * kNamedShareBytes + 2 * group_.name.size());
     session_.ask_coordinator(group_, std::move(wish_), RecordsShared{},
                              [self = this->shared_from_this()](RecordsShared shared) { self->answer(shared); });
   }
@@ -111,7 +115,7 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
   /// to others when its lock runs out.
   void withhold_forbidden(RecordsShared& shared) {
     Access& access = session_.access();
-    if (!access.allow(Verb::read, {Kind::group, request_.group_id->view()})) {
+    if (!access.allow(Verb::read, {Kind::group, group_id_})) {
       shared.error = ErrorCode::group_authorization_failed;
       return shared.partitions.clear();
     }
@@ -204,7 +208,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
 
   Session& session_;
   const Call call_;
-  const Request request_;
+  Request request_;       ///< until the group is asked
+  std::string group_id_;  ///< from then on
   ShareRecords wish_;
   OpenGroup group_;
   OpenTopic known_;
