@@ -270,6 +270,60 @@ TEST_CASE("fetches behind one that waits do not keep the blocks that they were r
   CHECK(with_them < heap_bytes_in_use() + 4'000'000);
 }
 
+TEST_CASE("a fetch that waits counts with some dozen partitions, and with topics that it names without any") {
+  const auto [partitions, topics] = GENERATE(std::pair(60, 0), std::pair(1, 5000));
+  KafkaWorld world;
+  world.create_topic("t", partitions);
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  std::vector<std::pair<std::int32_t, std::int64_t>> from;
+  for (std::int32_t partition = 0; partition < partitions; ++partition) from.emplace_back(partition, 0);
+  FetchRequest request = fetch_from("t", from, 3600'000);
+  for (int i = 0; i < topics; ++i) request.topics.emplace_back().topic = Text(std::to_string(i));
+  const std::uint64_t least = kept() + static_cast<std::uint64_t>(200 * partitions + 80 * topics);
+  world.client().send(request, 11);
+  CHECK(world.world().run_until([&] { return kept() > least; }, 20'000));
+}
+
+TEST_CASE("a fetch that waits does not keep a large block that it was received in") {
+  KafkaWorld world;
+  world.create_topic("t");
+  const ProduceRequest refused = produce_to("t", 1, make_batch({std::string(30'000, 'x')}));
+  std::vector<KafkaClient*> clients;
+  for (int i = 0; i < 100; ++i) {
+    clients.push_back(&world.client());
+    for (int sent = 0; sent < 5; ++sent) clients.back()->send(refused, 7);  // its blocks grow
+    clients.back()->call<ProduceResponse>(refused, 7);
+  }
+  const std::size_t heap_before = heap_bytes_in_use();
+  const std::uint64_t before = requests_begun(world);
+  for (KafkaClient* client : clients) client->send(fetch_from("t", {{0, 0}}, 3600'000), 11);
+  REQUIRE(world.world().run_until([&] { return requests_begun(world) == before + 100; }, 20'000));
+  CHECK(heap_bytes_in_use() < heap_before + 1'200'000);
+}
+
+TEST_CASE("what a fetch has gathered counts while its further reads wait for the disk") {
+  KafkaWorld world;
+  world.create_topic("near", 1, {{"durability", "memory"}});
+  world.create_topic("far");
+  world.client().call<ProduceResponse>(produce_to("far", 0, make_batch({"on the disk alone"})), 7);
+  world.restart();
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  auto& client = world.client();
+  client.call<ProduceResponse>(produce_to("near", 0, make_batch({std::string(500'000, 'x')})), 7);
+  // The first partition is offered all there is, the second what that leaves.
+  FetchRequest request = fetch_from("near", {{0, 0}});
+  request.topics.push_back(fetch_from("far", {{0, 0}}).topics[0]);
+  request.max_bytes = 1 << 20;
+  const std::uint64_t before = kept();
+  hang_disk(world.machine(), true);
+  const std::int32_t id = client.send(request, 11);
+  CHECK(world.world().run_until([&] { return kept() > before + 400'000; }, 5000));
+  CHECK_FALSE(client.answered(id));
+  hang_disk(world.machine(), false);
+  REQUIRE(client.wait(id));
+  CHECK(values_of(client.read<FetchResponse>(id, 11).responses.at(1).partitions.at(0)).size() == 1);
+}
+
 TEST_CASE("fetches that wait for min_bytes keep no more records than the memory budget") {
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
   world.create_topic("t");
