@@ -306,13 +306,14 @@ void FetchWork::have(std::size_t index, const BatchesRead& read) {
     source.failed = due_ = true;
   }
   if (reads_ == 0) go_on();
+  // Whatever it waits for now: other reads, more records, hooks.
+  if (bytes > 0 && session_.is_open(call_)) session_.count_fetch(this);
 }
 
 void FetchWork::go_on() {
   if (answered_) return;
   if (!quiet_ && offer_left_over()) return;
   if (due_ || bytes_ >= wanted_) return answer();
-  if (bytes_ > 0) session_.count_fetch(this);
   if (!quiet_) park_at_end();
 }
 

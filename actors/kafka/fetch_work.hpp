@@ -43,10 +43,11 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   /// Of the records that it has gathered; and of its request and its partitions, here and where reads are parked,
   /// unless those are so small that it is not worth counting.
   std::size_t memory_bytes() const {
-    constexpr std::size_t parked_bytes = 200, few = 64, small_bytes = 4u << 10;
-    const auto gathered = static_cast<std::size_t>(bytes_);
-    if (sources_.size() <= few && call_.request_bytes <= small_bytes) return gathered;
-    return gathered + call_.request_bytes + sources_.size() * (sizeof(Source) + parked_bytes);
+    constexpr std::size_t parked_bytes = 200, small_bytes = 4u << 10;
+    const std::size_t named = request_.topics.capacity() + request_.forgotten_topics_data.capacity();
+    const std::size_t own = call_.request_bytes + named * sizeof(FetchRequest::Topic) +
+                            topics_.capacity() * sizeof(TopicName) + sources_.size() * (sizeof(Source) + parked_bytes);
+    return static_cast<std::size_t>(bytes_) + (own > small_bytes ? own : 0);
   }
 
  private:

@@ -283,9 +283,10 @@ void Session::start(Bytes frame) {
     count_kept();
   }
   call.number = queue_.open(working_bytes(call.key, bytes), request->body);
-  if (call.key == ApiKey::fetch && !fetches_.empty()) {
-    queue_.set_standing(call.number);
-    request->body = request->body.compact();  // its block does not count any more
+  if (call.key == ApiKey::fetch) {
+    if (!fetches_.empty()) queue_.set_standing(call.number);
+    // While it stands or waits its block does not count.
+    if (request->body.pinned() > ReceiveBuffer::kMinBlockBytes) request->body = request->body.compact();
   }
   // Before these it may yet say who it is.
   if (services_.hooks && call.key != ApiKey::api_versions && call.key != ApiKey::sasl_handshake &&
