@@ -4,6 +4,7 @@
 // becomes of it, and each has its whole answer.
 #include <numeric>
 
+#include "runtime/simulation/sim_faults.hpp"
 #include "turns.hpp"
 #include "unit/actors/kafka_group_support.hpp"
 #include "unit/actors/kafka_log.hpp"
@@ -243,6 +244,28 @@ TEST_CASE("who deletes the offsets of very many partitions of one topic holds up
   watch_turns(world.machine());
   CHECK(client.call<OffsetDeleteResponse>(remove, 0).error_code == ErrorCode::group_id_not_found);
   check_turns(world.machine());
+}
+
+TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody") {
+  constexpr std::int32_t first = 100, last = first + 30'000;
+  KafkaWorld world;
+  world.create_topic("t");
+  KafkaClient& client = world.client();
+  ProduceRequest request = produce_to("t", 0, make_batch({"a"}));
+  REQUIRE(produce_one(client, request).error_code == ErrorCode::none);
+  request.timeout_ms = 5000;
+  std::string frames;
+  for (std::int32_t id = first; id <= last; ++id) {
+    const auto frame = encode_request(request, 7, id, Text("test-client"));
+    for (const Bytes& chunk : *frame) frames += chunk.view();
+  }
+  hang_disk(world.machine(), true);
+  watch_turns(world.machine());
+  client.write(frames);
+  REQUIRE(client.wait(last, 600'000));
+  check_turns(world.machine());
+  CHECK(client.read<ProduceResponse>(last, 7).responses.at(0).partition_responses.at(0).error_code ==
+        ErrorCode::request_timed_out);
 }
 
 TEST_CASE("a very long name goes for a few elements of a request, and not for thousands") {
