@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <limits>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -66,8 +67,12 @@ class ResponseQueue {
   /// At `deadline_ms` the session calls `expired`, unless the request has been answered.
   void set_deadline(std::uint64_t number, std::int64_t deadline_ms, std::function<void()> expired) {
     if (!is_open(number)) return;
+    drop_deadline(number);
     places_[number - first_].deadline_ms = deadline_ms;
-    places_[number - first_].expired = std::move(expired);
+    deadlines_.emplace_hint(deadlines_.end(), std::pair(deadline_ms, number), std::move(expired));
+  }
+  void drop_deadline(std::uint64_t number) {
+    if (is_open(number)) deadlines_.erase({places_[number - first_].deadline_ms, number});
   }
   /// This one waits for other clients and may do so for long (joining a group): nobody waits for it at the end.
   void set_patient(std::uint64_t number, std::size_t kept_bytes = 0) {
@@ -93,9 +98,8 @@ class ResponseQueue {
     std::size_t bytes = kRequestOverheadBytes;
     for (const Bytes& chunk : chunks) bytes += chunk.size();
     count_as(place, Held{}, bytes);
+    drop_deadline(number);
     place.answered = true;
-    place.expired = nullptr;
-    place.deadline_ms = kNever;
     place.chunks = std::move(chunks);
   }
   /// Hands over the answers whose turn it is.
@@ -112,18 +116,10 @@ class ResponseQueue {
 
   /// What has to be done for the next request that is due at `now_ms`; null when there is none.
   std::function<void()> take_expired(std::int64_t now_ms) {
-    for (Place& place : places_) {
-      if (place.deadline_ms > now_ms) continue;
-      place.deadline_ms = kNever;
-      return std::exchange(place.expired, nullptr);
-    }
-    return nullptr;
+    if (deadlines_.empty() || next_deadline_ms() > now_ms) return nullptr;
+    return std::move(deadlines_.extract(deadlines_.begin()).mapped());
   }
-  std::int64_t next_deadline_ms() const {
-    std::int64_t next_ms = kNever;
-    for (const Place& place : places_) next_ms = std::min(next_ms, place.deadline_ms);
-    return next_ms;
-  }
+  std::int64_t next_deadline_ms() const { return deadlines_.empty() ? kNever : deadlines_.begin()->first.first; }
 
   bool empty() const { return places_.empty(); }
   std::size_t size() const { return places_.size(); }
@@ -143,7 +139,6 @@ class ResponseQueue {
     Held work;
     std::size_t standing_bytes = 0;
     std::int64_t deadline_ms = kNever;
-    std::function<void()> expired;
     std::vector<Bytes> chunks;
   };
   void count_as(Place& place, Held work, std::size_t standing) {
@@ -153,6 +148,7 @@ class ResponseQueue {
   }
 
   std::deque<Place> places_;
+  std::map<std::pair<std::int64_t, std::uint64_t>, std::function<void()>> deadlines_;  ///< by time and number
   RequestBlocks blocks_;
   std::uint64_t first_ = 0;  ///< number of the first place
   std::size_t working_bytes_ = 0, standing_bytes_ = 0;

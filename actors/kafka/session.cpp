@@ -9,6 +9,7 @@
 #include "codecs/kafka/frame.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
 #include "config/address.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -427,8 +428,10 @@ void Session::watch() {
 }
 
 void Session::tick() {
+  constexpr int expired_at_once = 200;  // the others are due at the next tick
   const std::int64_t now_ms = loop().now_ms();
-  while (const auto expired = queue_.take_expired(now_ms)) expired();
+  for (int left = portion(expired_at_once); left > 0 && queue_.next_deadline_ms() <= now_ms; --left)
+    queue_.take_expired(now_ms)();
   if (ended_) return;
   const LimitSettings& limits = services_.settings.limits;
   if (is_outside() && now_ms - last_active_ms_ >= limits.handshake_timeout_ms)

@@ -152,7 +152,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool is_open(const Call& call) const { return queue_.is_open(call.number); }
   /// Runs `expired` when `after_ms` have passed, unless the request was answered before.
   void set_deadline(const Call& call, std::int64_t after_ms, std::function<void()> expired);
-  void drop_deadline(const Call& call) { queue_.set_deadline(call.number, ResponseQueue::kNever, nullptr); }
+  void drop_deadline(const Call& call) { queue_.drop_deadline(call.number); }
   /// The request waits for other clients: an ordered end does not wait for it. Of all that it was counted as
   /// `kept_bytes` remain.
   void set_patient(const Call& call, std::size_t kept_bytes = 0) { queue_.set_patient(call.number, kept_bytes); }
