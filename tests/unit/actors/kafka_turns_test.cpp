@@ -246,6 +246,22 @@ TEST_CASE("who deletes the offsets of very many partitions of one topic holds up
   check_turns(world.machine());
 }
 
+TEST_CASE("a Produce for very many partitions, numbered batches first and none for the last, holds up nobody") {
+  constexpr std::int32_t numbered = 25'000, all = numbered + 1000;
+  KafkaWorld world;
+  world.world().run_for(500);
+  KafkaClient& client = world.client();
+  const Bytes batch = make_batch({"a"}, Timestamp{1'700'000'000'000}, {ProducerId{1}, ProducerEpoch{0}, 0, false});
+  ProduceRequest request = produce_to("none", 0, batch);
+  for (std::int32_t p = 1; p < all; ++p)
+    request.topic_data[0].partition_data.push_back({p, Records(p < numbered ? batch : Bytes{})});
+  watch_turns(world.machine());
+  const auto places = client.call<ProduceResponse>(request, 9).responses.at(0).partition_responses;
+  check_turns(world.machine());
+  REQUIRE(places.size() == std::size_t{all});
+  CHECK(places.back().error_code == ErrorCode::unknown_topic_or_partition);
+}
+
 TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody") {
   constexpr std::int32_t first = 100, last = first + 30'000;
   KafkaWorld world;
