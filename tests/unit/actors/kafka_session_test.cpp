@@ -363,6 +363,31 @@ TEST_CASE("short connections of Kafka leave no more for the disk than the memory
   CHECK(last.responses.at(0).partition_responses.at(0).error_code == ErrorCode::none);
 }
 
+TEST_CASE("past the memory budget a few kilobytes that take many times as much wait, and heartbeats do not") {
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t");
+  ProduceRequest request = produce_to("t", 0, make_batch({"a"}));
+  for (int i = 1; i < 40; ++i) request.topic_data[0].partition_data.push_back({0, Records(make_batch({"a"}))});
+  world.client().call<ProduceResponse>(request, 7);
+  const std::uint64_t before = requests_begun(world);
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 200; ++i) {  // the budget has room for 85
+    world.client().send_last(request, 7);
+    world.world().run_for(20);
+  }
+  CHECK(requests_begun(world) - before < 130);
+  HeartbeatRequest beat;
+  beat.group_id = Text("g");
+  beat.member_id = Text(std::string(1000, 'm'));
+  auto& member = world.client();
+  CHECK(member.wait(member.send(beat, 3)));
+  hang_disk(world.machine(), false);
+  REQUIRE(world.world().run_until([&] { return !world.node().services(0).budget.exceeded(); }, 60'000));
+  world.world().run_for(5000);
+  const auto last = world.client().call<ProduceResponse>(request, 7);
+  CHECK(last.responses.at(0).partition_responses.at(0).error_code == ErrorCode::none);
+}
+
 TEST_CASE("tiny batches that wait for the disk count with what each append takes") {
   const bool wants_answer = GENERATE(true, false);
   CAPTURE(wants_answer);
