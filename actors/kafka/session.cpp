@@ -26,21 +26,30 @@ Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
   return {tls && !tls->server_name.empty() ? tls->server_name : dialled.ip, dialled.port};
 }
 
-/// What a request takes while it is worked on. Payloads are slices of the received block; but an element of an array,
-/// its place in the answer and the question that is asked for it take many times the few bytes that a client writes for
-/// it.
+/// An element of an array, its place in the answer and the question that is asked for it take many times the few bytes
+/// that a client writes for it.
+constexpr std::size_t kPerByteOfArrays = 16;
+
+/// What a request takes while it is worked on. Payloads are slices of the received block.
 std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
-  constexpr std::size_t per_byte_of_arrays = 16;
   switch (key) {
     case ApiKey::produce:
     case ApiKey::join_group:
     case ApiKey::sync_group:
       return request_bytes;
     case ApiKey::fetch:  // and its place in a session
-      return request_bytes * 2 * per_byte_of_arrays;
+      return request_bytes * 2 * kPerByteOfArrays;
     default:
-      return request_bytes * per_byte_of_arrays;
+      return request_bytes * kPerByteOfArrays;
   }
+}
+
+/// By which a client logs in and stays in its group. What these leave for the disk the group can give up.
+bool keeps_client_in(ApiKey key) {
+  using enum ApiKey;
+  return key == api_versions || key == sasl_handshake || key == sasl_authenticate || key == join_group ||
+         key == sync_group || key == heartbeat || key == consumer_group_heartbeat || key == share_group_heartbeat ||
+         key == streams_group_heartbeat;
 }
 
 /// Those that have NOT_LEADER_OR_FOLLOWER for an answer.
@@ -185,18 +194,21 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
 }
 
 /// A few hundred kilobytes may take a hundred times as much: when many come at once, they begin one after the other.
-/// What ended connections have counts too: a session gives its share back only when nobody owes it an answer.
+/// What ended connections have counts too: a session gives its share back, and its place behind the gate, only when
+/// nobody owes it an answer. So the gate bounds what small requests add past the budget, if they stay small at work.
 bool Session::has_room_for(std::string_view frame) {
   constexpr std::size_t large_bytes = 1u << 20;
   constexpr std::int64_t look_again_ms = 20;
-  const auto key = load_big<std::uint16_t>(reinterpret_cast<const std::uint8_t*>(frame.data()) + frame_prefix_bytes);
-  const std::size_t bytes = working_bytes(static_cast<ApiKey>(key), frame.size());
+  const auto key = static_cast<ApiKey>(
+      load_big<std::uint16_t>(reinterpret_cast<const std::uint8_t*>(frame.data()) + frame_prefix_bytes));
+  const std::size_t bytes = working_bytes(key, frame.size());
+  // Whether a Produce is one payload or many tiny batches is not known yet.
+  const std::size_t may_take = keeps_client_in(key) ? frame.size() : frame.size() * kPerByteOfArrays;
   const MemoryBudget& budget = services_.budget;
   // The parts of the budget add up to more than the whole. What goes past that waits as the largest would: for all
   // others.
   const auto asked = [&] { return budget.used_bytes() + bytes > budget.limit_bytes() ? budget.limit_bytes() : bytes; };
-  if (draining_ || (bytes <= large_bytes ? !budget.holds_back(frame.size()) : budget.has_room_for(asked())))
-    return true;
+  if (draining_ || (bytes <= large_bytes ? !budget.holds_back(may_take) : budget.has_room_for(asked()))) return true;
   room_timer_ = after(look_again_ms, [this] {
     if (!ended_ && has_stream()) put_back_pressure();
   });
