@@ -195,6 +195,20 @@ TEST_CASE("a share fetch that waits counts with the partitions that it names, an
   CHECK(world.world().run_until([&] { return kept() < before + 100'000; }, 20'000));
 }
 
+TEST_CASE("what stands behind a share fetch goes with its connection, though the group still owes the answer") {
+  ShareWorld world;
+  const auto kept = [&] { return world.node().services(0).budget.kept_bytes(); };
+  ShareMember member(world, "m");
+  member.fetch();
+  const std::uint64_t before = kept();
+  KafkaClient& other = world.client();  // the session ends only with the connection that has opened it
+  other.send(member.fetch_request(500, 3600'000, ShareMember::accept), 2);
+  for (int i = 0; i < 1000; ++i) other.send(ApiVersionsRequest{}, 0);
+  REQUIRE(world.world().run_until([&] { return kept() > before + 500'000; }, 20'000));
+  other.close();
+  CHECK(world.world().run_until([&] { return kept() < before + 100'000; }, 20'000));
+}
+
 TEST_CASE("no handler is long for a share session of very many partitions and records") {
   ShareWorld world(5000);
   for (std::int32_t p = 0; p < 500; ++p) world.add(p, 100);
