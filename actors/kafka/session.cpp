@@ -136,6 +136,11 @@ void Session::on_exit() {
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();
+  // It lives on while somebody owes it an answer, and cannot be asked for memory any more. `budget_` stays as it is:
+  // that is what its requests take where they wait.
+  queue_ = {};
+  standing_bytes_ = 0;
+  count_fetch(nullptr);
   if (time_.unpaid_us > 0) pay_time_us(access_.quotas_for(client_id_));
   access_.leave();
   ConnectionActor::on_exit();
