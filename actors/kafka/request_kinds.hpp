@@ -1,0 +1,54 @@
+// Braid, Apache-2.0.
+//
+// What a session has to know of a request before its handler has it, by its key alone: what it will take, whether it
+// may be kept waiting, and which node it is for. Pure.
+#pragma once
+
+#include <cstddef>
+
+#include "codecs/kafka/api_keys.hpp"
+
+namespace braid::kafka {
+
+/// An element of an array, its place in the answer and the question that is asked for it take many times the few bytes
+/// that a client writes for it.
+inline constexpr std::size_t kPerByteOfArrays = 16;
+
+/// What a request takes while it is worked on. Payloads are slices of the received block.
+inline std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
+  switch (key) {
+    case ApiKey::produce:
+    case ApiKey::join_group:
+    case ApiKey::sync_group:
+      return request_bytes;
+    case ApiKey::fetch:  // and its place in a session
+      return request_bytes * 2 * kPerByteOfArrays;
+    default:
+      return request_bytes * kPerByteOfArrays;
+  }
+}
+
+/// By which a client logs in and stays in its group. What these leave for the disk the group can give up.
+inline bool keeps_client_in(ApiKey key) {
+  using enum ApiKey;
+  return key == api_versions || key == sasl_handshake || key == sasl_authenticate || key == join_group ||
+         key == sync_group || key == heartbeat || key == consumer_group_heartbeat || key == share_group_heartbeat ||
+         key == streams_group_heartbeat;
+}
+
+/// Those that have NOT_LEADER_OR_FOLLOWER for an answer.
+inline bool is_for_leader(ApiKey key) {
+  using enum ApiKey;
+  return key == produce || key == fetch || key == list_offsets || key == offset_for_leader_epoch ||
+         key == delete_records || key == describe_producers;
+}
+
+/// What members of a group send. kafkajs looks for another coordinator when it is told to, not when a connection ends.
+/// Not OffsetFetch: librdkafka would pass the error on to who asks for committed offsets.
+inline bool is_for_coordinator(ApiKey key) {
+  using enum ApiKey;
+  return key == join_group || key == sync_group || key == heartbeat || key == leave_group || key == offset_commit ||
+         key == consumer_group_heartbeat;
+}
+
+}  // namespace braid::kafka
