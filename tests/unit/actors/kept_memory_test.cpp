@@ -143,8 +143,9 @@ namespace {
 struct ScarceMqttWorld : MqttWorld {
   static constexpr std::size_t large_bytes = 100'000;
 
-  ScarceMqttWorld()
-      : MqttWorld(test_seed(), [](Settings& settings) {
+  explicit ScarceMqttWorld(std::optional<Durability> of_sessions = {})
+      : MqttWorld(test_seed(), [=](Settings& settings) {
+          if (of_sessions) settings.mqtt_protocol.session_durability = *of_sessions;
           settings.loops = 1;
           settings.limits.memory_budget_bytes = 4u << 20;
           settings.mqtt_protocol.queue_qos0 = true;
@@ -153,6 +154,14 @@ struct ScarceMqttWorld : MqttWorld {
     client({.client_id = "first"}).publish_and_wait("stored/x", "the broker serves");
   }
   auto& metrics() { return node().services(0).metrics; }
+  const MemoryBudget& budget() { return node().services(0).budget; }
+  std::uint64_t bytes_not_kept() { return budget().used_bytes() - budget().kept_bytes(); }
+  /// Returns `bytes_not_kept` of that moment.
+  std::uint64_t hang_when_quiet() {
+    run_for(1000);
+    hang_disk(machine(), true);
+    return bytes_not_kept();
+  }
 
   /// How many of 60 connections that publish a large message and go are taken while the disk hangs.
   std::uint64_t taken_of_short_connections(const std::string& name, bool retain) {
@@ -224,6 +233,18 @@ TEST_CASE("a client is not read on while long filters of its session wait for th
   CHECK(world.metrics().mqtt_packets_received - before < 20);
   hang_disk(world.machine(), false);
   CHECK(client.wait([&] { return client.unsubacks == 30; }));
+}
+
+TEST_CASE("a retained message that waits for the disk counts with the keeper's copies") {
+  ScarceMqttWorld world;
+  auto& client = world.client({.client_id = "lamp"});
+  const std::uint64_t before = world.hang_when_quiet();
+  client.publish("lamp", std::string(world.large_bytes, 'x'), 1, true);
+  REQUIRE(client.wait([&] { return world.metrics().mqtt_retained_bytes >= world.large_bytes; }));
+  world.run_for(1000);  // the keeper has answered
+  // Once as what is retained, three times as what is on its way.
+  CHECK(world.bytes_not_kept() > before + world.large_bytes * 7 / 2);
+  world.check_that_it_recovers();
 }
 
 TEST_CASE("what a follower takes ahead of its disk goes by the memory budget") {
