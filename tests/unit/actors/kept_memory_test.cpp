@@ -247,6 +247,52 @@ TEST_CASE("a retained message that waits for the disk counts with the keeper's c
   world.check_that_it_recovers();
 }
 
+TEST_CASE("changes of a session that wait for the disk are counted when its connection has gone") {
+  ScarceMqttWorld world;
+  auto& client = world.client({.client_id = "fickle", .expiry_s = 1000});
+  const std::uint64_t before = world.hang_when_quiet();
+  const std::uint64_t packets = world.metrics().mqtt_packets_received;
+  client.write(MqttPackets().unsubscribe(std::string(60'000, 'x')).finish());
+  REQUIRE(client.wait([&] { return world.metrics().mqtt_packets_received > packets; }));
+  client.drop();
+  REQUIRE(client.wait([&] { return world.metrics().mqtt_away == 1; }));
+  world.run_for(1000);
+  CHECK(world.bytes_not_kept() > before + 100'000);
+  world.check_that_it_recovers();
+}
+
+TEST_CASE("a will counts with the copies that it will take, and a client identifier counts too") {
+  const bool is_will = GENERATE(true, false);
+  ScarceMqttWorld world;
+  const std::string text(60'000, 'x');
+  SimConnect options = {.client_id = is_will ? "c" : text, .expiry_s = 1000};
+  if (is_will) options.will = SimWill{.topic = "will", .payload = text, .delay_s = 500};
+  auto& client = world.client(options);
+  CHECK(world.budget().kept_bytes() >= 180'000);
+  client.drop();
+  REQUIRE(client.wait([&] { return world.metrics().mqtt_away == 1; }));
+  world.run_for(1000);
+  CHECK(world.budget().kept_bytes() > 60'000);
+}
+
+TEST_CASE("a will that waited is counted as long as the broker has it") {
+  ScarceMqttWorld world;
+  SimConnect options = {.client_id = "c", .clean = false, .expiry_s = 1000};
+  options.will = SimWill{.topic = "will", .payload = std::string(60'000, 'x'), .delay_s = 20};
+  auto& client = world.client(options);
+  client.drop();
+  REQUIRE(client.wait([&] { return world.metrics().mqtt_away == 1; }));
+  SECTION("the next connection might have come to nothing, so it is still there") {
+    options.will.reset();
+    REQUIRE(client.connect(options).subscribe("a") == 1);
+    CHECK(world.budget().kept_bytes() > 60'000);
+  }
+  SECTION("it is published") {
+    REQUIRE(client.wait([&] { return world.metrics().mqtt_wills == 1; }));
+    CHECK(client.wait([&] { return world.budget().kept_bytes() < 30'000; }));
+  }
+}
+
 TEST_CASE("what a follower takes ahead of its disk goes by the memory budget") {
   const bool is_scarce = GENERATE(false, true);
   MqttWorld world(test_seed(), [&](Settings& settings) {
