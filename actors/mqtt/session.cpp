@@ -248,7 +248,7 @@ void Session::handle_packet(const Packet& packet) {
 
 void Session::count_kept() {
   const std::uint64_t bytes =
-      state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + (will_ ? will_->memory_bytes() : 0) +
+      state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + connect_bytes() +
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
       (access_.is_unlimited() ? 0 : access_.memory_bytes()) + (gates_ ? gated_bytes() : 0) +
       (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) + lasting_->shared_filters.memory_bytes() : 0);
@@ -263,8 +263,8 @@ void Session::count_kept() {
 
 void Session::put_back_pressure() {
   const auto& limits = services_.settings.limits;
-  // A claim may wait for the disk, and its will cannot be given up meanwhile.
-  budget_.set(publishing_bytes() + (phase_ == Phase::claiming && will_ ? will_->memory_bytes() : 0));
+  // A claim may wait for the disk, and what it has brought cannot be given up meanwhile.
+  budget_.set(publishing_bytes() + (phase_ == Phase::claiming ? connect_bytes() : 0));
   count_kept();
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   if (may_go()) return leave("normal");

@@ -207,6 +207,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
            (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0) +
            (is_stranded_ ? 0 : changing_bytes_);
   }
+  /// What its CONNECT has brought. The access and the registry have the identifier too.
+  std::size_t connect_bytes() const { return 3 * client_id_.size() + (will_ ? will_->memory_bytes() : 0); }
   void put_back_pressure();
   /// What the client makes us keep; whoever keeps most of all ends when memory is short.
   void count_kept();

@@ -233,6 +233,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   SessionServices& services_;
   Publisher publisher_;
   BudgetShare publishing_;  ///< wills on their way, whose connections are gone
+  BudgetShare storing_;     ///< what the logs have yet to take, and wills that are held until they are stored
   struct WillUnderWay {
     Entry* entry = nullptr;  ///< null while it is being published
     int parts = 0;

@@ -28,7 +28,11 @@ ShardId client_shard(const SessionServices& services, std::string_view client_id
 }
 
 Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& services)
-    : Pinned(config, loop), services_(services), publisher_(services, 0), publishing_(services.budget) {
+    : Pinned(config, loop),
+      services_(services),
+      publisher_(services, 0),
+      publishing_(services.budget),
+      storing_(services.budget) {
   services_.health->reads("MQTT sessions");
 }
 
@@ -249,6 +253,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
   wills_[receipt].entry = kept_in;
   if (!kept_in->second.presence) kept_in->second.presence = std::make_unique<Presence>();
   kept_in->second.presence->will_under_way = held;
+  storing_.set(storing_.bytes() + will.bytes());
 }
 
 void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason) {
@@ -268,6 +273,7 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
 
 void Registry::end_will(Entry& entry, bool is_stored) {
   const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
+  if (will) storing_.set(storing_.bytes() - will->bytes());
   entry.second.presence->will_has_failed = !is_stored && entry.second.session && entry.second.is_connected();
   if (Lasting* session = entry.second.session.get(); session && session->is_away) {
     if (!is_stored) {

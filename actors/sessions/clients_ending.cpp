@@ -162,9 +162,12 @@ void Registry::drop(const Lasting& session) {
 
 void Registry::count_kept(Entry& entry) {
   Lasting& session = *entry.second.session;
-  std::uint64_t bytes = sizeof(Entry) + sizeof(Lasting) + 128 + 2 * session.filters.memory_bytes() +
-                        session.filters.size() * indexed_filter_bytes + session.unreleased.memory_bytes();
+  std::uint64_t bytes = sizeof(Entry) + sizeof(Lasting) + 128 + entry.first.size() +
+                        2 * session.filters.memory_bytes() + session.filters.size() * indexed_filter_bytes +
+                        session.unreleased.memory_bytes();
   if (session.will) bytes += session.will->memory_bytes();
+  if (const Presence* presence = entry.second.presence.get(); presence && presence->before && presence->before->will)
+    bytes += presence->before->will->memory_bytes();
   if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
   session.kept.set(this, bytes, [this, &entry, number = session.number] {
     // No session ends while the start is putting them in force, and its will would pass others by.

@@ -370,6 +370,7 @@ void Registry::publish_due_will(Entry& entry) {
   if (loop().now_us() < session.away_since_us + std::int64_t{session.will->delay_s} * 1'000'000) return;
   publish(std::exchange(session.will, nullptr), entry.first, &entry);
   store(entry, [](bool) {});
+  count_kept(entry);
   schedule(entry);
 }
 

@@ -27,13 +27,20 @@ constexpr std::size_t kAdoptedAtOnce = 200;
 constexpr std::size_t kSnapshotBuckets = 150;
 /// Behind a start the logs of all shards may be due.
 constexpr std::size_t kSnapshotsPerTick = 4;
+/// What they take on their way into the log, beside keys and values.
+constexpr std::size_t kBytesOfPut = 1024, kBytesOfChange = 128;
 }  // namespace
 
 // -- writing ----------------------------------------------------------------------------------------------------------
 
 void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored) {
   const bool waits = services_.settings.mqtt_protocol.session_durability != Durability::memory;
-  shard.log->put(this, std::move(changes), loop().wall_clock(), [stored, waits](Errc error) {
+  // The connection may be gone, or answered, long before. The log has each as a change and in a batch.
+  std::uint64_t bytes = kBytesOfPut;
+  for (const auto& [key, value] : changes) bytes += kBytesOfChange + 2 * (key.size() + (value ? value->size() : 0));
+  storing_.set(storing_.bytes() + bytes);
+  shard.log->put(this, std::move(changes), loop().wall_clock(), [this, bytes, stored, waits](Errc error) {
+    storing_.set(storing_.bytes() - bytes);
     if (waits) stored(error == Errc::none);
   });
   if (!waits) stored(true);

@@ -36,7 +36,7 @@ std::optional<SessionKey> decode_session_key(const Bytes& bytes) {
 }
 
 Bytes encode_session(const StoredSession& session) {
-  ByteWriter out(64 + session.client_id.size());
+  ByteWriter out(64 + session.client_id.size() + (session.will ? session.will->bytes() : 0));
   out.u8(kVersion);
   out.sized(session.client_id);
   out.u32(session.expiry_s);

@@ -33,7 +33,10 @@ struct WillMessage {
   bool retain = false;
   std::uint32_t delay_s = 0;
   std::uint64_t publisher = 0;  ///< client_number
-  std::size_t memory_bytes() const { return sizeof(WillMessage) + topic.size() + payload.size() + properties.size(); }
+  std::size_t bytes() const { return topic.size() + payload.size() + properties.size(); }
+  /// With the record and the batch that are made of it. All connections may end at once, and nothing can hold their
+  /// wills back then: the room has to be there.
+  std::size_t memory_bytes() const { return sizeof(WillMessage) + 3 * bytes(); }
 };
 
 /// A subscription's retained messages that are still to be sent.
