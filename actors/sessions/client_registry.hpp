@@ -88,6 +88,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
     std::shared_ptr<const WillMessage> will_under_way;
     bool will_has_failed = false;  ///< before its connection has left: the session goes away with it
+    bool is_in_line = false;       ///< in waiting_
   };
   struct Client {
     std::unique_ptr<Presence> presence;  ///< null: the client is away

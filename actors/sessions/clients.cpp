@@ -132,7 +132,11 @@ void Registry::go_on(Entry& entry) {
   }
   const ClaimClient& request = client.presence->next->request;
   const bool is_lasting = client.session || request.expiry_s != 0;
-  if (is_lasting && opening_ >= portion(kMostOpening)) return waiting_.push_back(entry.first);
+  if (is_lasting && opening_ >= portion(kMostOpening)) {
+    // Once, however often its client comes again.
+    if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
+    return;
+  }
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   // That there is no session must hold whatever becomes of the broker. A new one's record says so as well.
   if (!client.session && request.expiry_s == 0 && client.is_ending()) return;
@@ -145,7 +149,10 @@ void Registry::let_in() {
   for (std::size_t i = 0; opening_ < portion(kMostOpening) && !waiting_.empty(); ++i) {
     // Those that end a session take no place.
     if (i == portion(kMostOpening)) return loop().post(guard([this] { let_in(); }));
-    if (Entry* entry = find(waiting_.pop_front())) go_on(*entry);
+    Entry* entry = find(waiting_.pop_front());
+    if (!entry || !entry->second.presence) continue;
+    entry->second.presence->is_in_line = false;
+    go_on(*entry);
   }
 }
 
