@@ -293,6 +293,26 @@ TEST_CASE("a will that waited is counted as long as the broker has it") {
   }
 }
 
+TEST_CASE("copies of retained messages for stored sessions are counted, and wait while memory is short") {
+  ScarceMqttWorld world(Durability::memory);  // a SUBSCRIBE needs no disk
+  auto& lamp = world.client({.client_id = "lamp"});
+  for (const char* name : {"lamp/1", "lamp/2"})
+    lamp.publish_and_wait(name, std::string(world.large_bytes, 'x'), 1, true);
+  std::vector<MqttSim*> clients;
+  for (int i = 0; i < 40; ++i)  // the budget has room for 20
+    clients.push_back(&world.client({.client_id = "c" + std::to_string(i), .expiry_s = 1000}));
+  const std::uint64_t before = world.hang_when_quiet();
+  for (MqttSim* client : clients) {
+    REQUIRE(client->subscribe("lamp/#") == 1);
+    world.run_for(100);
+    if (client != clients.back()) client->drop();
+  }
+  CHECK(world.bytes_not_kept() > before + 10 * world.large_bytes);
+  CHECK(world.bytes_not_kept() < 50 * world.large_bytes);
+  hang_disk(world.machine(), false);
+  CHECK(clients.back()->wait_received(2));
+}
+
 TEST_CASE("what a follower takes ahead of its disk goes by the memory budget") {
   const bool is_scarce = GENERATE(false, true);
   MqttWorld world(test_seed(), [&](Settings& settings) {
