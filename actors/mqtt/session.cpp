@@ -17,8 +17,6 @@ constexpr std::size_t kMaxUnacknowledged = 1u << 17;
 /// Subscriptions whose retained messages have not been looked for: past so many no more are taken, until fewer are
 /// left.
 constexpr std::size_t kMostCursors = 1000, kFewCursors = 500;
-/// A read that is taken however much is on its way: what all connections can add so is a quarter of the budget.
-constexpr std::int64_t kLookForMemoryMs = 50;
 
 /// What is answered by one packet, now or later.
 bool wants_answer(const Packet& packet) {

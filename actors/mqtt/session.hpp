@@ -201,11 +201,12 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Some of what the client published has not reached the routers.
   bool is_publishing() const;
   bool waits_for_memory(std::size_t read_bytes);
+  static constexpr std::int64_t kLookForMemoryMs = 50;
   void finish_read();
   std::size_t publishing_bytes() const {
     return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +
            (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0) +
-           (is_stranded_ ? 0 : changing_bytes_);
+           (is_stranded_ ? 0 : changing_bytes_ + (lasting_ ? lasting_->retained_bytes : 0));
   }
   /// What its CONNECT has brought. The access and the registry have the identifier too.
   std::size_t connect_bytes() const { return 3 * client_id_.size() + (will_ ? will_->memory_bytes() : 0); }
@@ -303,6 +304,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     LoopSet share_loops;
     FilterSet shared_filters;          ///< of a client whose rights may change
     std::size_t retained_waiting = 0;  ///< retained messages in the queue
+    std::size_t retained_bytes = 0;    ///< of those that are on their way there
     // QoS 2 publishes of the client:
     std::vector<std::pair<PacketId, std::uint64_t>> begun;
     std::vector<PacketId> released;   ///< refused ones, which nobody waits for
@@ -327,6 +329,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle_stored(const Pubrec& pubrec);
   void handle_stored(const Pubcomp& pubcomp);
   void tell_share_busy();
+  /// Whether there is no memory for their copies. Then they are looked up again later: others may have their place.
+  bool puts_off_retained(const RetainedFound& found);
   void store_retained(const RetainedFound& found);
   void note_begun();
   void note_released();

@@ -247,7 +247,24 @@ void Session::tell_share_busy() {
   if (busy != std::exchange(lasting_->busy, busy)) tell_standing();
 }
 
+bool Session::puts_off_retained(const RetainedFound& found) {
+  std::uint64_t bytes = 0;
+  for (const auto& message : found.messages)
+    if (message->qos != 0) bytes += message->topic.size() + message->payload.size() + message->properties.size();
+  if (state_.retained.front().qos == 0 || !services_.budget.holds_back(bytes)) return false;
+  asking_retained_ = true;
+  loop().after(kLookForMemoryMs, guard([this] {
+                 asking_retained_ = false;
+                 if (phase_ != Phase::connected) return;
+                 if (!state_.retained.empty() && state_.retained.front().filter.empty()) state_.retained.pop_front();
+                 advance_retained();
+                 put_back_pressure();
+               }));
+  return true;
+}
+
 void Session::store_retained(const RetainedFound& found) {
+  if (puts_off_retained(found)) return;
   RetainedCursor& current = state_.retained.front();
   const RetainedCursor before = current;
   StoreForSessions request;
@@ -282,25 +299,38 @@ void Session::store_retained(const RetainedFound& found) {
     sent();
     advance_retained();
   } else {
+    const auto answered = [this, sent, before, more = found.more,
+                           next = found.position](const StoredForSessions& reply) {
+      if (reply.error != QueueErrc::none) {
+        if (is_stranded_) return;
+        // The next connection begins with this lot.
+        state_.retained.erase_if([&](const RetainedCursor& cursor) {
+          return more && cursor.filter.view() == before.filter.view() && cursor.position.view() == next.view();
+        });
+        state_.retained.push_back(before);
+        return end(ReasonCode::unspecified_error, "retained messages could not be stored for the session");
+      }
+      sent();
+      if (reply.refused == 0) return;
+      services_.metrics.mqtt_dropped += reply.refused;
+      lasting_->retained_waiting -= std::min(lasting_->retained_waiting, reply.refused);
+      if (phase_ == Phase::connected) advance_retained();
+    };
+    std::size_t bytes = 0;
+    for (const auto& part : request.parts) bytes += part.batch.size();
+    // The actor stays until then, or nobody would count them.
+    lasting_->retained_bytes += bytes;
+    const auto arrived = [this, bytes] {
+      lasting_->retained_bytes -= bytes;
+      phase_ == Phase::connected ? put_back_pressure() : go_on_leaving();
+    };
     ask(
         this, access_.host_of(lasting_->queue), std::move(request),
-        [this, sent, before, more = found.more, next = found.position](const StoredForSessions& reply) {
-          if (reply.error != QueueErrc::none) {
-            if (is_stranded_) return;
-            // The next connection begins with this lot.
-            state_.retained.erase_if([&](const RetainedCursor& cursor) {
-              return more && cursor.filter.view() == before.filter.view() && cursor.position.view() == next.view();
-            });
-            state_.retained.push_back(before);
-            return end(ReasonCode::unspecified_error, "retained messages could not be stored for the session");
-          }
-          sent();
-          if (reply.refused == 0) return;
-          services_.metrics.mqtt_dropped += reply.refused;
-          lasting_->retained_waiting -= std::min(lasting_->retained_waiting, reply.refused);
-          if (phase_ == Phase::connected) advance_retained();
+        [answered, arrived](const StoredForSessions& reply) {
+          answered(reply);
+          arrived();
         },
-        [](caf::error) {});
+        [arrived](caf::error) { arrived(); });
   }
   flush();
   put_back_pressure();

@@ -159,7 +159,7 @@ void Session::go_on_leaving() {
   }
   switch (leaving_) {
     case Leaving::publishing:
-      if (is_publishing()) return;
+      if (is_publishing() || (lasting_ && lasting_->retained_bytes != 0)) return;
       acknowledger_.drain([this](const Acknowledger::Ready& ready) {
         if (ready.qos != QoS::exactly_once || ready.repeated || (gates_ && note_failed_hold(ready))) return;
         if (!is_failure(ready.reason))
