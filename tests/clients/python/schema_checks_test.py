@@ -227,6 +227,20 @@ class WaysTest(ChecksCase, ProtonClients):
         self.assertGreaterEqual(self.publish(f"{topic}/hall", BAD)[0][0], 0x80)
         self.assertEqual((self.stored(topic), len(self.dead_letters(topic))), ([GOOD], 502))
 
+    def test_a_dead_letter_of_what_came_out_of_amqp_does_not_come_back_to_fail_again(self):
+        topic, channel = self.heat_topic("dead-letter"), self.confirming()
+        channel.queue_declare(topic, durable=True, arguments={"x-queue-type": "stream"})
+        watching = channel.queue_declare("", exclusive=True).method.queue
+        for each in (topic, watching):
+            channel.queue_bind(each, "amq.topic", f"{topic}-dlq")
+        self.addCleanup(channel.queue_unbind, topic, "amq.topic", f"{topic}-dlq")
+        channel.basic_publish("", topic, BAD)
+        eventually(lambda: self.dead_letters(topic))
+        self.assertEqual(self.post(topic, b"{}"), "")
+        self.assertEqual(eventually(lambda: channel.basic_get(watching, auto_ack=True)[2]), b"{}")
+        eventually(lambda: len(self.dead_letters(topic)) >= 3)
+        self.assertEqual([value for value, _ in self.dead_letters(topic)], [BAD, b"{}", b"{}"])
+
     def test_what_a_queue_passes_on_is_checked_too_and_not_lost(self):
         topic, channel = self.heat_topic(), self.confirming()
         waiting = channel.queue_declare(unique("expiring"), durable=True, arguments={

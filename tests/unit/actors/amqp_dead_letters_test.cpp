@@ -28,6 +28,23 @@ std::string printed_deaths(const AmqpMessage& message) {
   return text;
 }
 
+std::uint64_t deaths_counted(AmqpWorld& world) {
+  std::uint64_t deaths = 0;
+  for (std::size_t loop = 0; loop < AmqpWorld::loops; ++loop)
+    deaths += world.services(loop).metrics.amqp_dead_expired + world.services(loop).metrics.amqp_dead_maxlen;
+  return deaths;
+}
+
+/// The fanout exchange `name`, and the queues `name`0, `name`1, ... that are bound to it.
+void declare_fan(AmqpWorld& world, const std::string& name, int queues,
+                 const std::function<void(amqp::TableWriter&)>& arguments = {}) {
+  REQUIRE(world.exchange(name, "fanout") == "ok");
+  for (int i = 0; i < queues; ++i) {
+    REQUIRE(world.queue(name + std::to_string(i), arguments) == "ok");
+    REQUIRE(world.bind(name + std::to_string(i), name, "") == "ok");
+  }
+}
+
 }  // namespace
 
 TEST_CASE("a rejected message goes to the dead-letter exchange with its history") {
@@ -113,6 +130,75 @@ TEST_CASE("a circle that turns by itself is cut, and without a dead-letter excha
   CHECK(world.passive("a").messages == 0);
   CHECK(world.passive("b").messages == 0);
   CHECK(world.passive("lost").messages == 1);
+}
+
+TEST_CASE("queues that dead-letter to one another do not pass a message through each of their orders") {
+  const std::string way = GENERATE(as<std::string>{}, "drop-head", "reject-publish-dlx", "expiry");
+  CAPTURE(way);
+  AmqpWorld world;
+  declare_fan(world, "all", 8, [&](amqp::TableWriter& t) {
+    t.put("x-dead-letter-exchange", "all");
+    if (way == "expiry")
+      t.put("x-message-ttl", 0);
+    else
+      t.put("x-max-length", 0).put("x-overflow", std::string_view(way));
+  });
+  world.publish("", "all0", {.body = "once"});
+  constexpr std::uint64_t deaths = 1 + 7 + 7 * 6 + 7 * 6 * 5;  // of 13,700
+  REQUIRE(world.wait([&] { return deaths_counted(world) >= deaths; }));
+  CHECK_FALSE(world.wait([&] { return deaths_counted(world) > deaths; }, 5000));
+}
+
+TEST_CASE("one of a thousand copies goes on, but is copied again only when a client has rejected it") {
+  AmqpWorld world;
+  const auto expiring_to = [](std::string_view exchange) {
+    return [exchange](amqp::TableWriter& t) { t.put("x-message-ttl", 0).put("x-dead-letter-exchange", exchange); };
+  };
+  declare_fan(world, "a", 1, expiring_to("b"));
+  declare_fan(world, "b", 32, expiring_to("c"));
+  declare_fan(world, "c", 32, expiring_to("parked"));
+  declare_fan(world, "parked", 1, [](amqp::TableWriter& t) { t.put("x-dead-letter-exchange", "rejected"); });
+  declare_fan(world, "rejected", 2);
+  const auto parked = world.consume("parked0");
+  world.publish("a", "", {.body = "first"});
+  REQUIRE(world.wait([&] { return parked->messages.size() == 32 * 32; }));
+
+  const auto one = world.consume("rejected0"), other = world.consume("rejected1");
+  world.settle("parked0", *parked->messages[0], Settlement::reject);
+  CHECK(world.wait([&] { return one->messages.size() == 1 && other->messages.size() == 1; }));
+
+  REQUIRE(world.bind("b0", "parked", "") == "ok");
+  const std::uint64_t before = deaths_counted(world);
+  world.publish("a", "", {.body = "second"});
+  REQUIRE(world.wait([&] { return deaths_counted(world) >= before + 1 + 32 + 32 * 32; }));
+  CHECK_FALSE(world.wait([&] { return deaths_counted(world) > before + 1 + 32 + 32 * 32; }, 5000));
+}
+
+TEST_CASE("dead letters do not take more than the memory budget: refused ones are lost then, others come later") {
+  Settings settings;
+  settings.limits.memory_budget_bytes = 16u << 20;
+  AmqpWorld world(1, settings);
+  constexpr std::uint32_t queues = 48;
+  const std::string mebibyte(1u << 20, 'x');
+  declare_fan(world, "refused", 1);
+  declare_fan(world, "full", queues, [](amqp::TableWriter& t) {
+    t.put("x-max-length", 0).put("x-overflow", "reject-publish-dlx").put("x-dead-letter-exchange", "refused");
+  });
+  declare_fan(world, "expired", 1);
+  declare_fan(world, "brief", queues,
+              [](amqp::TableWriter& t) { t.put("x-message-ttl", 1000).put("x-dead-letter-exchange", "expired"); });
+
+  hang_disk(world.machine, true);
+  world.machine.loop(0).post(
+      [&world] { world.machine.loop(0).after(500, [&world] { hang_disk(world.machine, false); }); });
+  world.publish("full", "", {.body = mebibyte});
+  CHECK(world.passive("refused0").messages > 0);
+  CHECK(world.passive("refused0").messages < queues);
+
+  const std::uint64_t before = deaths_counted(world);
+  world.publish("brief", "", {.body = mebibyte});
+  REQUIRE(world.wait([&] { return deaths_counted(world) >= before + queues; }));
+  CHECK(world.wait([&] { return world.passive("expired0").messages == queues; }));
 }
 
 TEST_CASE("dead letters survive a power failure between two queues") {
