@@ -14,8 +14,8 @@ namespace braid::amqp {
 
 namespace {
 
-/// Bits of the first byte of braid.amqp.
-constexpr std::uint8_t dead_lettered_bit = 1, in_topic_bit = 2;
+/// Bits of the first byte of braid.amqp; the upper six are a number.
+constexpr std::uint8_t dead_lettered_bit = 1, in_topic_bit = 2, one_doubling = 4;
 
 bool fits_short_string(std::string_view text) {
   return text.size() <= max_short_string_bytes;
@@ -48,7 +48,8 @@ std::string_view rewrite(std::string_view encoded, std::string& scratch, Edit&& 
 }  // namespace
 
 void append_own_header(std::string& to, const MessageRecordEncoder::Publish& publish) {
-  to += static_cast<char>((publish.dead_lettered ? dead_lettered_bit : 0) | (publish.in_topic ? in_topic_bit : 0));
+  to += static_cast<char>((publish.dead_lettered ? dead_lettered_bit : 0) | (publish.in_topic ? in_topic_bit : 0) |
+                          publish.doublings * one_doubling);
   to += static_cast<char>(publish.exchange.size());
   to += publish.exchange;
   to += publish.properties;
@@ -79,6 +80,7 @@ void MessageRecordReader::read(const RecordView& record, MessageRecord& message)
       const std::size_t exchange_bytes = static_cast<std::uint8_t>(value[1]);
       if (value.size() < 4 + exchange_bytes) continue;
       message.dead_lettered = static_cast<std::uint8_t>(value[0]) & dead_lettered_bit;
+      message.doublings = static_cast<std::uint8_t>(value[0]) / one_doubling;
       message.exchange = value.substr(2, exchange_bytes);
       message.properties = value.substr(2 + exchange_bytes);
       own = true;

@@ -38,6 +38,7 @@ class MessageRecordEncoder {
     bool dead_lettered = false;                   ///< the x-death header in `properties` is the broker's own
     bool in_topic = false;                        ///< `routing_key` is an MQTT topic name
     std::string_view envelope = {};               ///< of AMQP 1.0
+    std::uint8_t doublings = 0;                   ///< of a dead letter (dead_letters/copies.hpp), below 64
   };
   /// False when the batch is full (BatchBuilder::add). The one copy of the body.
   bool add(BatchBuilder& batch, Timestamp arrived, const Publish& publish);
@@ -54,6 +55,7 @@ struct MessageRecord {
   std::string_view envelope;    ///< of AMQP 1.0; whoever passes the message on, passes this on
   Array bcc;
   bool dead_lettered = false;
+  std::uint8_t doublings = 0;
 };
 
 class MessageRecordReader {

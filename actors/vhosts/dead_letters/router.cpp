@@ -6,6 +6,7 @@
 
 #include "actors/queues/delays.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/dead_letters/copies.hpp"
 #include "actors/vhosts/dead_letters/history.hpp"
 #include "actors/vhosts/dead_letters/part_arrivals.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
@@ -178,6 +179,14 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
         add(routed);
         for (const ExchangeNumber each : delayed) add(topology.route_after_delay(each, publication));
       });
+      sort_uniquely(targets);
+      if (const auto doublings = doublings_after(message.doublings, letters.reason, targets.size())) {
+        publish.doublings = *doublings;
+      } else {
+        targets.clear();
+        BRAID_LOG_LIMITED(warning, "amqp", {{"queue", name->queue}},
+                          "dead letters go no further: their message has been copied too often on its way");
+      }
       if (letters.keep) keep_or_narrow(*routing, place, targets, name->queue);
       append(publish, history_.properties(), std::move(targets), routing, place);
     });
@@ -209,11 +218,19 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
              vhost->topology().route_after_delay(*exchange, {message.routing_key, properties}).queues)
           targets.push_back(target_at(vhost->place(number)));
       });
+      sort_uniquely(targets);
       append(publish, now, std::move(targets), routing, place);
     });
   }
 
   static Target target_at(const QueuePlace& place) { return {place.queue, place.loop}; }
+
+  static void sort_uniquely(std::vector<Target>& targets) {
+    std::sort(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue < b.queue; });
+    targets.erase(
+        std::unique(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue == b.queue; }),
+        targets.end());
+  }
 
   /// `each(message, place among them)`
   template <class Each>
@@ -246,10 +263,6 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   void append(const MessageRecordEncoder::Publish& publish, const BasicProperties& properties,
               std::vector<Target> targets, const std::shared_ptr<Routing>& routing, std::uint32_t place) {
     if (targets.empty()) return;
-    std::sort(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue < b.queue; });
-    targets.erase(
-        std::unique(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue == b.queue; }),
-        targets.end());
     Group group{std::move(targets), properties.priority, properties.persistent()};
     if (!group_.same(group) || batch_.bytes() > kDeadLetterBatchBytes) flush(routing);
     group_ = std::move(group);

@@ -2,6 +2,7 @@
 //
 // Dead letters: what leaves a queue unconsumed goes to its dead-letter exchange with a history that reads as
 // RabbitMQ's.
+#include "actors/vhosts/dead_letters/copies.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "amqp_world.hpp"
 #include "runtime/simulation/sim_faults.hpp"
@@ -172,6 +173,14 @@ TEST_CASE("one of a thousand copies goes on, but is copied again only when a cli
   world.publish("a", "", {.body = "second"});
   REQUIRE(world.wait([&] { return deaths_counted(world) >= before + 1 + 32 + 32 * 32; }));
   CHECK_FALSE(world.wait([&] { return deaths_counted(world) > before + 1 + 32 + 32 * 32; }, 5000));
+}
+
+TEST_CASE("one step of a dead letter may be of any width, and a chain of any length") {
+  CHECK(amqp::doublings_after(0, DeadReason::expired, 1'000'000) == std::uint8_t{20});
+  CHECK(amqp::doublings_after(20, DeadReason::expired, 1) == std::uint8_t{20});
+  CHECK(amqp::doublings_after(9, DeadReason::maxlen, 2) == std::uint8_t{10});
+  CHECK_FALSE(amqp::doublings_after(9, DeadReason::maxlen, 3).has_value());
+  CHECK(amqp::doublings_after(20, DeadReason::delivery_limit, 3) == std::uint8_t{0});
 }
 
 TEST_CASE("dead letters do not take more than the memory budget: refused ones are lost then, others come later") {
