@@ -34,6 +34,7 @@ struct Routing {
   Promise<DeadLettersRouted> promise;
   std::size_t missing = 1;
   bool done = true;
+  std::uint64_t bytes = 0;  ///< of the batches
   QueueId from;
   DeadReason reason = DeadReason::rejected;
   std::vector<Letter> letters;  ///< all of them, or none when what nobody takes is gone
@@ -42,7 +43,7 @@ struct Routing {
 class DeadLetterRouter : public Pinned<QueueListener::base> {
  public:
   DeadLetterRouter(caf::actor_config& config, Loop& loop, VhostServices& services)
-      : Pinned(config, loop), services_(services) {}
+      : Pinned(config, loop), services_(services), on_their_way_(services.budget) {}
   const char* name() const override { return "amqp-dead-letters"; }
 
  protected:
@@ -52,6 +53,11 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
               send(services_.amqp_definitions, gone);
             },
             [this](const DeadLetters& letters) { return route(letters); }};
+  }
+
+  void on_exit() override {
+    on_their_way_.set(0);
+    Pinned::on_exit();
   }
 
  private:
@@ -73,6 +79,12 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   };
 
   caf::result<DeadLettersRouted> route(const DeadLetters& letters) {
+    // Each queue's letter is a copy of its own. They are turned away as by a journal that has too much to write, and do
+    // not wait here: what is on its way may be refused, and then waits for its own dead letter.
+    if (on_their_way_.bytes() > services_.budget.cache_bytes(services_.loops) && on_their_way_.should_wait()) {
+      BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on memory");
+      return DeadLettersRouted{false, {}};
+    }
     auto routing = std::make_shared<Routing>();
     routing->promise = Promise<DeadLettersRouted>(this);
     routing->from = letters.queue;
@@ -104,6 +116,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   void one_finished(Routing& routing) {
     if (--routing.missing > 0) return;
+    on_their_way_.set(on_their_way_.bytes() - routing.bytes);
     DeadLettersRouted reply{routing.done, {}};
     for (std::uint32_t place = 0; place < routing.letters.size(); ++place) {
       const Routing::Letter& letter = routing.letters[place];
@@ -293,6 +306,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   void flush(const std::shared_ptr<Routing>& routing) {
     if (batch_.empty()) return;
     const Bytes batch = batch_.finish();
+    routing->bytes += batch.size();
+    on_their_way_.set(on_their_way_.bytes() + batch.size());
     const auto places = std::make_shared<const std::vector<std::uint32_t>>(std::exchange(places_, {}));
     const bool several = group_.targets.size() > 1;
     for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
@@ -319,6 +334,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   VhostServices& services_;
+  BudgetShare on_their_way_;
   MessageRecordReader reader_;
   MessageRecordEncoder encoder_;
   DeathHistory history_;
