@@ -224,7 +224,7 @@ void ShardState::check_schemas(const std::shared_ptr<Draft>& draft) {
     Draft::Unchecked& next = draft->unchecked.begin()->second;
     const Bytes batch = next.records.finish();
     return it_.services.schemas->sift(
-        next.topic, batch, true, it_.guard([this, draft, batch](const TopicSchemas::Sifted& sifted) {
+        next.topic, batch, true, 0, it_.guard([this, draft, batch](const TopicSchemas::Sifted& sifted) {
           const auto checked = draft->unchecked.extract(draft->unchecked.begin());
           if (sifted.error == Errc::none)
             draft->add_sifted(checked.mapped(), batch, sifted.passes);

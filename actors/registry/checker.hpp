@@ -32,7 +32,8 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
   std::optional<schemas::Reading> read_now(const schemas::Question& question) override;
   void read_later(const schemas::Question& question, std::function<void(schemas::Reading&)> then) override;
   void learn(std::string topic, KnownRef has, schemas::Wanted wanted, std::function<void(KnownRef)> then) override;
-  void sift(TopicRef topic, Bytes batch, bool can_refuse, std::function<void(const Sifted&)> then) override;
+  void sift(TopicRef topic, Bytes batch, bool can_refuse, std::uint64_t publisher,
+            std::function<void(const Sifted&)> then) override;
 
  protected:
   behavior_type make_behavior() override;
@@ -74,10 +75,11 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
     std::optional<std::string_view> key, value;
     std::vector<HeaderView> headers;
     std::string_view reason, user;
+    std::uint64_t publisher = 0;
   };
   using Written = std::function<void(Errc, const std::string& why_not)>;
   void write_dead_letter(const Topic& of, Letter letter, Written then);
-  void append_dead_letter(const std::string& to, Bytes batch, const Written& then);
+  void append_dead_letter(const std::string& to, Bytes batch, std::uint64_t publisher, const Written& then);
   void create_dead_letter_topic(const std::string& to, std::int32_t of_message_bytes, Written then);
 
   LogServices& services_;

@@ -22,15 +22,17 @@ void SchemaChecker::write_dead_letter(const Topic& of, Letter letter, Written th
     BRAID_LOG_LIMITED(warning, "schemas", {{"topic", to}}, "a dead letter cannot be written: {}", why);
     then(error, "the message fails its schema, and its dead letter cannot be written: " + why);
   };
-  soon([this, to, batch, written, most = of.settings.max_message_bytes] {
-    if (services_.directory.find(to) && !creating_.contains(to)) return append_dead_letter(to, batch, written);
+  soon([this, to, batch, written, publisher = letter.publisher, most = of.settings.max_message_bytes] {
+    if (services_.directory.find(to) && !creating_.contains(to))
+      return append_dead_letter(to, batch, publisher, written);
     create_dead_letter_topic(to, most, [=, this](Errc error, const std::string& why) {
-      error == Errc::none ? append_dead_letter(to, batch, written) : written(error, why);
+      error == Errc::none ? append_dead_letter(to, batch, publisher, written) : written(error, why);
     });
   });
 }
 
-void SchemaChecker::append_dead_letter(const std::string& to, Bytes batch, const Written& then) {
+void SchemaChecker::append_dead_letter(const std::string& to, Bytes batch, std::uint64_t publisher,
+                                       const Written& then) {
   const TopicRef topic = services_.directory.find(to);
   if (!topic) return then(Errc::overloaded, "its topic has just been deleted");
   if (topic->settings.schemas.any() || topic->settings.compacts())
@@ -39,6 +41,7 @@ void SchemaChecker::append_dead_letter(const std::string& to, Bytes batch, const
   AppendBatch request;
   request.batch = std::move(batch);
   request.trusted = true;
+  request.publisher = publisher;
   services_.partitions.request(
       this, topic->partitions.front().id, std::move(request),
       [then](const Appended& appended) { then(appended.error, std::string(to_string(appended.error))); });

@@ -118,15 +118,17 @@ struct SchemaChecker::Sifting {
   TopicRef topic;
   BatchWalker walker;
   bool can_refuse;
+  std::uint64_t publisher;
   std::function<void(const Sifted&)> then;
   RecordView record = {};
   Sifted result = {};
   std::size_t missing = 1;  ///< dead letters, and the walk itself
 };
 
-void SchemaChecker::sift(TopicRef topic, Bytes batch, bool can_refuse, std::function<void(const Sifted&)> then) {
-  const auto sifting =
-      std::make_shared<Sifting>(Sifting{topic, *BatchWalker::open(batch, batch.size()), can_refuse, std::move(then)});
+void SchemaChecker::sift(TopicRef topic, Bytes batch, bool can_refuse, std::uint64_t publisher,
+                         std::function<void(const Sifted&)> then) {
+  const auto sifting = std::make_shared<Sifting>(
+      Sifting{topic, *BatchWalker::open(batch, batch.size()), can_refuse, publisher, std::move(then)});
   auto& line = siftings_[topic->name];
   line.push_back(sifting);
   if (line.size() == 1) soon([this, sifting] { sift_on(sifting); });
@@ -159,7 +161,7 @@ void SchemaChecker::note_sifted(const std::shared_ptr<Sifting>& sifting, const s
     sifting->result.reason = reading.reason;
     return;
   }
-  Letter letter{sifting->record.key, sifting->record.value, {}, reading.reason, {}};
+  Letter letter{sifting->record.key, sifting->record.value, {}, reading.reason, {}, sifting->publisher};
   HeaderReader headers = sifting->record.headers;
   for (HeaderView each; headers.next(each);) letter.headers.push_back(each);
   ++sifting->missing;

@@ -34,8 +34,10 @@ class TopicSchemas {
     std::string reason = {};
   };
   /// Checks a batch that is not compressed, and answers when its dead letters are durable; for a topic in the order
-  /// asked. Without anybody to tell of a refusal, what would be refused becomes a dead letter.
-  virtual void sift(TopicRef topic, Bytes batch, bool can_refuse, std::function<void(const Sifted&)> done) = 0;
+  /// asked. Without anybody to tell of a refusal, what would be refused becomes a dead letter. Those bear
+  /// `publisher` (AppendBatch), or they might come back to it and fail again, without end.
+  virtual void sift(TopicRef topic, Bytes batch, bool can_refuse, std::uint64_t publisher,
+                    std::function<void(const Sifted&)> done) = 0;
 
  protected:
   ~TopicSchemas() = default;

@@ -198,7 +198,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (!group.topic->settings.schemas.any()) return append(group.partition, batch, flags, unit);
     if (!services_.schemas) return;  // the node stops, and they stay in their queue
     services_.schemas->sift(
-        group.topic, batch, false,
+        group.topic, batch, false, client_,
         guard([this, partition = group.partition, batch, flags, unit](const TopicSchemas::Sifted& sifted) {
           append_sifted(partition, batch, flags, sifted, unit);
         }));
