@@ -183,6 +183,30 @@ TEST_CASE("a cluster is not healthy before the node that was appointed serves", 
   }
 }
 
+TEST_CASE("no client is sent to a data node that says that it does not serve", "[member]") {
+  braid::test::KafkaWorld world;
+  auto& client = world.client();
+  kafka::FindCoordinatorRequest find;
+  find.key = kafka::Text("g");
+  const auto coordinator = [&] { return client.call<kafka::FindCoordinatorResponse>(find, 0).node_id; };
+  REQUIRE(coordinator() == world.settings().node_id);
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
+  status.data = first_of_three;
+  status.data->replica = replica_of(3);
+  for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
+    world.node().services(loop).has_residents = false;
+    world.node().services(loop).data_elsewhere = cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{7}, "three:9092"};
+  }
+  for (const std::int32_t over : {0, 5, 7}) {
+    status.brokers.assign(1, cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{over}});
+    world.node().services(0).member->show(status);
+    CHECK(world.node().relay_of(0).find_target().has_value() == (over != 7));
+    CHECK(coordinator() == (over == 7 ? -1 : 3));
+  }
+}
+
 TEST_CASE("an operator's word that the shards would never follow is refused", "[member]") {
   using DirectionKind = cluster::Direction::Kind;
   const NodeId one{1}, two{2}, three{3};
