@@ -17,6 +17,7 @@
 #include "actors/metrics/table.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "cluster/still_serves.hpp"
 
 namespace braid {
 
@@ -24,17 +25,11 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
-/// A data node that starts anew puts the epoch that is over into its own row (actors/member/kafka_dues.cpp).
-bool still_serves(const cluster::MemberStatus& status, const cluster::KafkaEndpoints& served_last) {
-  const auto row = std::ranges::find(status.brokers, served_last.node, &cluster::KafkaEndpoints::node);
-  return status.leads_in_reach(served_last.node) && (row == status.brokers.end() || row->epoch != served_last.epoch);
-}
-
 std::size_t count_leaderless_shards(const Services& services) {
   const auto status = services.member->status();
   if (!status) return 0;
   const bool has_data_node = services.duty == cluster::Duty::data ||
-                             (services.data_elsewhere && still_serves(*status, *services.data_elsewhere));
+                             (services.data_elsewhere && cluster::still_serves(*status, *services.data_elsewhere));
   std::size_t count = 0;
   for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
     const auto borrower = services.loans->of(shard).borrower;

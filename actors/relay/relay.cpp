@@ -4,6 +4,7 @@
 #include "actors/relay/briefings.hpp"
 #include "actors/relay/splice.hpp"
 #include "cluster/nodes/common_version.hpp"
+#include "cluster/still_serves.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
 
@@ -37,8 +38,8 @@ std::string Relay::refusal() const {
 
 std::optional<NodeId> Relay::find_target() const {
   if (services_.has_residents || !services_.data_elsewhere || !refusal().empty()) return std::nullopt;
-  const NodeId served_last = services_.data_elsewhere->node;
-  return link_.status()->leads_in_reach(served_last) ? std::optional(served_last) : std::nullopt;
+  const cluster::KafkaEndpoints& served_last = *services_.data_elsewhere;
+  return cluster::still_serves(*link_.status(), served_last) ? std::optional(served_last.node) : std::nullopt;
 }
 
 Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin, bool is_briefed) {
