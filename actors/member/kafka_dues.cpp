@@ -25,6 +25,12 @@ void KafkaDues::follow_facts(NodeId data_node) {
   known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
 }
 
+void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
+  // The member may start a node anew while that is getting its residents, and hear of them afterwards.
+  if (endpoints && endpoints->epoch.value != 0 && member_.options.duty != cluster::Duty::data) return;
+  endpoints_ = std::move(endpoints);
+}
+
 void KafkaDues::note_failed_disk() {
   disk_trusted_from_ms_ = member_.loop.now_ms() + kDistrustDiskMs;
 }

@@ -38,7 +38,7 @@ class KafkaDues {
   void follow_facts(NodeId data_node);
 
   /// Nothing: the node that listened there ends.
-  void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) { endpoints_ = std::move(endpoints); }
+  void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
   void note_failed_disk();
   void note_stopping() { is_stopping_ = true; }
   /// Whenever the member looks, also while it can propose nothing.
