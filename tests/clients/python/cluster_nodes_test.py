@@ -2,6 +2,7 @@
 #
 # Real processes form a cluster, go on without one, take new ones, and refuse who does not belong (docs/cluster.md).
 import contextlib
+import fcntl
 import http.client
 import itertools
 import os
@@ -68,6 +69,32 @@ class Forming(ClusterCase):
             late.says("signal 15")
         self.assertEqual(late.process.wait(PATIENCE_S), 0, late.text())
         self.assertNotIn("mqtt on", late.text())
+
+    def is_stopped_while_it_reads(self, node):
+        self.assertEqual(node.stop(), 0)
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with open(min(node.data.glob("journal/*/*.journal"))) as file:
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)  # who opens it waits until it is closed here
+            node.launch()
+            eventually(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, node.text)
+            self.assertEqual(node.stop(), 0, node.text())
+        self.assertNotIn("mqtt on", node.text()[node.logged:])
+        node.start()
+
+    def test_a_signal_does_not_wait_for_the_journals_to_be_read(self):
+        one, two, _ = nodes = self.formed()
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        two.has_written("before")
+        self.is_stopped_while_it_reads(two)
+        self.whole(*nodes)
+        self.assertEqual(self.records(two, "kept"), ["before"])
+
+    def test_a_node_alone_heeds_a_signal_while_it_reads_its_journals(self):
+        """The system ends no container's first process for a signal that it has not asked for."""
+        one, = self.start(self.node(1))
+        self.kcat(one, "-P", "-t", "kept", input="before")
+        self.is_stopped_while_it_reads(one)
+        self.assertEqual(self.records(one, "kept"), ["before"])
 
     def test_two_emptied_nodes_found_nothing_and_the_third_can_go_on_alone(self):
         one, *others = self.formed()
