@@ -5,6 +5,7 @@
 // what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
 #include "actors/node/broker.hpp"
 
+#include <atomic>
 #include <cstdio>
 
 #include "actors/log/disk_watch.hpp"
@@ -127,7 +128,7 @@ class Broker {
         run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
       });
       certificates_ = threads.node->certificates_in_use();
-      // A signal that has come meanwhile is not to wait until the next node has read its journals.
+      // An end that has come meanwhile is not to wait until the next node has read its journals.
       while (!is_stopping_ && chores_.has_any()) chores_.do_next();
     } while (!is_stopping_);
     if (member_)
@@ -138,6 +139,8 @@ class Broker {
   }
 
  private:
+  enum class Stage : std::uint8_t { other, reading, signalled };
+
   bool fail(std::string_view what, const std::string& why) {
     log::error("broker", "cannot {}: {}", what, why);
     has_failed_ = is_stopping_ = true;
@@ -176,7 +179,11 @@ class Broker {
     Node& node = *running_->node;
     node.on_broken([this](const std::string& actor) { process_.abandon(actor); });
     node.on_secrets([this] { process_.keep_secrets(); });
-    if (auto opened = node.open(std::exchange(certificates_, nullptr)); !opened) return fail("start", opened.error());
+    if (stage_.exchange(Stage::reading) == Stage::signalled) return false;
+    const auto opened = node.open(std::exchange(certificates_, nullptr));
+    if (stage_.exchange(Stage::other) == Stage::signalled)
+      for (;;) process_.wait_for_wake();  // the member's thread ends the process
+    if (!opened) return fail("start", opened.error());
     if (needs_login(node.services(0).settings) || settings_.tls.is_set() || !settings_.security.admin_password.empty())
       process_.keep_secrets();
     show_first_password(node.take_first_password());
@@ -191,9 +198,20 @@ class Broker {
       signals = process_.watch(loop, [this](int signal) {
         log::info("broker", "signal {}: stopping; a second one ends at once", signal);
         process_.notify("STOPPING=1");
+        if (stage_.exchange(Stage::signalled) == Stage::reading) return end_while_reading();
         chores_.add([this] { is_stopping_ = true; });
       });
     });
+  }
+
+  /// On the member's loop. Reading journals may take minutes, and may be cut off anywhere, as by a crash; the node has
+  /// no client yet. So only the member is waited for, until it has left or has dropped the request.
+  void end_while_reading() {
+    const std::shared_ptr<void> end(nullptr, [this](void*) {
+      log::info("broker", "stopped");
+      process_.end_at_once();
+    });
+    link_->visit([end](cluster::MemberRequests& member) { member.leave([end] {}); });
   }
 
   Node::RunOn run_on() {
@@ -329,6 +347,7 @@ class Broker {
   NodeThreads* running_ = nullptr;
   std::optional<member::Handover> next_;
   std::shared_ptr<const tls::LoadedFiles> certificates_;  ///< for the next node: the files may be unfit by then
+  std::atomic<Stage> stage_ = Stage::other;
   bool is_stopping_ = false, has_failed_ = false;
 };
 

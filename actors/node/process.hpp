@@ -51,13 +51,15 @@ class Process {
   /// Another node of this process listens, and is at that link.
   virtual void node_listens(std::shared_ptr<cluster::MemberLink> link) = 0;
 
-  // These three from any thread.
+  // These four from any thread.
   /// As `notify_supervisor`.
   virtual void notify(const std::string& state) = 0;
   /// There are secrets in its memory from now on.
   virtual void keep_secrets() = 0;
   /// Ends it without any order, because that actor has failed.
   virtual void abandon(const std::string& actor) = 0;
+  /// Ends it well, whatever its own thread is in the middle of.
+  virtual void end_at_once() = 0;
 
  protected:
   ~Process() = default;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <condition_variable>
+#include <csignal>
 #include <cstdlib>
 #include <latch>
 
@@ -86,6 +87,7 @@ class ThisProcess final : public Process {
     ::prctl(PR_SET_DUMPABLE, 0);  // which also holds where dumps go to a program
   }
   void abandon(const std::string&) override { std::_Exit(1); }
+  void end_at_once() override { std::_Exit(0); }
 
  private:
   const Settings& settings_;
@@ -115,6 +117,8 @@ int run_broker(const Settings& settings) {
   const std::jthread watch = keep_little_freed_memory(memory_budget_bytes(settings));
   // Whatever is created is the owner's alone.
   ::umask(077);
+  // Until a loop watches for them there is no client. A container's first process would not get them by default.
+  for (const int each : {SIGTERM, SIGINT}) std::signal(each, [](int) { std::_Exit(0); });
   ThisProcess process(settings);
   return run_broker(settings, process);
 }

@@ -49,6 +49,8 @@ class Machine final : Process {
   void notify(const std::string& state) override { is_signalled_ &= !state.starts_with("STOPPING"); }
   void keep_secrets() override {}
   void abandon(const std::string& actor) override;
+  /// For a signal while the broker's thread works, and here the world stands still then.
+  void end_at_once() override { abandon("the simulation"); }
 
   void run_thread();
   /// Lets the other of the two threads run, until that does the same.
