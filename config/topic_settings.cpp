@@ -203,8 +203,8 @@ constexpr std::array<Row, 30> rows{{
      [](TopicSettings& s, std::string_view text) { return set_number(s.min_compaction_lag_ms, text, 0, int64_max); },
      [](const TopicSettings& s) { return std::to_string(s.min_compaction_lag_ms); }},
     {{"min.insync.replicas", Type::int32, "1 to 2147483647", "`1`",
-      "With fewer replicas in sync than this, and than there are, Kafka's acks=all is refused. A majority is always "
-      "waited for."},
+      "With fewer replicas in sync than this, and than there are to be, Kafka's acks=all is refused; a node that is "
+      "being filled counts as missing. A majority is always waited for."},
      [](TopicSettings& s, std::string_view text) { return set_number(s.min_in_sync_replicas, text, 1, int32_max); },
      [](const TopicSettings& s) { return std::to_string(s.min_in_sync_replicas); }},
     {{"remote.log.copy.disable", Type::boolean, "`true`, `false`", "`false`",
