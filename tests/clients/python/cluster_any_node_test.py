@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import shutil
 import socket
 import ssl
 import time
@@ -13,6 +14,7 @@ import paho.mqtt.client as paho
 import pika
 
 import greedy_clients as greedy
+import launch
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel
 from secured import PASSWORD, Mqtt, basic
@@ -39,6 +41,25 @@ class AnyNode(ShardsCase):
         self.assertTrue(one.runs(), one.text()[before:])
         with socket.create_connection((HOST, one.tls_ports["mqtt"]), PATIENCE_S) as tcp:
             ssl.create_default_context(cafile=one.authority.certificate).wrap_socket(tcp, server_hostname=HOST).close()
+
+    def test_a_node_that_starts_anew_keeps_its_bridges_certificates_while_the_files_are_unfit(self):
+        far = launch.Broker(os.environ["BRAID_BINARY"], ["node.loops=1"], tls=True)
+        self.addCleanup(shutil.rmtree, far.directory)
+        far.start()
+        self.addCleanup(far.kill)
+        bridge = {"name": "hq", "address": f"{HOST}:{far.tls_ports['mqtt']}", "ca": str(far.authority.certificate)}
+        one, two, _ = nodes = self.formed("cluster.spread_leaders=false", "mqtt.bridges=" + json.dumps([bridge]),
+                                          'mqtt.bridge_topics=[{"bridge": "hq", "filter": "up/#"}]')
+        one.says(f"connected to {HOST}")
+        os.truncate(far.authority.certificate, 10)
+        before = len(one.text())
+        two.braid("partition", "transfer", two.id)
+        eventually(lambda: "; ready" in one.text()[before:].partition("starts again from its journals")[2] or not one.runs(), one.text)
+        self.assertTrue(one.runs(), one.text()[before:])
+        self.whole(*nodes)
+        before = len(one.text())
+        one.braid("partition", "transfer", one.id)
+        eventually(lambda: f"connected to {HOST}" in one.text()[before:], one.text)
 
     def test_mqtt_is_one_broker(self):
         one, two, three = nodes = self.formed()
