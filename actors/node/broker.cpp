@@ -180,7 +180,7 @@ class Broker {
     node.on_broken([this](const std::string& actor) { process_.abandon(actor); });
     node.on_secrets([this] { process_.keep_secrets(); });
     if (stage_.exchange(Stage::reading) == Stage::signalled) return false;
-    const auto opened = node.open(std::exchange(certificates_, nullptr));
+    const auto opened = node.open(std::exchange(certificates_, {}));
     if (stage_.exchange(Stage::other) == Stage::signalled)
       for (;;) process_.wait_for_wake();  // the member's thread ends the process
     if (!opened) return fail("start", opened.error());
@@ -346,7 +346,7 @@ class Broker {
       [this](std::string host, cluster::MemberLink::Done done) { chores_.add([=, this] { done(grow(host)); }); });
   NodeThreads* running_ = nullptr;
   std::optional<member::Handover> next_;
-  std::shared_ptr<const tls::LoadedFiles> certificates_;  ///< for the next node: the files may be unfit by then
+  NodeCertificates certificates_;  ///< for the next node
   std::atomic<Stage> stage_ = Stage::other;
   bool is_stopping_ = false, has_failed_ = false;
 };

@@ -97,7 +97,7 @@ Node::~Node() {
   if (!services_.empty() && services_.front()->archive) services_.front()->archive->end();
 }
 
-Outcome<std::string> Node::open(std::shared_ptr<const tls::LoadedFiles> certificates) {
+Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto disk_space = std::make_shared<DiskSpace>();
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
@@ -128,7 +128,8 @@ Outcome<std::string> Node::open(std::shared_ptr<const tls::LoadedFiles> certific
   }
   health->damage.restore_accepted(
       load_accepted_damage(loops_.front()->disk(), settings_.storage.path + "/" + std::string(kAcceptedDamageFile)));
-  if (auto opened = open_tls(std::move(certificates)); !opened) return opened;
+  if (auto opened = open_tls(std::move(certificates.of_listeners)); !opened) return opened;
+  bridge_files_ = std::move(certificates.of_bridges);
   if (auto opened = open_bridge_certificates(); !opened) return opened;
   if (auto opened = open_catalog(); !opened) return opened;
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
@@ -194,8 +195,8 @@ Outcome<std::string> Node::open_tls(std::shared_ptr<const tls::LoadedFiles> in_u
   return ok;
 }
 
-std::shared_ptr<const tls::LoadedFiles> Node::certificates_in_use() const {
-  return certificates_ ? certificates_->in_use() : nullptr;
+NodeCertificates Node::certificates_in_use() const {
+  return {certificates_ ? certificates_->in_use() : nullptr, bridge_files_};
 }
 
 SessionFactory Node::behind_tls(std::size_t loop, SessionFactory start) {

@@ -48,6 +48,12 @@ struct NodeAddresses {
   std::vector<std::pair<std::string, Address>> listeners;
 };
 
+/// What a node leaves to the next of its process: the files may be unfit by then.
+struct NodeCertificates {
+  std::shared_ptr<const tls::LoadedFiles> of_listeners;
+  std::map<std::string, std::shared_ptr<const tls::LoadedFiles>> of_bridges;  ///< by name
+};
+
 /// As it is set, or half of the machine's memory.
 std::uint64_t memory_budget_bytes(const Settings& settings);
 
@@ -64,7 +70,7 @@ class Node {
 
   /// Reads catalog and journals, blocking, and spawns the actors. Before the loops run, from one thread. The error is
   /// a sentence. `certificates`: of the node before it in the process; without, the files are read.
-  Outcome<std::string> open(std::shared_ptr<const tls::LoadedFiles> certificates = nullptr);
+  Outcome<std::string> open(NodeCertificates certificates = {});
   /// Runs work on the loop with that number, and waits for it.
   using RunOn = std::function<void(std::size_t, const std::function<void()>&)>;
   /// Runs work while no loop turns.
@@ -90,8 +96,8 @@ class Node {
   /// Of the administrator that `open` has made, if nobody chose it; else empty.
   std::string take_first_password() { return std::exchange(first_password_, {}); }
 
-  /// Null without TLS. From any thread.
-  std::shared_ptr<const tls::LoadedFiles> certificates_in_use() const;
+  /// From any thread.
+  NodeCertificates certificates_in_use() const;
 
   Services& services(std::size_t loop) { return *services_.at(loop); }
   relay::Relay& relay_of(std::size_t loop) { return relays_.at(loop); }
@@ -196,6 +202,7 @@ class Node {
   std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop
   std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;     ///< by loop
   std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;   ///< by the names of those that have it
+  std::map<std::string, std::shared_ptr<const tls::LoadedFiles>> bridge_files_;
   std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;
   bool first_start_ = false;

@@ -117,14 +117,18 @@ const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {
 Outcome<std::string> Node::open_bridge_certificates() {
   for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
     if (bridge.ca.empty()) continue;
-    TlsSettings names;
-    names.client_ca = bridge.ca;
-    names.certificate = bridge.certificate;
-    names.key = bridge.key;
-    const auto files = tls::load_files(names);
-    if (!files) return Unexpected{"the bridge '" + bridge.name + "', in the place of " + files.error()};
+    auto& in_use = bridge_files_[bridge.name];
+    if (!in_use) {
+      TlsSettings names;
+      names.client_ca = bridge.ca;
+      names.certificate = bridge.certificate;
+      names.key = bridge.key;
+      const auto files = tls::load_files(names);
+      if (!files) return Unexpected{"the bridge '" + bridge.name + "', in the place of " + files.error()};
+      in_use = *files;
+    }
     bridge_tls_[bridge.name] = std::make_unique<tls::Acceptor>(
-        *loops_.front(), [context = (*files)->context] { return context; }, budget_, services_.front()->metrics,
+        *loops_.front(), [context = in_use->context] { return context; }, budget_, services_.front()->metrics,
         kBridgeDialMs);
   }
   return ok;
