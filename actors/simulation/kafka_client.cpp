@@ -1,117 +1,17 @@
 // Braid, Apache-2.0.
 //
-// An idempotent producer, with transactions if asked (as of KIP-890), and consumers of what is committed. Each has one
-// request under way. Its own connection is to the coordinator if it needs one, else to any node; further ones are to
-// the leaders of its partitions.
-#include "actors/simulation/client.hpp"
-#include "actors/simulation/kafka_link.hpp"
-#include "codecs/kafka/committed_records.hpp"
-#include "codecs/kafka/header.hpp"
+// An idempotent producer, with transactions if asked (as of KIP-890), and consumers of what is committed.
+#include "actors/simulation/kafka_client.hpp"
+
+#include "actors/simulation/kafka_reader.hpp"
 #include "codecs/kafka/messages/consumer_group_heartbeat.hpp"
 #include "codecs/kafka/messages/end_txn.hpp"
 #include "codecs/kafka/messages/init_producer_id.hpp"
-#include "codecs/kafka/messages/metadata.hpp"
-#include "codecs/kafka/messages/offset_commit.hpp"
-#include "codecs/kafka/messages/offset_fetch.hpp"
 #include "codecs/kafka/messages/produce.hpp"
 #include "model/batch_builder.hpp"
 
 namespace braid::simulation {
 namespace {
-
-using kafka::ErrorCode;
-
-class KafkaClient : public Client {
- public:
-  using Client::Client;
-
- protected:
-  /// The leaders are known, and no request is under way.
-  virtual void ask_next() = 0;
-
-  template <class Response, class Request, class Take>
-  void ask(const Request& request, std::int16_t version, Take take) {
-    ask_node<Response>(dialled(), request, version, take);
-  }
-  template <class Response, class Request, class Take>
-  void ask_node(std::int32_t node, const Request& request, std::int16_t version, Take take) {
-    auto encoded = *kafka::encode_request(request, version, 0, plan.name);
-    node == dialled() ? write(std::move(encoded)) : link_to(node).ask(std::move(encoded));
-    awaited_ = [this, version, take](Bytes frame) {
-      const auto response = kafka::decode_response<Response>(std::move(frame), version);
-      response ? take(response->body) : hang_up_on_nonsense(kafka::to_string(response.error()));
-    };
-  }
-  /// Whatever the error is, the next connection finds the leader anew.
-  bool has_failed(ErrorCode error) {
-    if (error != ErrorCode::none) hang_up(std::string(kafka::to_string(error)));
-    return error != ErrorCode::none;
-  }
-  std::int32_t partitions() const { return static_cast<std::int32_t>(stage_.scenario.topics.at(plan.address)); }
-
-  std::uint64_t connections_ = 0;
-  std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
-
- private:
-  KafkaLink& link_to(std::int32_t node) {
-    return links_
-        .try_emplace(node, stage_, node, port_, std::bind_front(&KafkaClient::take_answer, this),
-                     [this](const std::string& why) { hang_up(why); })
-        .first->second;
-  }
-  void on_connected() override {
-    ++connections_;
-    ask_for_leaders();
-  }
-  void ask_for_leaders() {
-    kafka::MetadataRequest request;
-    request.topics->push_back({{}, plan.address});
-    request.allow_auto_topic_creation = false;
-    ask<kafka::MetadataResponse>(request, 9, [this](const kafka::MetadataResponse& answer) {
-      if (has_failed(answer.topics.at(0).error_code)) return;
-      if ((plan.transactions || !plan.group.empty()) && answer.controller_id != dialled()) {
-        sent_to_node_ = std::max(answer.controller_id, 0);
-        return hang_up("the coordinator is node " + std::to_string(answer.controller_id));
-      }
-      for (const auto& partition : answer.topics[0].partitions) {
-        if (has_failed(partition.error_code)) return;
-        std::int32_t& newest = newest_epochs_[partition.partition_index];
-        if (partition.leader_epoch < std::exchange(newest, std::max(newest, partition.leader_epoch)))
-          return hang_up("it knows an older epoch");
-        if (partition.leader_id <= 0) return hang_up("it knows no leader");
-        leaders_[partition.partition_index] = partition.leader_id;
-      }
-      if (!std::exchange(knows_leaders_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
-    });
-  }
-  void forget_connection() override {
-    knows_leaders_ = false;
-    awaited_ = nullptr;
-    for (auto& [node, link] : links_) link.give_up();
-  }
-  void keep_alive() override {
-    are_leaders_old_ = true;
-    send_waiting();
-  }
-  void send_waiting() override {
-    if (knows_leaders_ && !awaited_) std::exchange(are_leaders_old_, false) ? ask_for_leaders() : ask_next();
-  }
-  bool take_frame(ReceiveBuffer& received) override {
-    auto frame = take_kafka_frame(received);
-    if (frame) take_answer(std::move(*frame));
-    return frame.has_value();
-  }
-  void take_answer(Bytes frame) {
-    if (!awaited_) return hang_up_on_nonsense("an answer to no request");
-    std::exchange(awaited_, nullptr)(std::move(frame));
-    send_waiting();
-  }
-
-  std::function<void(Bytes)> awaited_;
-  std::map<std::int32_t, KafkaLink> links_;  ///< by node
-  bool knows_leaders_ = false, are_leaders_old_ = false;
-  std::map<std::int32_t, std::int32_t> newest_epochs_;  ///< by partition
-};
 
 class KafkaProducer final : public KafkaClient {
  public:
@@ -201,7 +101,7 @@ class KafkaProducer final : public KafkaClient {
 
   /// After an error that no retry mends it is a new producer.
   bool gives_up_on(ErrorCode error) {
-    using enum ErrorCode;
+    using enum kafka::ErrorCode;
     constexpr ErrorCode kFinal[] = {out_of_order_sequence_number,
                                     unknown_producer_id,
                                     invalid_producer_epoch,
@@ -235,103 +135,6 @@ class KafkaProducer final : public KafkaClient {
   std::vector<Batch> batches_;                      ///< the one under way, behind the others of its transaction
   std::int64_t transaction_ = 0;
   bool is_ending_ = false, commits_ = false;
-};
-
-/// What is the same for who reads alone and for a member of a group.
-class KafkaReader : public KafkaClient {
- public:
-  using KafkaClient::KafkaClient;
-
- protected:
-  using Offsets = std::map<std::int32_t, std::int64_t>;  ///< by partition
-
-  /// True with the first request of each connection.
-  bool begins_connection() {
-    if (!is_ready()) record({.kind = Event::Kind::subscribed, .to = plan.address});
-    note_subscribed();
-    return std::exchange(begun_on_, connections_) != connections_;
-  }
-
-  void fetch() {
-    has_just_committed_ = false;
-    // One leader after the other.
-    std::set<std::int32_t> nodes;
-    for (const auto& [partition, offset] : next_) nodes.insert(leaders_.at(partition));
-    const auto behind = nodes.upper_bound(fetched_from_);
-    fetched_from_ = behind == nodes.end() ? *nodes.begin() : *behind;
-    kafka::FetchRequest request;
-    request.max_wait_ms = 500 / static_cast<std::int32_t>(nodes.size());
-    request.min_bytes = 1;
-    request.isolation_level = 1;
-    auto& wanted = request.topics.emplace_back(kafka::FetchRequest::Topic{plan.address, {}, {}}).partitions;
-    for (const auto& [partition, offset] : next_)
-      if (leaders_.at(partition) == fetched_from_)
-        wanted.push_back({.partition = partition, .fetch_offset = offset, .partition_max_bytes = 1 << 20});
-    ask_node<kafka::FetchResponse>(fetched_from_, request, 12, [this](const kafka::FetchResponse& answer) {
-      if (has_failed(answer.error_code)) return;
-      for (const auto& topic : answer.responses)
-        for (const auto& fetched : topic.partitions) take_fetched(fetched);
-    });
-  }
-
-  void ask_for_offsets(std::vector<std::int32_t> wanted, std::function<void(std::int32_t, std::int64_t)> take) {
-    kafka::OffsetFetchRequest request;
-    request.group_id = plan.group;
-    request.topics->push_back({plan.address, std::move(wanted)});
-    ask<kafka::OffsetFetchResponse>(request, 7, [this, take](const kafka::OffsetFetchResponse& answer) {
-      if (has_failed(answer.error_code)) return;
-      for (const auto& each : answer.topics.at(0).partitions)
-        if (!has_failed(each.error_code)) take(each.partition_index, each.committed_offset);
-    });
-  }
-
-  /// Between two fetches once. `epoch` -1: as no member.
-  void commit_or_fetch(std::int32_t epoch) {
-    const auto is_behind = [this](const auto& each) { return each.second < committed_[each.first]; };
-    if (std::ranges::any_of(next_, is_behind) || next_ == committed_ || std::exchange(has_just_committed_, true))
-      return fetch();
-    kafka::OffsetCommitRequest request;
-    request.group_id = plan.group;
-    request.generation_id_or_member_epoch = epoch;
-    if (plan.member) request.member_id = plan.name;
-    auto& offsets = request.topics.emplace_back(kafka::OffsetCommitRequest::Topic{plan.address, {}, {}}).partitions;
-    for (const auto& [partition, offset] : next_) offsets.push_back({partition, offset});
-    ask<kafka::OffsetCommitResponse>(request, 9, [this](const kafka::OffsetCommitResponse& answer) {
-      for (const auto& each : answer.topics.at(0).partitions) {
-        const std::int64_t next = next_.at(each.partition_index);
-        if (!has_failed(each.error_code) && std::exchange(committed_[each.partition_index], next) != next)
-          record({Event::Kind::committed, plan.address, {}, each.partition_index, next});
-      }
-    });
-  }
-
-  Offsets next_, committed_;  ///< of the partitions that it reads
-
- private:
-  void take_fetched(const kafka::FetchResponse::Partition& fetched) {
-    const std::int32_t partition = fetched.partition_index;
-    std::int64_t& next = next_.at(partition);
-    if (fetched.error_code == ErrorCode::offset_out_of_range)
-      stage_.checker.violate("lost",
-                             fmt::format("{} is told that partition {} has no offset {}", plan.name, partition, next));
-    if (has_failed(fetched.error_code)) return;
-    const auto take = [&](const RecordView& view) {
-      Event event{Event::Kind::received, plan.address, {}, partition, view.offset.value};
-      HeaderView known_as;
-      if (stage_.scenario.compacted.contains(plan.address)) {
-        event.key = view.key.value_or("");
-        event.is_tombstone = !view.value;
-        HeaderReader(view.headers).next(known_as);
-      }
-      note_received(std::move(event), view.value.value_or(known_as.value.value_or("")));
-      return true;
-    };
-    if (kafka::walk_committed(fetched, next, take) == kafka::Walked::to_damage) hang_up_on_nonsense("a damaged batch");
-  }
-
-  std::uint64_t begun_on_ = 0;  ///< the connection
-  std::int32_t fetched_from_ = 0;
-  bool has_just_committed_ = false;
 };
 
 class KafkaConsumer final : public KafkaReader {
