@@ -59,7 +59,9 @@ bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) co
 }
 
 /// docs/kafka.md: who has read from the beginning to the end knows the newest value of each key, or that it has none.
-bool Checker::may_be_compacted(const Message& message, const Reader& reader) const {
+/// docs/cluster.md: what is in memory goes with the term of its data node.
+bool Checker::may_be_gone(const Message& message, const Reader& reader) const {
+  if (is_in_memory(message)) return message.number <= sent_before_calm_;
   if (message.key.empty()) return false;
   const Key key{message.partition, message.key};
   if (const auto known = reader.newest.find(key); known != reader.newest.end()) {
@@ -77,11 +79,13 @@ void Checker::violate(std::string_view rule, const std::string& text) {
 
 void Checker::see(const Event& event) {
   using enum Event::Kind;
+  if (event.kind == leads) sent_before_calm_ = SIZE_MAX;
   if (!clients_.contains(event.client)) return;
   const ClientPlan* client = clients_.at(event.client);
   if (event.kind == sent) see_sent(event, *client);
   if (event.kind == acknowledged) see_acknowledged(event);
   if (event.kind == aborted) messages_.at(event.value).is_aborted = true;
+  if (event.kind == rewound && client->publishes) sent_before_calm_ = messages_.size();
   if (client->publishes) return;
 
   Reader& reader = reader_of(*client);
@@ -94,6 +98,12 @@ void Checker::see(const Event& event) {
   }
   if (event.kind == received) see_received(event, reader);
   if (event.kind == rejected) see_rejected(event);
+  if (event.kind == accepting) {
+    reader.seen.insert(event.value);
+    reader.owed.erase(event.value);
+  }
+  if (event.kind == accepted) see_accepted(event, reader);
+  if (event.kind == committed && event.generation > 0) see_generation(event, reader);
   if (event.kind == retained) see_retained(event, reader);
   if (event.kind == rewound) {
     reader.owed.merge(reader.seen);
@@ -119,7 +129,14 @@ void Checker::see_sent(const Event& event, const ClientPlan& writer) {
 void Checker::see_acknowledged(const Event& event) {
   Message& message = messages_.at(event.value);
   message.is_acknowledged = true;
-  if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
+  if (event.offset >= 0) {
+    see_place(event.value, {event.to, event.partition, event.offset});
+    // Of one writer only: a data node that is cut off still gives out offsets in memory, to others.
+    const std::int64_t last = std::exchange(last_offsets_[{message.writer, event.partition}], event.offset);
+    if (event.offset < last)
+      violate("reordered",
+              fmt::format("{} is given offset {} behind {} at {} ms", event.value, event.offset, last, event.ms));
+  }
   for (auto& [_, reader] : readers_) {
     const bool is_for_it = is_promised(*message.writer, *reader.plan) || reader.dead_letters.contains(event.value);
     if (!is_for_it || message.number <= reader.sent_before_all) continue;
@@ -138,7 +155,8 @@ void Checker::see_place(const std::string& value, const Place& place) {
     violate("conflict", fmt::format("offset {} of {}/{} is {} and {}", offset, topic, partition, other, value));
   Message& message = messages_.at(value);
   if (!message.place) message.place = place;
-  if (message.place != place && std::get<0>(*message.place) == topic && takes_part_once(*message.writer))
+  if (message.place != place && std::get<0>(*message.place) == topic && takes_part_once(*message.writer) &&
+      !is_in_memory(message))
     violate("doubled", fmt::format("{} is at the offsets {} and {}", value, std::get<2>(*message.place), offset));
 }
 
@@ -154,7 +172,10 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (event.key != message.key || event.is_tombstone != message.is_tombstone) wrong("invented", "not as it was sent");
   if (!message.key.empty()) reader.newest[Key{message.partition, message.key}] = &message;
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
+  if (reader.plan->sharing == Sharing::share) return;  // it is owed until it is accepted, in any order
   reader.owed.erase(event.value);
+  // What is sent again to the next data node is there again, and members may read from both.
+  if (is_in_memory(message)) return void(reader.seen.insert(event.value));
   // Dead letters come in the order of their deaths, and after a crash perhaps twice.
   if (reader.takes_dead_letters && !is_promised(*message.writer, *reader.plan)) {
     if (!reader.dead_letters.contains(event.value)) wrong("invented", "which nobody has rejected");
@@ -190,6 +211,30 @@ void Checker::see_rejected(const Event& event) {
   if (message->second.is_acknowledged && !reader.seen.contains(event.value)) reader.owed.insert(event.value);
 }
 
+/// Not when it is received: a data node that is cut off delivers what it has, but answers no accept. Nor is a second
+/// accept wrong as such: who was too slow for its lock may find the record finished.
+void Checker::see_accepted(const Event& event, Reader& reader) {
+  const std::int64_t first_ms =
+      reader.accepted_ms.try_emplace(Place{event.to, event.partition, event.offset}, event.ms).first->second;
+  if (first_ms < event.asked_ms)
+    violate("doubled", fmt::format("{} was accepted at {} ms, and {} gets it from a fetch of {} ms", event.value,
+                                   first_ms, event.client, event.asked_ms));
+}
+
+/// Only commits count: a group without offsets may be forgotten, and number its generations anew.
+void Checker::see_generation(const Event& event, Reader& reader) {
+  const auto own = reader.generations.try_emplace(event.generation, Generation{event.ms}).first;
+  if (const std::string& owner = own->second.owners.try_emplace(event.partition, event.client).first->second;
+      owner != event.client)
+    violate("conflict", fmt::format("{} and {} commit partition {} in generation {}", owner, event.client,
+                                    event.partition, event.generation));
+  const auto was_before = [&](const auto& newer) { return newer.second.committed_ms < event.asked_ms; };
+  if (const auto newer = std::find_if(std::next(own), reader.generations.end(), was_before);
+      newer != reader.generations.end())
+    violate("stale", fmt::format("{} commits in generation {} at {} ms, behind a commit in {}", event.client,
+                                 event.generation, event.asked_ms, newer->first));
+}
+
 void Checker::see_retained(const Event& event, Reader& reader) {
   const auto found = messages_.find(event.value);
   if (found == messages_.end())
@@ -213,7 +258,7 @@ bool Checker::is_anything_owed() const {
   if (scenario_.ignored.contains("lost")) return false;
   for (const auto& [_, reader] : readers_)
     for (const std::string& value : reader.owed)
-      if (!may_be_compacted(messages_.at(value), reader)) return true;
+      if (!may_be_gone(messages_.at(value), reader)) return true;
   return false;
 }
 
@@ -223,21 +268,21 @@ void Checker::check_transactions(const Reader& reader) {
     if (message.transaction == 0 || !is_promised(*message.writer, *reader.plan)) continue;
     const bool has_it = reader.seen.contains(value);
     if (has_it && message.is_aborted) violate("aborted", fmt::format("{} has got {}", reader.plan->name, value));
-    if (!has_it && may_be_compacted(message, reader)) continue;
+    if (!has_it && may_be_gone(message, reader)) continue;
     if (is_seen.try_emplace({message.writer, message.transaction}, has_it).first->second != has_it)
       violate("torn", fmt::format("{} has got a part of the transaction with {}", reader.plan->name, value));
   }
 }
 
-void Checker::pass_over_compacted(Reader& reader) {
-  const auto is_gone = [&](const std::string& value) { return may_be_compacted(messages_.at(value), reader); };
+void Checker::pass_over_gone(Reader& reader) {
+  const auto is_gone = [&](const std::string& value) { return may_be_gone(messages_.at(value), reader); };
   compacted_ += static_cast<std::int64_t>(std::erase_if(reader.owed, is_gone));
 }
 
 void Checker::finish() {
   for (auto& [name, reader] : readers_) {
     judge_stale(reader);
-    pass_over_compacted(reader);
+    pass_over_gone(reader);
     if (!reader.owed.empty())
       violate("lost", fmt::format("{} lacks {} that were acknowledged or read, such as {}", name, reader.owed.size(),
                                   *reader.owed.begin()));

@@ -48,6 +48,10 @@ class Checker {
     bool was_sent_again = false, is_acknowledged = false, is_aborted = false;
     std::optional<Place> place{};
   };
+  struct Generation {
+    std::int64_t committed_ms = 0;                 ///< the first answer
+    std::map<std::int32_t, std::string> owners{};  ///< who has committed, by partition
+  };
   /// The consumers of a queue are one; so are the members of a group, and of a shared subscription.
   struct Reader {
     const ClientPlan* plan = nullptr;  ///< of the client that asks for least
@@ -62,21 +66,28 @@ class Checker {
     std::size_t sent_before_all = 0;        ///< messages that are not promised to it
     std::set<std::string> may_lack_mark{};  ///< docs/amqp.md: what a consumer has found waiting
     bool takes_dead_letters = false;
-    std::set<std::string> dead_letters{};  ///< what was rejected to it
+    std::set<std::string> dead_letters{};              ///< what was rejected to it
+    std::map<Place, std::int64_t> accepted_ms{};       ///< by a share group: the first answer
+    std::map<std::int32_t, Generation> generations{};  ///< of a classic group, by number
   };
 
   bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
   Reader& reader_of(const ClientPlan& client);
-  bool may_be_compacted(const Message& message, const Reader& reader) const;
+  bool is_in_memory(const Message& message) const {
+    return scenario_.in_memory.contains(message.writer->address) && message.writer->protocol == Protocol::kafka;
+  }
+  bool may_be_gone(const Message& message, const Reader& reader) const;
 
   void see_sent(const Event& event, const ClientPlan& writer);
   void see_acknowledged(const Event& event);
   void see_received(const Event& event, Reader& reader);
   void see_rejected(const Event& event);
+  void see_accepted(const Event& event, Reader& reader);
+  void see_generation(const Event& event, Reader& reader);
   void see_retained(const Event& event, Reader& reader);
   void judge_stale(Reader& reader);
   void see_place(const std::string& value, const Place& place);
-  void pass_over_compacted(Reader& reader);
+  void pass_over_gone(Reader& reader);
   void check_transactions(const Reader& reader);
 
   const Scenario& scenario_;
@@ -85,6 +96,8 @@ class Checker {
   std::map<Place, std::string> values_;
   std::map<Key, std::vector<const Message*>> tombstones_;
   std::map<std::string, Reader> readers_;
+  std::map<std::pair<const ClientPlan*, std::int32_t>, std::int64_t> last_offsets_;  ///< by writer and partition
+  std::size_t sent_before_calm_ = SIZE_MAX;  ///< messages; those behind them have had one data node, and no fault
   std::int64_t compacted_ = 0;
   std::vector<std::string> violations_;
   std::map<std::string_view, int> told_;  ///< by rule

@@ -84,7 +84,7 @@ void Client::note_answer(std::int64_t number, Event answer) {
 }
 
 void Client::note_received(Event event, std::string_view payload) {
-  event.value = payload.substr(0, payload.find_last_not_of(' ') + 1);
+  event.value = value_in(payload);
   record(std::move(event));
 }
 

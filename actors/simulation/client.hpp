@@ -19,7 +19,7 @@ class Client : public Dialler {
   bool is_ready() const { return plan.publishes || has_subscribed_; }
   /// The cluster is healed, and the client was served since, or has nothing left to ask.
   bool is_finished() const;
-  /// If it can, a reader begins again.
+  /// If it can, a reader begins again. So does a producer whose records may all be gone.
   virtual void rewind() {}
 
  protected:
@@ -40,11 +40,19 @@ class Client : public Dialler {
   std::string note_sent(Outgoing& message, std::int32_t partition = -1, std::int64_t transaction = 0);
   /// Of the message with that number, which leaves `unanswered_`.
   void note_answer(std::int64_t number, Event answer);
+  static std::string_view value_in(std::string_view payload) {
+    return payload.substr(0, payload.find_last_not_of(' ') + 1);
+  }
   /// Of the one with that payload.
   void note_received(Event event, std::string_view payload);
   void note_subscribed() { has_subscribed_ = true; }
   /// A publisher has got a message through.
   void note_served() { was_served_healed_ |= stage_.is_healed; }
+  /// Behind the healing: it has to do so once more.
+  void publish_again() {
+    was_served_healed_ = false;
+    made_before_healing_ = made_;
+  }
   void record(Event event);
   /// The broker has broken the protocol.
   void hang_up_on_nonsense(const std::string& what);

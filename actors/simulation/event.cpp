@@ -6,10 +6,10 @@
 namespace braid::simulation {
 
 std::string to_json_line(const Event& event) {
-  constexpr const char* kKinds[] = {"connected", "disconnected", "subscribed", "sent",     "acknowledged",
-                                    "refused",   "aborted",      "received",   "rejected", "retained",
-                                    "rewound",   "committed",    "resumed",    "answered", "fault",
-                                    "healed",    "started",      "ended",      "leads"};
+  constexpr const char* kKinds[] = {"connected", "disconnected", "subscribed", "sent",      "acknowledged", "refused",
+                                    "aborted",   "received",     "rejected",   "accepting", "accepted",     "retained",
+                                    "rewound",   "committed",    "resumed",    "answered",  "fault",        "healed",
+                                    "started",   "ended",        "leads"};
   static_assert(std::size(kKinds) == static_cast<std::size_t>(Event::Kind::leads) + 1);
   Json::Object line{{"ms", event.ms}};
   const auto add = [&](bool has_it, const char* name, Json value) {
@@ -26,6 +26,8 @@ std::string to_json_line(const Event& event) {
   add(event.partition >= 0, "partition", event.partition);
   add(event.offset >= 0, "offset", event.offset);
   add(event.transaction != 0, "transaction", event.transaction);
+  add(event.generation != 0, "generation", event.generation);
+  add(event.asked_ms != 0, "asked_ms", event.asked_ms);
   add(event.is_again, "again", true);
   add(!event.text.empty(), "text", event.text);
   return to_json(line);

@@ -19,6 +19,8 @@ struct Event {
     aborted,
     received,
     rejected,   ///< behind `received`: it is to be a dead letter
+    accepting,  ///< behind `received`, in a share group: it may be finished from now on
+    accepted,   ///< and it is
     retained,   ///< received, as the answer to the last `subscribed`
     rewound,    ///< a reader of Kafka begins again, to see that all is still there
     committed,  ///< a group's offset
@@ -39,6 +41,8 @@ struct Event {
   std::int64_t transaction = 0;  ///< counted by its client
   std::string key{};             ///< only in a compacted topic
   bool is_tombstone = false;
+  std::int32_t generation = 0;  ///< of a classic group
+  std::int64_t asked_ms = 0;    ///< when the commit was sent, or the fetch that has brought what is accepted
   std::int32_t status = 0;
   std::string text{};
   std::int32_t node = 0;

@@ -16,6 +16,11 @@ namespace {
 class KafkaProducer final : public KafkaClient {
  public:
   using KafkaClient::KafkaClient;
+  void rewind() override {
+    if (!is_in_memory()) return;
+    record({Event::Kind::rewound});
+    publish_again();
+  }
 
  private:
   static constexpr std::int32_t kTimeoutMs = 30'000;
@@ -115,7 +120,7 @@ class KafkaProducer final : public KafkaClient {
                                     message_too_large};
     if (std::ranges::count(kFinal, error) == 0) return false;
     const std::string name(kafka::to_string(error));
-    if (error == out_of_order_sequence_number || error == unknown_producer_id)
+    if ((error == out_of_order_sequence_number || error == unknown_producer_id) && !is_in_memory())
       stage_.checker.violate("forgotten", plan.name + " is told " + name);
     answer_batches(plan.transactions && !(is_ending_ && commits_) ? Event::Kind::aborted : Event::Kind::refused, name);
     producer_ = {};
@@ -153,7 +158,7 @@ class KafkaConsumer final : public KafkaReader {
     for (std::int32_t partition = 0; partition < partitions(); ++partition)
       next_.try_emplace(all.emplace_back(partition));
     if (plan.group.empty()) return fetch();
-    if (!is_new) return commit_or_fetch(-1);
+    if (!is_new) return commit_or_fetch(-1, {});
     // Only to see that they are kept: it goes on from where it is.
     ask_for_offsets(std::move(all), [this](std::int32_t partition, std::int64_t offset) {
       record({Event::Kind::resumed, plan.address, {}, partition, offset});
@@ -175,7 +180,7 @@ class KafkaMember final : public KafkaReader {
     if (begins_connection() || stage_.loop.now_ms() >= beat_at_ms_) return beat();
     std::vector<std::int32_t> unknown = assigned_.partitions;
     std::erase_if(unknown, [this](std::int32_t partition) { return next_.contains(partition); });
-    if (unknown.empty()) return next_.empty() ? void() : commit_or_fetch(epoch_);
+    if (unknown.empty()) return next_.empty() ? void() : commit_or_fetch(epoch_, plan.name);
     ask_for_offsets(std::move(unknown), [this](std::int32_t partition, std::int64_t offset) {
       next_[partition] = committed_[partition] = std::max<std::int64_t>(offset, 0);
       if (stage_.loop.now_ms() < beaten_at_ms_ + kSureMs)
@@ -227,6 +232,8 @@ class KafkaMember final : public KafkaReader {
 
 std::unique_ptr<Client> make_kafka_client(Stage& stage, const ClientPlan& plan, std::uint16_t port) {
   if (plan.publishes) return std::make_unique<KafkaProducer>(stage, plan, port);
+  if (plan.sharing == Sharing::classic) return make_classic_member(stage, plan, port);
+  if (plan.sharing == Sharing::share) return make_share_member(stage, plan, port);
   if (plan.member) return std::make_unique<KafkaMember>(stage, plan, port);
   return std::make_unique<KafkaConsumer>(stage, plan, port);
 }

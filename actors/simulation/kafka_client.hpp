@@ -40,6 +40,7 @@ class KafkaClient : public Client {
     return error != ErrorCode::none;
   }
   std::int32_t partitions() const { return static_cast<std::int32_t>(stage_.scenario.topics.at(plan.address)); }
+  bool is_in_memory() const { return stage_.scenario.in_memory.contains(plan.address); }
 
   std::uint64_t connections_ = 0;
   std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
@@ -104,5 +105,8 @@ class KafkaClient : public Client {
   bool knows_leaders_ = false, are_leaders_old_ = false;
   std::map<std::int32_t, std::int32_t> newest_epochs_;  ///< by partition
 };
+
+std::unique_ptr<Client> make_classic_member(Stage& stage, const ClientPlan& plan, std::uint16_t port);
+std::unique_ptr<Client> make_share_member(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 
 }  // namespace braid::simulation

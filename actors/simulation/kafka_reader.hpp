@@ -59,21 +59,28 @@ class KafkaReader : public KafkaClient {
   }
 
   /// Between two fetches once. `epoch` -1: as no member.
-  void commit_or_fetch(std::int32_t epoch) {
+  void commit_or_fetch(std::int32_t epoch, const std::string& member) {
     const auto is_behind = [this](const auto& each) { return each.second < committed_[each.first]; };
     if (std::ranges::any_of(next_, is_behind) || next_ == committed_ || std::exchange(has_just_committed_, true))
       return fetch();
     kafka::OffsetCommitRequest request;
     request.group_id = plan.group;
     request.generation_id_or_member_epoch = epoch;
-    if (plan.member) request.member_id = plan.name;
+    request.member_id = member;
     auto& offsets = request.topics.emplace_back(kafka::OffsetCommitRequest::Topic{plan.address, {}, {}}).partitions;
     for (const auto& [partition, offset] : next_) offsets.push_back({partition, offset});
-    ask<kafka::OffsetCommitResponse>(request, 9, [this](const kafka::OffsetCommitResponse& answer) {
+    Event commit{Event::Kind::committed, plan.address};
+    if (plan.sharing == Sharing::classic) {
+      commit.generation = epoch;
+      commit.asked_ms = stage_.loop.now_ms();
+    }
+    ask<kafka::OffsetCommitResponse>(request, 9, [this, commit](const kafka::OffsetCommitResponse& answer) {
       for (const auto& each : answer.topics.at(0).partitions) {
-        const std::int64_t next = next_.at(each.partition_index);
-        if (!has_failed(each.error_code) && std::exchange(committed_[each.partition_index], next) != next)
-          record({Event::Kind::committed, plan.address, {}, each.partition_index, next});
+        Event done = commit;
+        done.partition = each.partition_index;
+        done.offset = next_.at(done.partition);
+        if (!has_failed(each.error_code) && std::exchange(committed_[done.partition], done.offset) != done.offset)
+          record(std::move(done));
       }
     });
   }
@@ -84,7 +91,9 @@ class KafkaReader : public KafkaClient {
   void take_fetched(const kafka::FetchResponse::Partition& fetched) {
     const std::int32_t partition = fetched.partition_index;
     std::int64_t& next = next_.at(partition);
-    if (fetched.error_code == ErrorCode::offset_out_of_range)
+    const bool is_outside = fetched.error_code == ErrorCode::offset_out_of_range;
+    if (is_outside && is_in_memory() && next < fetched.log_start_offset) return void(next = fetched.log_start_offset);
+    if (is_outside)
       stage_.checker.violate("lost",
                              fmt::format("{} is told that partition {} has no offset {}", plan.name, partition, next));
     if (has_failed(fetched.error_code)) return;

@@ -127,7 +127,11 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "transactions") plan.transactions = choice_in(*value, {"false", "true"}) == 1;
     if (name == "keys") plan.keys = number_in(drawn_from(*value, chance), 1, 1'000'000);
     if (name == "group") plan.group = text_in(*value);
-    if (name == "member") plan.member = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "member") {
+      const std::size_t kind = choice_in(*value, {"false", "true", "classic", "share"});
+      plan.member = kind != 0;
+      if (plan.member) plan.sharing = static_cast<Sharing>(kind - 1);
+    }
     if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
     if (name == "exchange") plan.exchange = text_in(*value);
     if (name == "dead_letters") plan.dead_letters = text_in(*value);
@@ -171,6 +175,22 @@ void note_compacted(const ClientPlan& keyed, const YamlNode& at, Scenario& scena
   }
 }
 
+/// What outlives a record in memory, in a session or as a part of its transaction, the checker has no rules for.
+void check_in_memory(const ClientPlan& plan, const YamlNode& at, const Scenario& scenario) {
+  const std::string first(plan.filter().substr(0, plan.filter().find('/')));
+  for (const std::string& topic : scenario.in_memory)
+    if (plan.protocol != Protocol::amqp && (first == topic || first == "#" || first == "+"))
+      expect(plan.protocol == Protocol::kafka && !plan.transactions && plan.keys == 0, at,
+             "at '" + topic + "' only Kafka's clients, without transactions and keys");
+}
+
+void check_group(const ClientPlan& member, const YamlNode& at, const Scenario& scenario) {
+  for (const ClientPlan& other : scenario.clients)
+    if (other.group == member.group)
+      expect(other.sharing == member.sharing && other.address == member.address, at,
+             "in '" + member.group + "' members of one kind and one topic");
+}
+
 /// A list among them is a team. All are read, so that no mistake waits for its seed; so many teams stay.
 void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario, Random& chance) {
   std::vector<std::set<std::string>> teams;
@@ -193,6 +213,8 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
   }
   for (const ClientPlan& plan : scenario.clients) {
     if (plan.keys != 0) note_compacted(plan, node, scenario);
+    if (plan.sharing != Sharing::consumer) check_group(plan, node, scenario);
+    check_in_memory(plan, node, scenario);
     if (!plan.dead_letters.empty())
       expect(!scenario.rejecter_of(plan.dead_letters), node, "no dead letters of '" + plan.dead_letters + "' itself");
   }
@@ -236,8 +258,9 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
 }
 
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
-  const Members given = members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion",
-                                          "settings", "vary", "topics", "teams", "clients", "faults", "ignore"});
+  const Members given =
+      members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion", "settings", "vary",
+                        "topics", "in_memory", "teams", "clients", "faults", "ignore"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -266,6 +289,11 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
       for (const YamlNode& item : items_in(*value))
         scenario.ignored.emplace(kRules[choice_in(item, {kRules.begin(), kRules.end()})]);
   }
+  if (given.contains("in_memory"))
+    for (const YamlNode& item : items_in(*given.at("in_memory"))) {
+      expect(scenario.topics.contains(text_in(item)), item, "'" + item.text + "' among the topics");
+      scenario.in_memory.insert(item.text);
+    }
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
   scenario.settings_file = to_json(Json::Object(settings.begin(), settings.end()));
   expect(given.contains("clients"), root, "clients");

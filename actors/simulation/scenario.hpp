@@ -20,6 +20,8 @@ struct Settings;
 namespace braid::simulation {
 
 enum class Protocol : std::uint8_t { mqtt, kafka, amqp };
+/// How the members of a group share a topic: as of KIP-848, by JoinGroup, as of KIP-932.
+enum class Sharing : std::uint8_t { consumer, classic, share };
 
 struct ClientPlan {
   std::string name;
@@ -41,6 +43,7 @@ struct ClientPlan {
   std::int64_t keys = 0;       ///< not 0: so many are in use at a time, and its topic is compacted
   std::string dead_letters{};  ///< the queue for what the consumers of its own reject
   bool at_least_once = false;  ///< the strategy for these
+  Sharing sharing = Sharing::consumer;
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
@@ -75,6 +78,7 @@ struct Scenario {
   std::vector<std::string> settings_flags{}, extensions{};
   std::map<std::string, std::int64_t> topics{};  ///< and their partitions
   std::set<std::string> compacted{};             ///< of these
+  std::set<std::string> in_memory{};             ///< likewise
   std::vector<ClientPlan> clients{};
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker

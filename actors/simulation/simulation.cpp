@@ -48,6 +48,7 @@ class Run {
     if (recover()) {
       recovery_ms_ = stage_.loop.now_ms() - healed_ms;
       for (const auto& client : clients_) client->rewind();
+      if (!scenario.in_memory.empty()) recover();  // its producers have one more
       while (stage_.checker.is_anything_owed() && stage_.loop.now_ms() < healed_ms + recovery_ms_ + kRecoveryMs)
         go_on();
       for (std::int64_t ms = 0; ms < kLingerMs; ms += kLookMs) go_on();
@@ -67,6 +68,8 @@ class Run {
       topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
                                                 {"min.cleanable.dirty.ratio", "0.01"},
                                                 {"delete.retention.ms", kTombstonesStayMs}});
+    if (stage_.scenario.in_memory.contains(next->first))
+      topic.emplace_back("config", Json::Object{{"durability", "memory"}});
     operator_.insist("POST /api/v1/topics", to_json(topic), 409, [this, next] { create_topics(std::next(next)); });
   }
 
@@ -122,6 +125,8 @@ class Run {
     if (!stage_.scenario.compacted.empty()) told.emplace_back("compacted", stage_.checker.compacted());
     if (const std::int64_t count = stage_.count_of(Event::Kind::rejected); count > 0)
       told.emplace_back("rejected", count);
+    if (const std::int64_t count = stage_.count_of(Event::Kind::accepted); count > 0)
+      told.emplace_back("accepted", count);
     return told;
   }
 

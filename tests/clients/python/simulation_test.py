@@ -15,10 +15,10 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds; the last three come on top.
+# And their shares of the seeds; the last four come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
-             "leftovers": 0.05}.items()}
+             "leftovers": 0.05, "groups": 0.15}.items()}
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
@@ -118,6 +118,30 @@ clients:
         self.assertGreater(events[-1]["compacted"], len(values("store", "acknowledged")) / 3)
         self.assertGreater(events[-1]["rejected"], 0)
         self.assertEqual(values("mender", "received"), values("worker", "rejected"))
+
+    def test_groups_of_each_kind_read_on_behind_a_crash_and_offsets_in_memory_leap(self):
+        events = self.events("""
+shards: 4
+duration: 16s
+settings: {kafka.group_initial_rebalance_delay: 200ms, kafka.share_delivery_count_limit: 1000, kafka.share_record_lock_duration: 1s}
+topics: {orders: 2, ticks: 1}
+in_memory: ticks
+clients:
+  - {name: shop, protocol: kafka, publish: orders}
+  - {name: packer$i, times: 2, protocol: kafka, subscribe: orders, group: packers, member: share}
+  - {name: clerk$i, times: 3, protocol: kafka, subscribe: orders, group: clerks, member: classic}
+  - {name: clock, protocol: kafka, publish: ticks}
+  - {name: dial, protocol: kafka, subscribe: ticks}
+faults: [{at: 8s, do: crash, node: leader}]
+""")
+
+        def of(kind, to, name):
+            return [event[name] for event in events if (event["event"], event.get("to")) == (kind, to)]
+
+        self.assertGreater(max(of("accepted", "orders", "ms")), 8000)
+        self.assertTrue(any(event.get("again") for event in events if event.get("client", "").startswith("packer")))
+        self.assertGreater(len(set(of("committed", "orders", "generation"))), 1)
+        self.assertLessEqual({0, 1_000_000}, set(of("acknowledged", "ticks", "offset")))
 
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
@@ -250,6 +274,8 @@ faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
                             ("  - {name: x, protocol: amqp, publish: q, qos: 1}", "not 'qos'"),
                             ("  - - {name: x, protocol: kafka, subscribe: orders, member: true}", "with its group"),
                             ("  - {name: x, protocol: kafka, publish: orders, keys: 3}", "only Kafka's producers with keys"),
+                            ("in_memory: none", "line 9: expected 'none' among the topics"),
+                            ("  - {name: x, protocol: mqtt, subscribe: '#'}\nin_memory: orders", "only Kafka's clients"),
                             ("faults: [{at: 9s, do: crash}]", "within the duration"),
                             ("settings: {node.lops: 1}", "node.lops")):
             self.assertIn(words, self.simulate(CLIENTS.lstrip() + more, code=2))

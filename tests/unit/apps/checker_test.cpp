@@ -21,9 +21,10 @@ Event again(Event event) {
 
 /// Of what follows when "w" has sent a and b, and both are acknowledged unless they are one transaction.
 std::string rules_broken(ClientPlan writer, ClientPlan reader, const History& history,
-                         std::optional<ClientPlan> second = {}) {
+                         std::optional<ClientPlan> second = {}, bool in_memory = false) {
   writer.name = "w", writer.publishes = true, reader.name = "r";
   Scenario scenario{.clients = {writer, reader}};
+  if (in_memory) scenario.in_memory.insert("t");
   if (second) scenario.clients.emplace_back(*second).name = "s";
   Checker checker(scenario);
   for (const char* value : {"a", "b"}) {
@@ -155,6 +156,66 @@ TEST_CASE("the checker of simulations wants as dead letters what was confirmed a
   CHECK(broken({a_dies, a, b}) == "invented");
   CHECK(broken({c_comes, c_dies}) == "");
   CHECK(broken({c_comes, c_dies, by("w", acknowledged, "c")}) == "lost");
+}
+
+TEST_CASE("the checker of simulations wants all of a share group accepted, and nothing again behind that",
+          "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"};
+  ClientPlan member = kafka;
+  member.member = true, member.group = "g", member.sharing = Sharing::share;
+  const auto broken = [&](History history) {
+    history.insert(history.begin(), {by("s", received, "b", 1), by("s", accepting, "b", 1), by("r", received, "a", 0)});
+    return rules_broken(kafka, member, history, member);
+  };
+  const auto answer = [](const char* client, std::int64_t asked_ms, std::int64_t ms) {
+    Event event = by(client, accepted, "a", 0);
+    event.asked_ms = asked_ms, event.ms = ms;
+    return event;
+  };
+  const Event accept = by("r", accepting, "a", 0), comes_again = by("s", received, "a", 0);
+
+  CHECK(broken({accept}) == "");
+  CHECK(broken({}) == "lost");
+  CHECK(broken({accept, answer("r", 10, 20), comes_again}) == "");
+  CHECK(broken({accept, answer("r", 10, 20), comes_again, answer("s", 20, 30)}) == "");
+  CHECK(broken({accept, answer("r", 10, 20), comes_again, answer("s", 21, 30)}) == "doubled");
+}
+
+TEST_CASE("the checker of simulations lets only the newest generation commit, and each partition's owner",
+          "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"};
+  ClientPlan member = kafka;
+  member.member = true, member.group = "g", member.sharing = Sharing::classic;
+  const auto commit = [](const char* client, std::int32_t generation, std::int64_t asked_ms, std::int64_t ms) {
+    Event event = by(client, committed, "", 2);
+    event.generation = generation, event.asked_ms = asked_ms, event.ms = ms;
+    return event;
+  };
+  const auto broken = [&](const Event& next) {
+    return rules_broken(kafka, member, {by("r", received, "a"), by("r", received, "b"), commit("r", 2, 10, 20), next},
+                        member);
+  };
+
+  CHECK(broken(commit("r", 2, 21, 30)) == "");
+  CHECK(broken(commit("s", 3, 21, 30)) == "");
+  CHECK(broken(commit("s", 1, 20, 30)) == "");
+  CHECK(broken(commit("s", 1, 21, 30)) == "stale");
+  CHECK(broken(commit("s", 2, 21, 30)) == "conflict");
+}
+
+TEST_CASE("the checker of simulations lets records in memory go, but not their offsets", "[simulation]") {
+  const ClientPlan kafka{"", Protocol::kafka, false, "t"};
+  const auto broken = [&](const History& history) { return rules_broken(kafka, kafka, history, {}, true); };
+  const Event a5 = by("w", acknowledged, "a", 5), c = by("w", sent, "c"), c9 = by("w", acknowledged, "c", 9);
+  const Event calm = by("w", rewound);
+
+  CHECK(broken({a5, c, c9}) == "");
+  CHECK(broken({by("r", received, "a", 2), a5, by("r", received, "a", 5), by("r", rewound)}) == "");
+  CHECK(broken({a5, by("r", received, "b", 5)}) == "conflict");
+  CHECK(broken({a5, c, by("w", acknowledged, "c", 4)}) == "reordered");
+  CHECK(broken({calm, c, c9}) == "lost");
+  CHECK(broken({calm, c, c9, by("r", received, "c", 9)}) == "");
+  CHECK(broken({calm, c, c9, by("", leads)}) == "");
 }
 
 }  // namespace braid::simulation
