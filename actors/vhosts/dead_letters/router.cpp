@@ -64,6 +64,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   struct Target {
     QueueId queue;
     std::uint32_t loop = 0;
+    bool passes_on = false;  ///< it has a dead-letter exchange itself
   };
   /// Consecutive messages that go to the same queues in the same way are one batch: their order stays.
   struct Group {
@@ -193,10 +194,11 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
         for (const ExchangeNumber each : delayed) add(topology.route_after_delay(each, publication));
       });
       sort_uniquely(targets);
-      if (const auto doublings = doublings_after(message.doublings, letters.reason, targets.size())) {
+      const auto onward = static_cast<std::size_t>(std::ranges::count_if(targets, &Target::passes_on));
+      if (const auto doublings = doublings_after(message.doublings, letters.reason, onward)) {
         publish.doublings = *doublings;
       } else {
-        targets.clear();
+        std::erase_if(targets, [](const Target& each) { return each.passes_on; });
         BRAID_LOG_LIMITED(warning, "amqp", {{"queue", name->queue}},
                           "dead letters go no further: their message has been copied too often on its way");
       }
@@ -236,7 +238,10 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     });
   }
 
-  static Target target_at(const QueuePlace& place) { return {place.queue, place.loop}; }
+  static Target target_at(const QueuePlace& place) {
+    return {place.queue, place.loop,
+            place.names_dead_letter_exchange || (place.rules && place.rules->dead_letter_exchange)};
+  }
 
   static void sort_uniquely(std::vector<Target>& targets) {
     std::sort(targets.begin(), targets.end(), [](const auto& a, const auto& b) { return a.queue < b.queue; });

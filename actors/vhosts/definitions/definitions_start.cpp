@@ -75,7 +75,9 @@ void DefinitionsKeeper::restore_queues() {
                      definition->auto_delete,
                      rules->settings.single_active_consumer,
                      connection_number(queue.exclusive_to),
-                     consumer_timeout_ms_of(*definition)};
+                     consumer_timeout_ms_of(*definition),
+                     nullptr,
+                     dead_letter_target(*definition, {}).has_value()};
     apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
     if (place.type == QueueType::stream)
       send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});

@@ -63,6 +63,7 @@ struct QueuePlace {
   ConnectionNumber exclusive_to = ConnectionNumber::none;
   std::int64_t consumer_timeout_ms = 0;           ///< its own (x-consumer-timeout); 0: it says nothing of it
   std::shared_ptr<const PolicyRules> rules = {};  ///< of its policies; null when it has none
+  bool names_dead_letter_exchange = false;        ///< in its arguments
 
   bool usable_by(ConnectionNumber who) const { return exclusive_to == ConnectionNumber::none || exclusive_to == who; }
 };

@@ -175,6 +175,22 @@ TEST_CASE("one of a thousand copies goes on, but is copied again only when a cli
   CHECK_FALSE(world.wait([&] { return deaths_counted(world) > before + 1 + 32 + 32 * 32; }, 5000));
 }
 
+TEST_CASE("a queue where dead letters end may listen at each step of a long chain") {
+  AmqpWorld world;
+  constexpr int steps = 16;
+  REQUIRE(world.queue("audit") == "ok");
+  for (int i = 0; i <= steps; ++i) {
+    const std::string name = "step" + std::to_string(i) + "-", next = "step" + std::to_string(i + 1) + "-";
+    declare_fan(world, name, 1, [&](amqp::TableWriter& t) {
+      if (i < steps) t.put("x-message-ttl", 0).put("x-dead-letter-exchange", std::string_view(next));
+    });
+    REQUIRE(world.bind("audit", name, "") == "ok");
+  }
+  const auto last = world.consume("step16-0");
+  world.publish("step0-", "", {.body = "through"});
+  CHECK(world.wait([&] { return last->messages.size() == 1; }));
+}
+
 TEST_CASE("one step of a dead letter may be of any width, and a chain of any length") {
   CHECK(amqp::doublings_after(0, DeadReason::expired, 1'000'000) == std::uint8_t{20});
   CHECK(amqp::doublings_after(20, DeadReason::expired, 1) == std::uint8_t{20});
