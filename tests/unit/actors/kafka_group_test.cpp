@@ -382,6 +382,7 @@ TEST_CASE("an assignment is not handed out when the next rebalance has come befo
   const auto id = assign(overtaken);
   REQUIRE(rebalance().generation_id == 4);
   hang_disk(world.machine(), false);
+  REQUIRE(overtaken.wait(id));
   CHECK(overtaken.read<SyncGroupResponse>(id, 3).error_code == ErrorCode::rebalance_in_progress);
 }
 

@@ -248,7 +248,7 @@ TEST_CASE("a retained message that waits for the disk counts with the keeper's c
 }
 
 TEST_CASE("changes of a session that wait for the disk are counted when its connection has gone") {
-  ScarceMqttWorld world;
+  ScarceMqttWorld world(Durability::memory);  // the connection does not wait for them
   auto& client = world.client({.client_id = "fickle", .expiry_s = 1000});
   const std::uint64_t before = world.hang_when_quiet();
   const std::uint64_t packets = world.metrics().mqtt_packets_received;

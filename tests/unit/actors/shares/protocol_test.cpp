@@ -187,7 +187,8 @@ TEST_CASE("a share fetch that waits counts with the partitions that it names, an
   request.forgotten_topics_data.resize(200'000);
   const std::uint64_t before = kept(), heap_before = heap_bytes_in_use();
   const std::int32_t id = member.client->send(request, 2);
-  CHECK(world.world().run_until([&] { return kept() > before + 500'000; }, 20'000));
+  world.world().run_for(5000);  // while it is received it counts anyway
+  CHECK(kept() > before + 500'000);
   CHECK(heap_bytes_in_use() < heap_before + 6'000'000);
   CHECK_FALSE(member.client->answered(id));
   world.add(0, 1);
