@@ -99,6 +99,12 @@ class Outliving(ShardsCase):
             connection = self.kafka(next(node for node in living if not node.leads()))
             for request, version in [("JoinGroup", 7), ("SyncGroup", 3), ("Heartbeat", 4), ("LeaveGroup", 2), ("OffsetCommit", 8)]:
                 self.assertIn(NOT_COORDINATOR, found(ask(connection, request, version, group_id="g", **topic), "error_code"), request)
+            # aiokafka's producer takes no other hint: where a connection ends it asks the same node again, for ever.
+            transaction = dict(transactional_id="t", v3_and_below_transactional_id="t", group_id="g", **topic)
+            for request in ("AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"):
+                self.assertEqual(found(ask(connection, request, 3, **transaction), "error_code"), [NOT_COORDINATOR], request)
+            told_of_partitions = ask(connection, "AddPartitionsToTxn", 3, partitions=[0], **transaction)
+            self.assertEqual(found(told_of_partitions, "partition_error_code"), [NOT_COORDINATOR])
             # Without a word of the members: kafkajs cannot catch both errors.
             self.assertEqual(found(ask(connection, "LeaveGroup", 3, group_id="g"), "error_code"), [NOT_COORDINATOR])
             return found(told, "leader_epoch")
