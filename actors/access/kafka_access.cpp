@@ -83,7 +83,8 @@ OpenTransaction Access::open_transaction(Verb verb, std::string_view id) {
 }
 
 OpenTransaction Access::find_transaction(std::string whole, ErrorCode without_topic) const {
-  if (services_.transaction_coordinators.empty()) return {std::move(whole), {}, ErrorCode::not_coordinator};
+  if (services_.data_elsewhere || services_.transaction_coordinators.empty())
+    return {std::move(whole), {}, ErrorCode::not_coordinator};
   const TopicRef topic = services_.directory.find(kTransactionsTopic);
   if (!topic) return {std::move(whole), {}, without_topic};
   const PartitionIndex index = offsets_partition(whole, static_cast<std::int32_t>(topic->partitions.size()));

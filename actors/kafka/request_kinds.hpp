@@ -43,12 +43,14 @@ inline bool is_for_leader(ApiKey key) {
          key == delete_records || key == describe_producers;
 }
 
-/// What members of a group send. kafkajs looks for another coordinator when it is told to, not when a connection ends.
-/// Not OffsetFetch: librdkafka would pass the error on to who asks for committed offsets.
+/// What members of a group and transactional producers send. kafkajs and aiokafka look for another coordinator when
+/// they are told to, not when a connection ends. Not OffsetFetch: librdkafka would pass the error on to who asks for
+/// committed offsets.
 inline bool is_for_coordinator(ApiKey key) {
   using enum ApiKey;
   return key == join_group || key == sync_group || key == heartbeat || key == leave_group || key == offset_commit ||
-         key == consumer_group_heartbeat;
+         key == consumer_group_heartbeat || key == add_partitions_to_txn || key == add_offsets_to_txn ||
+         key == txn_offset_commit || key == end_txn;
 }
 
 }  // namespace braid::kafka
