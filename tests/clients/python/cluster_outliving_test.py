@@ -57,7 +57,7 @@ class Outliving(ShardsCase):
         dead, asked, _ = nodes
         yield
         eventually(lambda: asked.figure("cluster_nodes_unreachable") == 1)
-        for software, named in [("librdkafka", nodes), ("kgo", nodes[1:]), (None, nodes[1:])]:
+        for software, named in [("librdkafka", nodes), ("kgo", nodes[1:]), ("sarama", nodes[1:]), (None, nodes[1:])]:
             connection = self.kafka(asked)
             if software:
                 ask(connection, "ApiVersions", 3, client_software_name=software, client_software_version="1")
