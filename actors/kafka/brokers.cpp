@@ -12,11 +12,12 @@ namespace braid::kafka {
 
 namespace {
 /// As long as Kafka takes to fence a broker. librdkafka ends its thread for one that Metadata does not name, and then
-/// waits for ever in send_offsets_to_transaction if that was the group's coordinator. franz-go 1.16 needs the opposite:
-/// it looks for another coordinator only when Metadata has dropped the dead one. It says its name on its first
-/// connection to a broker only, librdkafka on each.
+/// waits for ever in send_offsets_to_transaction if that was the group's coordinator. franz-go 1.16 and sarama need the
+/// opposite: they look for another coordinator only when Metadata has dropped the dead one. franz-go says its name on
+/// its first connection to a broker only, librdkafka on each.
 std::int64_t named_after_loss_ms(const Session& session) {
-  return session.software_name().empty() || session.software_name() == "kgo" ? 0 : 9000;
+  const std::string& software = session.software_name();
+  return software.empty() || software == "kgo" || software == "sarama" ? 0 : 9000;
 }
 }  // namespace
 
