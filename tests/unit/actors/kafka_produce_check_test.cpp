@@ -176,6 +176,31 @@ TEST_CASE("a maximum timestamp that is not its records' is put right, so that lo
   CHECK(list_one(client, "t", -3).offset == 1);
 }
 
+TEST_CASE("a compressed batch without a maximum timestamp, as sarama's before 1.45.1, is found by time") {
+  const auto without_maximum = [](Compression codec, std::size_t value_bytes) {
+    BatchBuilder builder;
+    const std::string value(value_bytes, 'v');
+    for (const std::int64_t at : {1000, 3000, 2000}) builder.add(Timestamp{at}, "k", value);
+    return altered(builder.finish(codec), [](BatchHeader& header) { header.max_timestamp = Timestamp{-1}; });
+  };
+  KafkaWorld world;
+  auto& client = world.client();
+  for (const Compression codec : {Compression::gzip, Compression::snappy, Compression::lz4, Compression::zstd})
+    for (const std::size_t value_bytes : {100u, 100'000u}) {
+      const std::string name = std::string(to_string(codec)) + std::to_string(value_bytes);
+      CAPTURE(name);
+      world.create_topic(name);
+      Bytes damaged = without_maximum(codec, value_bytes);
+      damaged.stamp()[30] ^= 1;  // which a new checksum must not hide
+      CHECK(produce_one(client, produce_to(name, 0, damaged)).error_code == ErrorCode::corrupt_message);
+      CHECK(produce_one(client, produce_to(name, 0, without_maximum(codec, value_bytes))).error_code ==
+            ErrorCode::none);
+      CHECK(first_batch(fetch_one(client, fetch_from(name, {{0, 0}}))).max_timestamp == Timestamp{3000});
+      CHECK(list_one(client, name, 0).offset == 0);
+      CHECK(list_one(client, name, 2500).offset == 1);
+    }
+}
+
 TEST_CASE("a topic's codec is that of all its batches, and `producer` keeps every byte") {
   KafkaWorld world;
   const std::pair<std::string, Compression> codecs[] = {{"uncompressed", Compression::none},
