@@ -89,7 +89,20 @@ std::optional<BatchRefusal> check_keys(const Bytes& batch, std::size_t max_bytes
   return refusal;
 }
 
+bool supply_max_timestamp(Bytes& batch, std::size_t max_bytes) {
+  const auto header = peek_batch_header(batch.span());
+  if (!header || header->compression() == Compression::none || header->max_timestamp >= header->base_timestamp)
+    return true;
+  RecordTimes times;
+  if (!validate_batch(batch, {.max_bytes = max_bytes, .max_uncompressed_bytes = max_bytes, .check_compressed = true},
+                      &times))
+    return false;
+  rewrite_max_timestamp(batch, times.latest);
+  return true;
+}
+
 BatchRefusal prepare_for(const TopicSettings& topic, std::size_t max_inflated_bytes, Bytes& batch) {
+  supply_max_timestamp(batch, max_inflated_bytes);  // else it is judged as it came
   if (topic.compacts()) {
     auto keys = check_keys(batch, max_inflated_bytes);
     if (!keys) return refusal(BatchError::inflates_too_large);

@@ -46,7 +46,13 @@ BatchRefusal compress_for(const TopicSettings& topic, std::size_t max_inflated_b
 /// Refuses records without a key, of which nobody could say when they are superseded. Nothing when the records are more
 /// than `max_bytes`: then it takes long, too.
 std::optional<BatchRefusal> check_keys(const Bytes& batch, std::size_t max_bytes);
-/// Both of what may take long, as far as the topic asks for it.
+
+/// sarama before 1.45.1 leaves the maximum timestamp out, and no look-up by time would find its records. So a
+/// compressed batch whose maximum lies before its first time gets that of its records, in place. False when it would
+/// need that and cannot be read within `max_bytes`.
+bool supply_max_timestamp(Bytes& batch, std::size_t max_bytes);
+
+/// All of what may take long, as far as the batch and its topic ask for it.
 BatchRefusal prepare_for(const TopicSettings& topic, std::size_t max_inflated_bytes, Bytes& batch);
 
 }  // namespace braid::kafka

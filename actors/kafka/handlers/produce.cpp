@@ -312,7 +312,7 @@ class Appender {
   Next prepare(Bytes batch) {
     const Settings& settings = work_->session.services().settings;
     const bool delays = takes_delays(settings.kafka_protocol, known_->name);
-    if (!delays && !wants_other_codec(known_->settings, batch)) {
+    if (!delays && !wants_other_codec(known_->settings, batch) && supply_max_timestamp(batch, inflated_here_bytes)) {
       if (!known_->settings.compacts()) return send(std::move(batch));
       if (const auto keys = check_keys(batch, inflated_here_bytes))
         return keys->error == ErrorCode::none ? send(std::move(batch)) : fail(*keys);
