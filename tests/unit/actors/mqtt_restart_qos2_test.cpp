@@ -243,3 +243,24 @@ TEST_CASE("the identifier of a refused QoS 2 publish is free for another message
   world.run_for(1000);
   CHECK(subscriber.payloads() == std::vector<std::string>{"too long", "new"});
 }
+
+TEST_CASE("a QoS 2 message that was sent in the broker's last moment comes again with DUP, and a later one without") {
+  const bool power = GENERATE(false, true);
+  MqttWorld world(test_seed());
+  auto& subscriber = world.client(kept("s"));
+  subscriber.acknowledges = false;
+  REQUIRE(subscriber.subscribe("t", 2) == 2);
+  auto& publisher = world.client({.client_id = "p"});
+  publisher.publish("t", "before", 2);
+  REQUIRE(subscriber.wait_received(1));
+  world.restart(power);
+  publisher.connect({.client_id = "p"});
+  publisher.publish_and_wait("t", "behind", 2);
+  subscriber.connect(kept("s"));
+  REQUIRE(subscriber.wait_received(3));
+  REQUIRE(subscriber.payloads() == std::vector<std::string>{"before", "before", "behind"});
+  CHECK_FALSE(subscriber.received[0].duplicate);
+  CHECK(subscriber.received[1].duplicate);
+  CHECK(subscriber.received[1].id == subscriber.received[0].id);
+  CHECK_FALSE(subscriber.received[2].duplicate);
+}
