@@ -289,6 +289,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   struct Lasting {
     QueueId queue;
     StoredWindow window;
+    Offset inherited_end;  ///< messages before here were stored before this node got the sessions
     struct Message {
       Offset offset;
       Delivery delivery;

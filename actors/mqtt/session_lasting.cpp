@@ -86,6 +86,7 @@ void Session::deliver(const DeliverMessages& message) {
     RunWalker walker(run);
     RecordView record;
     while (walker.next(record)) {
+      if (record.timestamp < extensions_.serving_since) lasting_->inherited_end = Offset(record.offset.value + 1);
       auto delivery = read_delivery(walker, record);
       if (delivery)
         lasting_->waiting.push_back({record.offset, std::move(*delivery), run.redelivered});
@@ -135,7 +136,9 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   }
   if (delivery.qos != 0) {
     publish.packet_id = StoredWindow::packet_id(message.offset);
-    publish.duplicate = message.again;
+    // That a message was sent is written behind it, so a crash may have taken that. Without DUP some clients take it
+    // for a new one, though they still hold its identifier [MQTT-3.3.1-1].
+    publish.duplicate = message.again || (delivery.qos == 2 && message.offset < lasting_->inherited_end);
   }
   if (!fits(publication, publish)) {
     ++services_.metrics.mqtt_too_large;

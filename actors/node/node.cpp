@@ -352,6 +352,7 @@ void Node::spawn_residents() {
     services->lending.begin();
   }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
+    mqtt_extensions_[i]->serving_since = loops_[i]->wall_clock();
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
     transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
