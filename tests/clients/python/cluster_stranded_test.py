@@ -136,6 +136,7 @@ class Stranded(ClusterCase):
 
         for other in others:
             other.process.send_signal(signal.SIGCONT)
+        self.assertEqual(amqp.get(timeout=PATIENCE_S), "unblocked")
         for ends in (lasting.ends, watcher.ends, amqp, amqp10):
             ends.get(timeout=PATIENCE_S)
         self.serving(*self.whole(node, *others))
@@ -145,11 +146,13 @@ class Stranded(ClusterCase):
         self.assertEqual(newcomer.until("first"), [])  # nothing was retained
 
     def amqp_client(self, node):
-        """Yields why it is blocked, and its end."""
+        """Yields why it is blocked, that it is so no more, and its end."""
         events = queue.Queue()
         connection = pika.BlockingConnection(pika.ConnectionParameters(
             HOST, node.ports["amqp"], credentials=pika.PlainCredentials("admin", PASSWORD), heartbeat=2))
         connection.add_on_connection_blocked_callback(lambda _, frame: events.put(frame.method.reason))
+        # The blocking adapter drops what comes together with the end.
+        connection._impl.add_on_connection_unblocked_callback(lambda *_: events.put("unblocked"))
         return self.listen(events, pika.exceptions.AMQPError, lambda: connection.process_data_events(1))
 
     def amqp10_client(self, node):
