@@ -58,10 +58,14 @@ void Session::tick() {
 }
 
 Idling Session::idling() const {
-  ByteWriter notice, heartbeat;
-  if (wants_blocked_notice_) encode_method(notice, 0, ConnectionBlocked{"the node has no majority"});
+  ByteWriter notice, heartbeat, farewell;
+  if (wants_blocked_notice_) {
+    encode_method(notice, 0, ConnectionBlocked{"the node has no majority"});
+    encode_method(farewell, 0, ConnectionUnblocked{});
+  }
   encode_heartbeat(heartbeat);
-  return {std::string(notice.view()), std::string(heartbeat.view()), heartbeat_s_ * 1000u / 2};
+  return {std::string(notice.view()), std::string(heartbeat.view()), heartbeat_s_ * 1000u / 2,
+          std::string(farewell.view())};
 }
 
 bool Session::strand() {

@@ -27,7 +27,10 @@ class IdleConnection final : public ConnectionActor<DrainTarget::base> {
     if (!idling_.notice.empty()) stream().write(Bytes::copy(idling_.notice));
     if (idling_.period_ms != 0) beat();
     stream().resume_reading();
-    return {[this](const DrainSession&) { quit(); }};
+    return {[this](const DrainSession&) {
+      if (!idling_.farewell.empty()) stream().write(Bytes::copy(idling_.farewell));
+      quit();
+    }};
   }
   void on_exit() override {
     --services_.metrics.connections;
@@ -62,6 +65,7 @@ class IdleUnderstudy final : public Understudy {
   std::uint64_t step_in(const Briefing& briefing, std::unique_ptr<Stream> stream, Admission admission) override {
     ByteReader said(Bytes::copy(briefing.find(kConnectionKey)->second));
     Idling idling{std::string(said.take_sized()), std::string(said.take_sized()), said.u32()};
+    if (said.remaining() != 0) idling.farewell = said.take_sized();  // an older data node says none
     if (said.failed()) return 0;
     const auto actor =
         spawn_on<IdleConnection>(services_.loop, services_, std::move(stream), std::move(admission), std::move(idling));
@@ -89,6 +93,7 @@ void brief_idling(Stream& stream, const Idling& idling) {
   said.sized(idling.notice);
   said.sized(idling.heartbeat);
   said.u32(idling.period_ms);
+  said.sized(idling.farewell);
   briefed->brief(kConnectionKey, said.view());
 }
 

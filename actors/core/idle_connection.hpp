@@ -14,6 +14,7 @@ struct Idling {
   std::string notice;  ///< once; may be empty
   std::string heartbeat;
   std::uint32_t period_ms = 0;  ///< 0: none is wanted
+  std::string farewell = {};    ///< takes the notice back: a client may wait for that beyond the connection's end
 };
 
 /// From the session that has `stream`, which is dead afterwards.
