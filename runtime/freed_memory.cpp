@@ -11,6 +11,8 @@
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
+#include <list>
 #include <mutex>
 #include <utility>
 
@@ -22,7 +24,7 @@ namespace {
 
 /// A block of so many bytes is the system's as soon as it is freed. Requests of a usual size are smaller.
 constexpr int kLargeBlockBytes = 2 << 20;
-/// Kept at the end of each thread's heap.
+/// Kept at the end of each thread's heap, until all that is free is given back.
 constexpr int kKeptBytes = 4 << 20;
 
 constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
@@ -33,6 +35,49 @@ constexpr std::chrono::seconds kWhile{3};
 constexpr std::chrono::milliseconds kOften{20}, kSeldom{kRoundEveryMs};
 
 std::atomic<std::uint64_t> given_up_bytes{0};  ///< since the last time
+
+/// A small block in a thread's heap, by which another thread can get at its end. malloc_trim leaves the ends of all
+/// heaps but the first alone: one is cut only when 64 KiB or more are freed in that heap. A block that is resized stays
+/// in its heap, whoever does it.
+class Foothold {
+ public:
+  Foothold() {
+    const std::lock_guard lock(all().mutex);
+    own_ = all().blocks.insert(all().blocks.end(), std::malloc(kSmallBytes));
+  }
+  Foothold(const Foothold&) = delete;
+  Foothold& operator=(const Foothold&) = delete;
+  ~Foothold() {
+    const std::lock_guard lock(all().mutex);
+    std::free(*own_);
+    all().blocks.erase(own_);
+  }
+
+  static void cut_ends_of_heaps() {
+    const std::lock_guard lock(all().mutex);
+    ::mallopt(M_TRIM_THRESHOLD, 0);
+    for (void*& block : all().blocks)
+      for (const std::size_t bytes : {kGrownBytes, kSmallBytes})
+        if (void* const resized = std::realloc(block, bytes)) block = resized;
+    ::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
+  }
+
+ private:
+  /// Up to 1 KiB a thread is given what it has freed itself, which may be of any heap.
+  static constexpr std::size_t kSmallBytes = 2 << 10, kGrownBytes = 128 << 10;
+
+  struct All {
+    std::mutex mutex;
+    std::list<void*> blocks;
+  };
+  /// Never destroyed: the threads of libuv's pool end last.
+  static All& all() {
+    static All& footholds = *new All;
+    return footholds;
+  }
+
+  std::list<void*>::iterator own_;
+};
 
 /// Without files that are mapped, such as the program. 0 when that is not known.
 std::uint64_t resident_heap_bytes(int statm) {
@@ -61,6 +106,7 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
     const std::uint64_t worth = began - given_up_at < kWhile ? kWorthReturningBytes : kWorthReturningAtLastBytes;
     if (given_up >= worth || resident > budget_bytes - budget_bytes / 8) {
       given_up_bytes = 0;
+      Foothold::cut_ends_of_heaps();
       ::malloc_trim(0);
     }
     // Others wait for it half of the time at most.
@@ -77,6 +123,10 @@ std::jthread keep_little_freed_memory(std::uint64_t budget_bytes) {
   // Else the small blocks that other threads freed are put together again with every message.
   ::mallopt(M_MXFAST, 0);
   return std::jthread(watch, budget_bytes);
+}
+
+void watch_heap_of_this_thread() {
+  thread_local const Foothold foothold;
 }
 
 void return_freed_memory(std::uint64_t bytes) {

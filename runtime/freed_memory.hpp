@@ -21,6 +21,9 @@ class Loop;
 
 /// For the whole process, once, before its threads start; until the thread is destroyed.
 [[nodiscard]] std::jthread keep_little_freed_memory(std::uint64_t budget_bytes);
+/// The free end of this thread's heap, up to 4 MiB, is then given back with the rest. Once is enough, and more costs
+/// nothing.
+void watch_heap_of_this_thread();
 /// For `bytes` that are being freed and are not needed again; when they add up to much, all that is free is given back
 /// soon. From any thread.
 void return_freed_memory(std::uint64_t bytes);

@@ -9,6 +9,7 @@
 #include <exception>
 
 #include "persistence/compaction/key_hash.hpp"
+#include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/uv/uv_disk.hpp"
 #include "runtime/uv/uv_network.hpp"
@@ -151,7 +152,11 @@ void UvLoop::offload(std::function<void()> work, std::function<void()> done) {
   request->done = std::move(done);
   request->uv.data = request.get();
   const int error = uv_queue_work(
-      &uv_, &request->uv, [](uv_work_t* uv) { static_cast<Request*>(uv->data)->work(); },
+      &uv_, &request->uv,
+      [](uv_work_t* uv) {
+        watch_heap_of_this_thread();
+        static_cast<Request*>(uv->data)->work();
+      },
       [](uv_work_t* uv, int) {
         const std::unique_ptr<Request> finished(static_cast<Request*>(uv->data));
         if (finished->done && !finished->loop->stopped()) finished->loop->call(finished->done, "completion");
@@ -187,6 +192,7 @@ const LoopTimes* times_of(const Loop& loop) {
 
 void UvLoop::run() {
   current_loop = this;
+  watch_heap_of_this_thread();
   clock_.start();
   while (!stopping_) turn();
   shut_down();
