@@ -8,6 +8,9 @@ import subprocess
 import time
 import unittest
 
+from confluent_kafka import Producer
+
+from broker import broker_memory, eventually
 from command_case import BINARY, CommandCase
 from tls_case import OPTIMIZED
 
@@ -78,6 +81,19 @@ class Idle(CommandCase):
         resident_mib = figure("VmRSS", own / "status") / 1024
         print(f"idle: {resident_mib:.1f} MiB")
         self.assertLess(resident_mib, 25)
+
+    @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
+    def test_what_large_answers_have_needed_goes_back_when_it_rests(self):
+        """They are written on the pool's threads, each of which has a heap of its own; 2 MB for one of these."""
+        self.start()
+        self.sh("braid topic create wide --partitions 10000")
+        heap_kib = lambda: broker_memory(self.broker.process.pid) >> 10
+        client = self.kafka(Producer)
+        before = heap_kib()
+        for _ in range(12):
+            self.assertEqual(len(client.list_topics("wide", timeout=60).topics["wide"].partitions), 10000)
+        # One may stay: it was being written while the others went back. All eight threads' are 15 MB.
+        eventually(lambda: heap_kib() - before < 5000, lambda: f"{heap_kib() - before} KiB are given back")
 
     @unittest.skipUnless(os.getuid() == 0 and subprocess.run(["unshare", "--mount", "true"]).returncode == 0, "it needs mounts of its own")
     def test_its_memory_budget_is_half_of_what_its_control_group_allows(self):
