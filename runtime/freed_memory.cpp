@@ -12,6 +12,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
+#include <ctime>
 #include <list>
 #include <mutex>
 #include <utility>
@@ -24,17 +25,24 @@ namespace {
 
 /// A block of so many bytes is the system's as soon as it is freed. Requests of a usual size are smaller.
 constexpr int kLargeBlockBytes = 2 << 20;
-/// Kept at the end of each thread's heap, until all that is free is given back.
-constexpr int kKeptBytes = 4 << 20;
+/// The free end of a thread's heap is cut when it is so long, and to so much; or when all that is free is given back.
+constexpr int kKeptBytes = 4 << 20, kLeftBytes = 128 << 10;
 
 constexpr std::uint64_t kWorthReturningBytes = 16 << 20;
 /// Less is, once nothing more has been given up for a while.
 constexpr std::uint64_t kWorthReturningAtLastBytes = 1 << 20;
 constexpr std::chrono::seconds kWhile{3};
+/// The process rests while it takes less than so many hundredths of a core.
+constexpr int kRestingPercent = 2;
 /// Between two looks: while more than half of the budget is resident, and else.
 constexpr std::chrono::milliseconds kOften{20}, kSeldom{kRoundEveryMs};
 
 std::atomic<std::uint64_t> given_up_bytes{0};  ///< since the last time
+
+void keep_at_ends(int most_bytes, int left_bytes) {
+  ::mallopt(M_TRIM_THRESHOLD, most_bytes);
+  ::mallopt(M_TOP_PAD, left_bytes);
+}
 
 /// A small block in a thread's heap, by which another thread can get at its end. malloc_trim leaves the ends of all
 /// heaps but the first alone: one is cut only when 64 KiB or more are freed in that heap. A block that is resized stays
@@ -55,11 +63,11 @@ class Foothold {
 
   static void cut_ends_of_heaps() {
     const std::lock_guard lock(all().mutex);
-    ::mallopt(M_TRIM_THRESHOLD, 0);
+    keep_at_ends(0, 0);
     for (void*& block : all().blocks)
       for (const std::size_t bytes : {kGrownBytes, kSmallBytes})
         if (void* const resized = std::realloc(block, bytes)) block = resized;
-    ::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
+    keep_at_ends(kKeptBytes, kLeftBytes);
   }
 
  private:
@@ -89,6 +97,11 @@ std::uint64_t resident_heap_bytes(int statm) {
   return (resident - shared) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
+std::chrono::microseconds cpu_time_of_process() {
+  static_assert(CLOCKS_PER_SEC == 1'000'000);
+  return std::chrono::microseconds(std::clock());
+}
+
 void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
   using Clock = std::chrono::steady_clock;
   const int statm = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
@@ -97,17 +110,25 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
   std::unique_lock lock(mutex);
   const auto until_round = [] { return kSeldom - Clock::now().time_since_epoch() % kSeldom; };
   std::uint64_t given_up = 0;
-  Clock::time_point given_up_at;
+  std::uint64_t least_resident = resident_heap_bytes(statm);  // since the last time
+  Clock::time_point given_up_at, looked_at = Clock::now(), busy_at = looked_at;
+  std::chrono::microseconds cpu = cpu_time_of_process();
   for (Clock::duration rest = until_round();
        !never.wait_for(lock, stop, rest, [&] { return stop.stop_requested(); });) {
     const Clock::time_point began = Clock::now();
     const std::uint64_t resident = resident_heap_bytes(statm);
     if (const std::uint64_t before = std::exchange(given_up, given_up_bytes); before != given_up) given_up_at = began;
     const std::uint64_t worth = began - given_up_at < kWhile ? kWorthReturningBytes : kWorthReturningAtLastBytes;
-    if (given_up >= worth || resident > budget_bytes - budget_bytes / 8) {
+    const auto cpu_before = std::exchange(cpu, cpu_time_of_process());
+    if (100 * (cpu - cpu_before) >= kRestingPercent * (began - std::exchange(looked_at, began))) busy_at = began;
+    least_resident = std::min(least_resident, resident);
+    // Nobody tells of what a request has needed only for a moment.
+    const bool rests_grown = began - busy_at >= kWhile && resident - least_resident >= kWorthReturningAtLastBytes;
+    if (given_up >= worth || rests_grown || resident > budget_bytes - budget_bytes / 8) {
       given_up_bytes = 0;
       Foothold::cut_ends_of_heaps();
       ::malloc_trim(0);
+      least_resident = resident_heap_bytes(statm);
     }
     // Others wait for it half of the time at most.
     rest = std::max<Clock::duration>(resident > budget_bytes / 2 ? kOften : until_round(), Clock::now() - began);
@@ -119,7 +140,7 @@ void watch(const std::stop_token& stop, std::uint64_t budget_bytes) {
 
 std::jthread keep_little_freed_memory(std::uint64_t budget_bytes) {
   ::mallopt(M_MMAP_THRESHOLD, kLargeBlockBytes);
-  ::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
+  keep_at_ends(kKeptBytes, kLeftBytes);
   // Else the small blocks that other threads freed are put together again with every message.
   ::mallopt(M_MXFAST, 0);
   return std::jthread(watch, budget_bytes);

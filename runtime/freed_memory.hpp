@@ -7,7 +7,8 @@
 // What lies between blocks that are still used it gives back only when it is asked, and what one loop has freed another
 // cannot use: while clients take turns at filling the budget, that is a third more than is in use. Asking takes
 // milliseconds, and who allocates meanwhile may have to wait; so a thread of its own does it, when much was given up,
-// when some was and then no more, and while nearly the whole budget is resident.
+// when some was and then no more, when the process has grown and come to rest, and while nearly the whole budget is
+// resident.
 #pragma once
 
 #include <cstdint>
