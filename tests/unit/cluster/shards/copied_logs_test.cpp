@@ -335,6 +335,29 @@ TEST_CASE_METHOD(Copying, "a copy does not go on behind a gap whose next batch w
   CHECK(shards.read(former, partition) == shards.read(shards.appointed(), partition));
 }
 
+TEST_CASE_METHOD(Copying, "a copy does not go on behind such a gap in a log that has been compacted", "[shards]") {
+  Keeper& former = shards.appointed();
+  append(10);
+  seal(former);
+  rewrite(former, {partition, Offset(0), Offset(1), {}, Timestamp(1)});
+  bool is_noted = false;
+  shards.on(former, [&] { former.journal->checkpoint([&](Errc) { is_noted = true; }); });
+  REQUIRE(shards.run_until([&] { return is_noted; }));
+  append(40, Durability::memory);
+  shards.loss_per_million = 1'000'000;
+  shards.on(former, [&] { submit_record(former, partition, 200, Durability::sync, [](Errc) {}); });
+  shards.run_for(200);
+  REQUIRE(former.journal->state(partition).disk_end == Offset(51));
+  shards.crash(former, false);
+  shards.loss_per_million = 0;
+  shards.appoint(shards.keepers[1]);
+  REQUIRE(shards.run_until([&] { return shards.appointed().serves(); }));
+  append(100);
+  bring_back(former);
+  const LogContent copied = shards.read(former, partition).value();
+  for (std::int64_t offset = 2; offset < 110; ++offset) CHECK(copied.records.contains(Offset(offset)));
+}
+
 TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to a copy", "[shards]") {
   Keeper& leader = shards.appointed();
   append(10);
