@@ -312,6 +312,9 @@ std::vector<LogCut> ShardReplica::take_back(RaftIndex kept) {
     const Written gone = tail_.pop_back();
     lane_.tail_bytes -= gone.bytes;
     for (const auto& [partition, base_offset] : gone.targets) ends[partition] = base_offset;
+    // Offsets before it that were in memory go with it: a journal cannot tell their gap from one of compaction.
+    for (const auto& [partition, end] : gone.gaps)
+      ends[partition] = std::min(ends[partition], std::max(end, journal_.state(partition).log_start));
   }
   std::vector<LogCut> cuts;
   for (const auto& [partition, end] : ends)
