@@ -210,6 +210,24 @@ TEST_CASE("what stands behind a share fetch goes with its connection, though the
   CHECK(world.world().run_until([&] { return kept() < before + 100'000; }, 20'000));
 }
 
+TEST_CASE("answers behind a share fetch count no more when a mistake in the same read has ended their connection") {
+  ShareWorld world;
+  const auto used = [&] { return world.node().services(0).budget.used_bytes(); };
+  std::vector<ShareMember> members;
+  for (int i = 0; i < 20; ++i) members.emplace_back(world, std::to_string(i)).fetch();
+  std::string frames;
+  for (int i = 0; i < 500; ++i) frames.append("\0\0\0\x0a\0\x12\0\0\0\0\0\1\xff\xff", 14);  // ApiVersions
+  frames.append(16, '\0');
+  const std::uint64_t before = used();
+  for (ShareMember& member : members) {
+    KafkaClient& other = world.client();
+    other.send(member.fetch_request(500, 3600'000, ShareMember::accept), 2);
+    other.write(frames);
+    REQUIRE(other.wait_closed());
+  }
+  CHECK(world.world().run_until([&] { return used() < before + 100'000; }, 20'000));
+}
+
 TEST_CASE("no handler is long for a share session of very many partitions and records") {
   ShareWorld world(5000);
   for (std::int32_t p = 0; p < 500; ++p) world.add(p, 100);
