@@ -96,8 +96,9 @@ void Session::on_exit() {
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();
-  // It lives on while somebody owes it an answer, and cannot be asked for memory any more. `budget_` stays as it is:
-  // that is what its requests take where they wait.
+  // It lives on while somebody owes it an answer, and cannot be asked for memory any more. What goes on counting is
+  // what its requests take where they wait.
+  budget_.set(queue_.bytes() - queue_.standing_bytes());
   queue_ = {};
   standing_bytes_ = 0;
   count_fetch(nullptr);
