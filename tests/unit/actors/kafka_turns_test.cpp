@@ -262,6 +262,24 @@ TEST_CASE("a Produce for very many partitions, numbered batches first and none f
   CHECK(places.back().error_code == ErrorCode::unknown_topic_or_partition);
 }
 
+TEST_CASE("a Produce that is short for its very many partitions or topics holds up nobody") {
+  const std::size_t topics = GENERATE(std::size_t{1}, std::size_t{100'000}), partitions = topics == 1 ? 150'000 : 0;
+  CAPTURE(topics);
+  KafkaWorld world;
+  world.world().run_for(500);
+  KafkaClient& client = world.client();
+  ProduceRequest request = produce_to("none", 0, Bytes{});
+  request.topic_data[0].partition_data.resize(partitions);
+  request.topic_data.resize(topics, ProduceRequest::Topic(request.topic_data[0]));
+  watch_turns(world.machine());
+  const std::int32_t id = client.send(request, 3);
+  REQUIRE(client.wait(id, 600'000));
+  check_turns(world.machine());
+  const auto answers = client.read<ProduceResponse>(id, 3).responses;
+  REQUIRE(answers.size() == topics);
+  CHECK(answers.back().partition_responses.size() == partitions);
+}
+
 TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody") {
   constexpr std::int32_t first = 100, last = first + 30'000;
   KafkaWorld world;
