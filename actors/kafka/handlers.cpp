@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <type_traits>
 
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/request_parts.hpp"
@@ -12,10 +11,8 @@ namespace braid::kafka {
 
 namespace {
 
-/// A request of a megabyte may have a million elements, or one record. The latter must not wait for another thread:
-/// what carries payloads is decoded there only beyond what clients send unless they are told to.
 template <class Request>
-constexpr std::size_t max_decoded_on_loop = std::is_same_v<Request, ProduceRequest> ? 1200u << 10 : 128u << 10;
+constexpr std::size_t max_decoded_on_loop = 128u << 10;
 template <MayRepeat Request>
 constexpr std::size_t max_decoded_on_loop<Request> = 16u << 10;
 
@@ -36,13 +33,26 @@ Outcome<DecodeError> decode_and(Session& session, const Call& call, Bytes body) 
   return ok;
 }
 
-template <class Request, void (*Work)(Session&, const Call&, Request)>
-constexpr ServedApi serve(std::int16_t first, std::int16_t last, std::int16_t advertised_from) {
-  return {static_cast<ApiKey>(Request::info.key), {first, last}, advertised_from, &decode_and<Request, Work>};
+/// A Produce of a megabyte may have one record, or 150,000 partitions. The former must not wait for another thread. So
+/// what clients send unless they are told to send more is tried here, and given up before a long array is made.
+Outcome<DecodeError> decode_and_produce(Session& session, const Call& call, Bytes body) {
+  constexpr std::size_t most_bytes = 1200u << 10;
+  constexpr DecodeLimits some_thousand_elements{.array_memory_bytes = 512u << 10};
+  if (body.size() <= most_bytes) {
+    auto request = decode<ProduceRequest>(body, call.version, some_thousand_elements);
+    if (!request && request.error().code != DecodeError::Code::too_much_memory) return Unexpected{request.error()};
+    if (request && !LongNames::are_too_much(*request)) {
+      produce(session, call, *std::move(request));
+      return ok;
+    }
+  }
+  decode_elsewhere<ProduceRequest, produce>(session, call, std::move(body));
+  return ok;
 }
+
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
-  return serve<Request, Work>(first, last, first);
+  return {static_cast<ApiKey>(Request::info.key), {first, last}, first, &decode_and<Request, Work>};
 }
 
 /// The data node or a borrower is gone, or has made way, and the next one is about to serve.
@@ -110,7 +120,7 @@ void caught_up(Session& session, const Call& call, Request request) {
 // Produce is advertised from version 0, as Kafka 4 does: librdkafka before 2.11 takes a broker without it for one that
 // knows no compression and sends everything uncompressed, silently (KAFKA-18659). InitProducerId 6 is not stable yet.
 constexpr std::array kServed = {
-    serve<ProduceRequest, produce>(3, 13, 0),
+    ServedApi{ApiKey::produce, {3, 13}, 0, &decode_and_produce},
     serve<FetchRequest, fetch>(4, 18),
     serve<ListOffsetsRequest, list_offsets>(1, 11),
     serve<MetadataRequest, caught_up<MetadataRequest, when_led<MetadataRequest, metadata>>>(0, 13),

@@ -29,6 +29,8 @@ constexpr std::int16_t kFirstProduceWithIds = 13, kFirstProduceWithLeaderHints =
 constexpr std::size_t kMostPutOff = 256;
 /// What session, partition and journal keep beside a batch until the disk has answered.
 constexpr std::size_t kAppendBytes = 1024;
+/// Topics and partitions of a request whose answer is written, and whose memory is freed, in a millisecond or two.
+constexpr std::size_t kMostPlacesOnLoop = 10'000;
 
 /// Refusals behind which a producer sends the same batch again.
 bool is_for_now(ErrorCode error) {
@@ -54,6 +56,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   std::size_t left = 1;      ///< appends under way, and the handler itself
   ResponseQueue::Held held;  ///< when it is answered before they are done
   bool failed = false;
+  bool is_vast = false;                                                 ///< beyond kMostPlacesOnLoop
   bool may_not_be_late = false;                                         ///< see `have_sent_again`
   std::map<const ProduceResponse::Partition*, NumberedBatch> numbered;  ///< of idempotent producers
 
@@ -116,17 +119,28 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   }
   void answer_late() {
     held = session.hold_beyond_answer(call);
-    may_not_be_late ? have_sent_again("it is not finished in time") : session.respond(call, response);
+    // A vast answer would have to be written on the loop, where replies still change it.
+    may_not_be_late || is_vast ? have_sent_again("it is not finished in time") : session.respond(call, response);
   }
   /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
   /// succeed, which librdkafka takes for an acknowledgement of all before it.
   void have_sent_again(std::string_view why) { session.disconnect("a batch has to come again: " + std::string(why)); }
   void one_done() {
     if (--left > 0) return;
-    if (session.is_open(call)) return session.respond(call, response);
+    free_elsewhere(numbered);
+    if (session.is_open(call)) return is_vast ? answer_elsewhere() : session.respond(call, response);
+    free_elsewhere(response);
     session.release_held(held);
     // A producer that waits for no answer learns of a failure by the end of the connection only.
     if (failed && acks == kNoAcks) session.disconnect("a Produce with acks=0 failed");
+  }
+  void answer_elsewhere() {
+    session.drop_deadline(call);
+    respond_with(session, call, kMostPlacesOnLoop, [all = std::move(response)]() mutable { return std::move(all); });
+  }
+  template <class Part>
+  void free_elsewhere(Part& part) {
+    if (is_vast) session.loop().offload([gone = std::move(part)]() mutable { gone = Part{}; }, [] {});
   }
 };
 
@@ -192,8 +206,8 @@ class Appender {
  public:
   Appender(std::shared_ptr<ProduceWork> work, ProduceRequest request)
       : work_(std::move(work)), refused_(check_request(request)), request_(std::move(request)) {
-    // Places in the response stay where they are from here on: appends refer to them.
-    work_->response.responses.resize(request_.topic_data.size());
+    // Places in the response are made one by one, and stay where they are: appends refer to them.
+    work_->response.responses.reserve(request_.topic_data.size());
     if (request_.transactional_id) {
       transaction_ = std::make_shared<OpenTransaction>(
           work_->session.access().open_transaction(Verb::write, request_.transactional_id->view()));
@@ -211,6 +225,7 @@ class Appender {
     if (prepared_) return append_prepared();
     if (hooked_) return pass_hooks();
     if (t_ == request_.topic_data.size()) {
+      work_->free_elsewhere(request_.topic_data);
       work_->asked_all(request_.timeout_ms);
       return {.more = false};
     }
@@ -237,10 +252,10 @@ class Appender {
   ProduceResponse::Partition& place() { return work_->response.responses[t_].partition_responses[p_]; }
 
   void begin(const ProduceRequest::Topic& given) {
-    ProduceResponse::Topic& topic = work_->response.responses[t_];
+    ProduceResponse::Topic& topic = work_->response.responses.emplace_back();
     topic.name = given.name;
     topic.topic_id = given.topic_id;
-    topic.partition_responses.resize(given.partition_data.size());
+    topic.partition_responses.reserve(given.partition_data.size());
     Access& access = work_->session.access();
     known_ =
         by_id() ? access.open_topic(Verb::write, given.topic_id) : access.open_topic(Verb::write, given.name.view());
@@ -272,7 +287,7 @@ class Appender {
   }
 
   Next append(ProduceRequest::Partition& data) {
-    place().index = data.index;
+    work_->response.responses[t_].partition_responses.emplace_back().index = data.index;
     Bytes batch = data.records ? data.records->joined() : Bytes{};
     follows_put_off_ = work_->would_overtake(note_numbers(batch));
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
@@ -439,6 +454,7 @@ void produce(Session& session, const Call& call, ProduceRequest request) {
   const auto work = std::make_shared<ProduceWork>(session, call, request.acks);
   std::size_t batches = 0;
   for (const ProduceRequest::Topic& topic : request.topic_data) batches += topic.partition_data.size();
+  work->is_vast = request.topic_data.size() + batches > kMostPlacesOnLoop;
   session.count_more(call, std::min(batches, call.request_bytes / kBatchHeaderBytes) * kAppendBytes);
   if (request.acks == kNoAcks) {
     work->held = session.hold_beyond_answer(call);
