@@ -3,6 +3,7 @@
 // Share groups through a whole node: what no client library sends, what takes time, and what is large.
 #include "actors/node/node.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "support/heap.hpp"
 #include "unit/actors/kafka_log.hpp"
 #include "unit/actors/shares/member.hpp"
@@ -226,6 +227,40 @@ TEST_CASE("answers behind a share fetch count no more when a mistake in the same
     REQUIRE(other.wait_closed());
   }
   CHECK(world.world().run_until([&] { return used() < before + 100'000; }, 20'000));
+}
+
+TEST_CASE("records count while their share fetch waits for its verdicts to be durable") {
+  ShareWorld world(1, {{"durability", "memory"}});
+  const MemoryBudget& budget = world.node().services(0).budget;
+  world.add(0, 1);
+  ShareMember member(world, "m");
+  member.fetch();
+  const auto large = produce_to("t", 0, make_batch(std::vector<std::string>(1, std::string(900'000, 'v'))));
+  REQUIRE(produce_one(*world.admin, large).error_code == ErrorCode::none);
+  world.world().run_for(5000);
+  const std::uint64_t before = budget.used_bytes();
+  hang_disk(world.machine(), true);
+  const std::int32_t id = member.client->send(member.fetch_request(500, 500, ShareMember::accept), 2);
+  CHECK(world.world().run_until([&] { return budget.used_bytes() > before + 500'000; }, 5000));
+  CHECK_FALSE(member.client->answered(id));
+  hang_disk(world.machine(), false);
+  REQUIRE(member.client->wait(id));
+  CHECK(world.world().run_until([&] { return budget.used_bytes() < before + 500'000; }, 20'000));
+}
+
+TEST_CASE("while too much is on its way, a share fetch gathers no records that would wait for the disk") {
+  ShareWorld world;
+  MemoryBudget& budget = world.node().services(0).budget;
+  world.add(0, 1);
+  ShareMember member(world, "m");
+  member.fetch();
+  world.add(0, 1);
+  BudgetShare others(budget);
+  others.set(budget.limit_bytes() / 3);
+  CHECK(member.fetch(500, 3600'000).responses.at(0).partitions.at(0).acknowledge_error_code == ErrorCode::none);
+  CHECK(member.held.empty());
+  member.fetch();
+  CHECK(member.held.size() == 1);
 }
 
 TEST_CASE("no handler is long for a share session of very many partitions and records") {
