@@ -38,6 +38,7 @@ void ShareActor::on_exit() {
   after_writes_.clear();
   shared_.clear();
   memory_.set(this, 0, [] {});
+  gathered_.set(0);
   Pinned::on_exit();
 }
 
@@ -89,7 +90,10 @@ caf::result<RecordsShared> ShareActor::exchange(const ShareRecords& request) {
   exchange->wanted.records = std::min(request.wanted.records,
                                       std::int64_t{ShareRecords::kMostHeld} - static_cast<std::int64_t>(session->held));
   exchange->refusal = request.refusal;
-  exchange->is_due = request.wait_ms <= 0 || request.wanted.is_met();
+  // Records would wait for the disk with the verdicts. Without room for that they go with the client's next fetch.
+  const bool lacks_room = exchange->parts_left > 1 && !services_.budget.has_room_for(0);
+  if (lacks_room) exchange->wanted.records = 0;
+  exchange->is_due = request.wait_ms <= 0 || request.wanted.is_met() || lacks_room;
   if (!exchange->is_due)
     exchange->deadline = after(request.wait_ms, [this, session] {
       session->fetch->is_due = true;
@@ -172,7 +176,13 @@ void ShareActor::connection_ended(caf::actor_id connection) {
 }
 
 void ShareActor::one_part_done(Exchange& exchange) {
-  if (--exchange.parts_left == 0) exchange.promise.deliver(std::move(exchange.answer));
+  const std::uint64_t of_others = gathered_.bytes() - std::exchange(exchange.bytes, 0);
+  if (--exchange.parts_left == 0)
+    exchange.promise.deliver(std::move(exchange.answer));
+  else
+    for (const auto& [key, got] : exchange.answer.partitions)
+      for (const Bytes& batch : got.batches) exchange.bytes += batch.size();
+  gathered_.set(of_others + exchange.bytes);
 }
 
 // -- verdicts ---------------------------------------------------------------------------------------------------------

@@ -43,7 +43,8 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
         group_(std::move(group)),
         owner_(std::move(owner)),
         kept_(kept),
-        memory_(services.budget) {}
+        memory_(services.budget),
+        gathered_(services.budget) {}
   const char* name() const override { return "share-group"; }
   void on_exit() override;
 
@@ -57,6 +58,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
     Promise<RecordsShared> promise;
     RecordsShared answer;
     int parts_left = 1;
+    std::size_t bytes = 0;  ///< its part of `gathered_`
     std::vector<SharedKey> settled;
     RecordsWanted wanted;
     std::function<kafka::ErrorCode(std::string_view)> refusal;
@@ -148,6 +150,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
   Timer write_again_, idle_;
   std::size_t bytes_ = 0;
   KeptMemory memory_;
+  BudgetShare gathered_;  ///< records in answers that wait for the disk
 };
 
 }  // namespace braid
