@@ -160,10 +160,11 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
     return place && (!by_key || place->topic->settings.compacts()) && !has_copied() &&
            !is_being_copied(services_, shard);
   };
-  const auto done = [this, &journal, id = partition.id, by_key,
+  const auto done = [this, &journal, id = partition.id, shard = partition.shard, by_key,
                      limit = options.limit](const LogCompaction::Result& result) {
-    if (TransactionIndex* index = journal.transactions(id); index && result.complete && !has_copied())
-      index->forget_before(result.end);
+    // A copy that has begun meanwhile may have fetched aborted records, and needs to be told if it misses their marker.
+    const bool may_forget = result.complete && !has_copied() && !is_being_copied(services_, shard);
+    if (TransactionIndex* index = journal.transactions(id); index && may_forget) index->forget_before(result.end);
     finished(id, result, by_key, limit);
   };
   work_ = std::make_unique<LogCompaction>(host_, services_, journal, partition.id, options, wanted, done);
