@@ -28,12 +28,12 @@ inline std::size_t working_bytes(ApiKey key, std::size_t request_bytes) {
   }
 }
 
-/// By which a client logs in and stays in its group. What these leave for the disk the group can give up.
+/// By which a client logs in and stays in its group: its heartbeats would wait behind a commit that is held back.
 inline bool keeps_client_in(ApiKey key) {
   using enum ApiKey;
   return key == api_versions || key == sasl_handshake || key == sasl_authenticate || key == join_group ||
          key == sync_group || key == heartbeat || key == consumer_group_heartbeat || key == share_group_heartbeat ||
-         key == streams_group_heartbeat;
+         key == streams_group_heartbeat || key == offset_commit;
 }
 
 /// Those that have NOT_LEADER_OR_FOLLOWER for an answer.
