@@ -10,6 +10,7 @@
 
 #include "e2e/support/broker.hpp"
 #include "e2e/support/command.hpp"
+#include "e2e/support/kafka.hpp"
 #include "e2e/support/mqtt.hpp"
 #include "e2e/support/mqtt_wire.hpp"
 
@@ -166,4 +167,55 @@ TEST_CASE("when the system has no more memory connections end, not the broker") 
   CHECK(broker.logs("memory was short"));
   CHECK(broker.running());
 }
+
+#ifndef __SANITIZE_THREAD__
+TEST_CASE("work on another thread that finds no memory fails, not the broker") {
+  Broker broker({"limits.memory_budget_bytes=4GiB", "node.loops=1"});
+  broker.create_topic("t", 1, {"max.message.bytes=16000000"});
+  broker.create_topic("keys", 1, {"max.message.bytes=16000000", "cleanup.policy=compact"});
+  const auto allow = [&](rlim_t bytes) {
+    const rlimit limit{bytes, RLIM_INFINITY};
+    REQUIRE(::prlimit(broker.pid(), RLIMIT_DATA, &limit, nullptr) == 0);
+  };
+  const auto run_short = [&] { allow((status_kib(broker, "VmData:") + 40 * 1024) * 1024); };
+  const std::string kcat = "kcat -b " + broker.bootstrap();
+  // One batch that inflates to a hundred megabytes.
+  const std::string produce = "head -c 100000000 /dev/zero | base64 -w 1000000 | head -100 | " + kcat +
+                              " -P -z gzip -X message.max.bytes=200000000 -X batch.size=200000000"
+                              " -X batch.num.messages=100 -X linger.ms=20000 -X message.timeout.ms=60000 -t ";
+  const std::string failed = "no memory for a message";
+  SECTION("a search by time can be asked for again") {
+    REQUIRE(run(produce + "t").exit_code == 0);
+    run_short();
+    CHECK(run(kcat + " -Q -t t:0:1").out != "t [0] offset 0\n");
+    allow(RLIM_INFINITY);
+    CHECK(run(kcat + " -Q -t t:0:1").out == "t [0] offset 0\n");
+  }
+  SECTION("a subscriber gets its messages later") {
+    MqttClient subscriber(broker.mqtt());
+    subscriber.subscribe("t", 0);
+    run_short();
+    REQUIRE(run(produce + "t").exit_code == 0);
+    REQUIRE(broker.logs("no memory to inflate a batch"));
+    allow(RLIM_INFINITY);
+    CHECK(subscriber.wait_received(1, 30'000));
+  }
+  SECTION("a producer whose keys have to be looked at loses its connection") {
+    run_short();
+    KafkaProducer producer(broker.bootstrap(), {{"compression.type", "gzip"}, {"message.max.bytes", "200000000"}});
+    producer.send("keys", "key", std::string(100'000'000, 'x'));
+    CHECK(broker.logs(failed, 30'000));
+  }
+  SECTION("so does who sends long JSON") {
+    std::string zeros = "[0";
+    for (int i = 0; i < 4'000'000; ++i) zeros += ",0";
+    run_short();
+    run("curl -H 'Content-Type: application/json' --data-binary @- http://127.0.0.1:" + std::to_string(broker.http()) +
+            "/api/definitions",
+        30'000, zeros + "]");
+    CHECK(broker.logs(failed));
+  }
+  CHECK(broker.running());
+}
+#endif
 #endif
