@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/admin/admin_agent.hpp"
 
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/log/cold_logs.hpp"
 
 namespace braid {
@@ -69,7 +70,7 @@ void AdminAgent::take_turn(const std::shared_ptr<Turns>& turns) {
 }
 
 void AdminAgent::elsewhere(Then work, Then then) {
-  loop().offload(std::move(work), guard(std::move(then)));
+  work_elsewhere(this, std::move(work), std::move(then));
 }
 
 void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void(std::vector<LogFigures>&)> then) {

@@ -11,6 +11,7 @@
 #include "actors/admin/live_list.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
+#include "actors/core/work_elsewhere.hpp"
 #include "config/address.hpp"
 #include "runtime/log.hpp"
 
@@ -176,9 +177,11 @@ void HttpSession::parse_body() {
   if (is_extension_path(path_)) return run(Json(std::move(*text)));
   if (text->size() <= kParsedHereBytes) return run(parse_json(*text));
   auto json = std::make_shared<Result<Json, std::string>>(Json());
-  loop().offload([text, json] { *json = parse_json(*text); }, guard([this, json, number = answers_] {
-                   if (number == answers_) run(std::move(*json));
-                 }));
+  work_elsewhere(
+      this, [text, json] { *json = parse_json(*text); },
+      [this, json, number = answers_] {
+        if (number == answers_) run(std::move(*json));
+      });
 }
 
 void HttpSession::run(Result<Json, std::string> body) {

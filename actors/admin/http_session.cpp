@@ -8,6 +8,7 @@
 
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
+#include "actors/core/work_elsewhere.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "codecs/websocket/handshake.hpp"
 #include "runtime/log.hpp"
@@ -181,15 +182,16 @@ void HttpSession::respond(AdminResponse response) {
   if (!response.make_body && is_soon_written(response.body)) return send(http_response(response, framing(true)));
   auto answer = std::make_shared<AdminResponse>(std::move(response));
   auto chunks = std::make_shared<std::vector<Bytes>>();
-  loop().offload(
+  work_elsewhere(
+      this,
       [answer, chunks, how = framing(true)] {
         if (answer->make_body) answer->make_body(*answer);
         *chunks = http_response(*answer, how);
         *answer = {};  // a large tree takes its time to fall, too
       },
-      guard([this, chunks, number = answers_] {
+      [this, chunks, number = answers_] {
         if (number == answers_) send(std::move(*chunks));
-      }));
+      });
 }
 
 void HttpSession::open_outlet(const AdminResponse& response) {

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/admin/live_list.hpp"
 
+#include <new>
+
 #include "actors/admin/call/call.hpp"
 
 namespace braid {
@@ -35,8 +37,12 @@ class LiveList : public std::enable_shared_from_this<LiveList> {
     loop_.offload(
         [page] {
           AdminResponse made = std::exchange(page->response, {page->response.status, {}, {}});
-          if (made.make_body) made.make_body(made);
-          page->event = event_of(made.status == 200 ? "list" : "problem", made.body);
+          try {
+            if (made.make_body) made.make_body(made);
+            page->event = event_of(made.status == 200 ? "list" : "problem", made.body);
+          } catch (const std::bad_alloc&) {
+            page->response.status = 503;  // which ends the stream
+          }
           page->hash = std::hash<std::string_view>()(page->event.view());
         },
         [self = shared_from_this(), page] { self->send(*page); });

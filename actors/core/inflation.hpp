@@ -12,10 +12,12 @@
 #include <optional>
 #include <utility>
 
+#include "actors/core/work_elsewhere.hpp"
 #include "config/topic_settings.hpp"
 #include "model/bytes.hpp"
 #include "model/record_batch.hpp"
 #include "model/result.hpp"
+#include "runtime/log.hpp"
 #include "runtime/memory_budget.hpp"
 
 namespace braid {
@@ -31,12 +33,17 @@ inline std::size_t max_inflated_bytes(const TopicSettings& topic, const MemoryBu
 /// What is inflated on the loop at most: a tenth of a millisecond with most codecs, one with gzip.
 inline constexpr std::size_t inflated_here_bytes = 128u << 10;
 
-/// Inflates on another thread, and calls `done(Result<Bytes, BatchError>)` in `self`'s context.
+/// Inflates on another thread, and calls `done(Result<Bytes, BatchError>)` in `self`'s context. It waits for
+/// memory if it has to: an error would have a sound batch passed over.
 template <class Self, class Done>
 void inflate_elsewhere(Self* self, const Bytes& batch, const BatchHeader& header, std::size_t max_bytes, Done done) {
   const auto records = std::make_shared<std::optional<Result<Bytes, BatchError>>>();
-  self->loop().offload([records, batch, header, max_bytes] { *records = batch_records(batch, header, max_bytes); },
-                       self->guard([records, done = std::move(done)]() mutable { done(std::move(**records)); }));
+  work_elsewhere(
+      self, [=] { *records = batch_records(batch, header, max_bytes); }, [=] { done(std::move(**records)); },
+      [=] {
+        BRAID_LOG_LIMITED(warning, "runtime", {{"actor", self->name()}}, "no memory to inflate a batch: it waits");
+        self->loop().after(1000, self->guard([=] { inflate_elsewhere(self, batch, header, max_bytes, done); }));
+      });
 }
 
 }  // namespace braid

@@ -3,6 +3,7 @@
 // What an extension, or a client of its protocol, gets: by subscriptions, and from logs.
 #include "actors/access/hooked_forms.hpp"
 #include "actors/core/inflation.hpp"
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
 #include "actors/hooks/gate.hpp"
@@ -251,12 +252,18 @@ void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
   }
   const std::size_t most = max_inflated_bytes(reading.topic->settings, services.budget);
   const bool is_fetch = reading.fetch != 0;
-  loop().offload([=, said = reading.said,
-                  partition = reading.partition] { decode_read(read, said, partition, most, is_fetch, *result); },
-                 guard([this, reading, result]() mutable {
-                   reading.from = result->next;
-                   result->records.empty() && reading.fetch == 0 ? read_on(reading) : reading.then(result);
-                 }));
+  work_elsewhere(
+      this,
+      [=, said = reading.said, partition = reading.partition] {
+        decode_read(read, said, partition, most, is_fetch, *result);
+      },
+      [this, reading, result]() mutable {
+        reading.from = result->next;
+        result->records.empty() && reading.fetch == 0 ? read_on(reading) : reading.then(result);
+      },
+      [reading] {
+        reading.then(std::make_shared<RecordsRead>(RecordsRead{status_from(Errc::overloaded), {}, reading.from}));
+      });
 }
 
 }  // namespace braid

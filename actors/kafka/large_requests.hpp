@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "actors/core/next_step.hpp"
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/kafka/repeats.hpp"
 #include "actors/kafka/session.hpp"
 #include "model/portion.hpp"
@@ -46,7 +47,7 @@ void in_slices(Session& session, Step step) {
   if (gate)
     when_free(*gate, std::move(go_on));
   else if (elsewhere)
-    session.loop().offload(std::move(elsewhere), std::move(go_on));
+    work_elsewhere(&session, std::move(elsewhere), std::move(go_on));
   else
     session.loop().post(std::move(go_on));
 }

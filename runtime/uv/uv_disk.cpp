@@ -153,7 +153,11 @@ class UvFile final : public File {
     static_cast<UvDisk&>(loop_.disk())
         .offload_read(
             [file = descriptor_, answer, position, length] {
-              *answer = file->read(position, length);
+              try {
+                *answer = file->read(position, length);
+              } catch (const std::bad_alloc&) {
+                *answer = Unexpected{io_error("reading", file->path, ENOMEM)};
+              }
               if (*answer && (*answer)->size() < length)
                 *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
             },

@@ -26,6 +26,11 @@ class AdminCall final : public AdminAgent {
   /// One that `changes_data` waits as clients do, until what it publishes finds all who are to have it.
   void begin(AdminTask task, bool changes_data);
   void on_exit() override;
+  /// What was dropped would never answer.
+  void failed_to_allocate() override {
+    AdminAgent::failed_to_allocate();
+    quit();
+  }
 
   NodeAdmin& node;
   Caller caller;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/core/inflation.hpp"
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/epoch_search.hpp"
 #include "actors/log/partition/partition.hpp"
@@ -216,8 +217,10 @@ void Partition::find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Off
                   if (batch.size() <= inflated_here_bytes && header && header->compression() == Compression::none)
                     return answer(search_by_time(batch, search));
                   const auto searched = std::make_shared<TimeFound>();
-                  loop().offload([searched, batch, search] { *searched = search_by_time(batch, search); },
-                                 guard([searched, answer] { answer(*searched); }));
+                  searched->found.error = Errc::overloaded;  // unless there is memory for it
+                  const auto then = [searched, answer] { answer(*searched); };
+                  work_elsewhere(
+                      this, [searched, batch, search] { *searched = search_by_time(batch, search); }, then, then);
                 }));
 }
 
