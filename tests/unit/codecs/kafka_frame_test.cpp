@@ -105,6 +105,18 @@ TEST_CASE("Unknown tagged fields are skipped") {
                                          3));
 }
 
+TEST_CASE("Tagged fields count against the limits as elements of arrays do, and a header has room for few") {
+  const std::string tags = "\x80\x80\x02" + std::string(2 * 32'768, '\0');  // each has number 0 and no bytes
+  const Bytes body = Bytes::copy("\x01\x01" + tags);
+  CHECK(decode<ApiVersionsRequest>(body, 3));
+  const auto limited = decode<ApiVersionsRequest>(body, 3, {.array_memory_bytes = 512u << 10});
+  REQUIRE_FALSE(limited);
+  CHECK(limited.error().code == DecodeError::Code::too_much_memory);
+  const std::string header("\0\x12\0\x03\0\0\0\x01\xff\xff"sv);
+  CHECK(read_request(Bytes::copy(header + "\x01\x05\x01x")));
+  CHECK_FALSE(read_request(Bytes::copy(header + tags)));
+}
+
 TEST_CASE("A tagged field that is shorter than it says is an error") {
   // FetchRequest 12, tag 0 (cluster id) of three bytes that holds a string of one.
   FetchRequest request;
