@@ -45,6 +45,9 @@ bool Decoder::admit(std::size_t count, std::size_t wire_bytes, std::size_t memor
 }
 
 Decoder::Tag Decoder::next_tag() {
+  // None is kept, but each takes the time of an element, and the limit is what keeps long work off a loop.
+  constexpr std::size_t counts_as_bytes = 32;
+  admit(1, 1, counts_as_bytes);
   const std::int64_t number = reader_.varint32();
   const std::size_t length = reader_.varint32();
   if (length > reader_.remaining()) fail(DecodeError::Code::truncated);

@@ -24,7 +24,9 @@ Result<Request, DecodeError> read_request(Bytes frame) {
     return request;
   }
   ByteReader whole(frame);
-  auto header = decode<RequestHeader>(whole, api->request_header_version(version));
+  // It is read on the loop however long the frame is. Kafka has no tagged field for it as yet.
+  constexpr DecodeLimits some_hundred_tags{.array_memory_bytes = 8u << 10};
+  auto header = decode<RequestHeader>(whole, api->request_header_version(version), some_hundred_tags);
   if (!header) return Unexpected{header.error()};
   request.header = *std::move(header);
   request.body = frame.slice(whole.position());
