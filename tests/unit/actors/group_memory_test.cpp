@@ -117,6 +117,50 @@ TEST_CASE("assignments of earlier generations count while their answers wait for
   CHECK(kept() < before + 5 * assigned_bytes);
 }
 
+TEST_CASE("commits of short connections leave little more for the disk than the memory budget") {
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  world.create_topic("t");
+  auto& stays = world.client();
+  fetch(stays, "g");  // its coordinator is ready
+  REQUIRE(commit(world, stays, "g", 1) == ErrorCode::none);
+  const std::vector<std::pair<std::int32_t, std::int64_t>> offsets(170, {0, 2});  // just under 4 KiB
+  const OffsetCommitRequest request = commit_request(world, "g", "t", offsets);
+  hang_disk(world.machine(), true);
+  int refused = 0;
+  for (int i = 0; i < 150; ++i) {  // the budget has room for 70
+    auto& client = world.client();
+    if (const auto id = client.send(request, 7); client.wait(id, 100))
+      refused += client.read<OffsetCommitResponse>(id, 7).topics.at(0).partitions.at(0).error_code ==
+                 ErrorCode::coordinator_load_in_progress;
+    client.close();
+  }
+  const MemoryBudget& budget = world.node().services(0).budget;
+  CHECK(budget.used_bytes() < 6u << 20);
+  CHECK(refused > 0);
+  hang_disk(world.machine(), false);
+  REQUIRE(world.world().run_until([&] { return budget.has_room_for(budget.limit_bytes()); }, 60'000));
+  CHECK(commit(world, stays, "g", 3) == ErrorCode::none);
+}
+
+TEST_CASE("the work of a connection that has ended does not count for as long as its JoinGroup waits") {
+  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
+  const MemoryBudget& budget = world.node().services(0).budget;
+  const auto is_little_on_its_way = [&] { return budget.has_room_for(budget.limit_bytes()); };
+  world.create_topic("t");
+  fetch(world.client(), "g");
+  JoinGroupRequest join = join_request("g");
+  join.session_timeout_ms = join.rebalance_timeout_ms = 600'000;
+  REQUIRE(world.client().call<JoinGroupResponse>(join, 3).error_code == ErrorCode::none);
+  auto& goes = world.client();
+  REQUIRE_FALSE(goes.wait(goes.send(join, 3), 1000));  // the first does not join again
+  hang_disk(world.machine(), true);
+  goes.send_last(produce_to("t", 0, make_batch({std::string(400'000, 'x')})), 7);
+  world.world().run_for(3000);
+  CHECK_FALSE(is_little_on_its_way());
+  hang_disk(world.machine(), false);
+  CHECK(world.world().run_until(is_little_on_its_way, 60'000));
+}
+
 TEST_CASE("when memory is short the group that keeps most is refused, and others are not") {
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 16 << 20; });
   world.create_topic("t");
