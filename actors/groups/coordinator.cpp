@@ -26,6 +26,8 @@ constexpr std::uint64_t kShortMetadataBytes = 128;
 constexpr std::size_t kFetchedAtOnce = 1000, kEndedAtOnce = 250;
 /// Of offsets that are pending, while offsets take too much memory.
 constexpr std::uint64_t kFewPendingBytes = 1u << 20;
+/// That wait for one shard's log past the memory budget. Sessions cannot hold them back: heartbeats come behind them.
+constexpr std::size_t kFewCommits = 32;
 
 /// A group's name is in the record of each of its offsets, and these may have to be deleted in one go. So what it has
 /// beyond a usual length goes for only so many, as in one request (actors/kafka/long_names.hpp).
@@ -285,6 +287,8 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::commit(const CommitOffsets&
   // A generation of a group that nobody is in. Consumers of KIP-848 know only the first of the two errors.
   if (shard && !entry && request.generation >= 0)
     error = shard->table.find(request.group) ? ErrorCode::unknown_member_id : ErrorCode::illegal_generation;
+  else if (shard && shard->in_flight.size() >= kFewCommits && services_.budget.exceeded())
+    error = ErrorCode::coordinator_load_in_progress;  // clients try again, and keep their coordinator
   if (error != ErrorCode::none) {
     refused.errors.assign(request.offsets.size(), error);
     return refused;
