@@ -280,6 +280,24 @@ TEST_CASE("a Produce that is short for its very many partitions or topics holds 
   CHECK(answers.back().partition_responses.size() == partitions);
 }
 
+TEST_CASE("a Produce for very many partitions that runs out of time loses its connection instead of an answer") {
+  const bool is_vast = GENERATE(false, true);
+  CAPTURE(is_vast);
+  KafkaWorld world;
+  world.create_topic("t");
+  KafkaClient& client = world.client();
+  ProduceRequest request = produce_to("t", 0, make_batch({"a"}));
+  REQUIRE(produce_one(client, request).error_code == ErrorCode::none);
+  request.topic_data[0].partition_data.resize(is_vast ? 11'000 : 1000);  // the others have no batch
+  request.timeout_ms = 1000;
+  hang_disk(world.machine(), true);
+  const std::int32_t id = client.send(request, 3);
+  REQUIRE(world.world().run_until([&] { return client.answered(id) || client.is_closed(); }, 20'000));
+  CHECK(client.answered(id) == !is_vast);
+  hang_disk(world.machine(), false);
+  CHECK(produce_one(world.client(), produce_to("t", 0, make_batch({"last"}))).base_offset == 2);
+}
+
 TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody") {
   constexpr std::int32_t first = 100, last = first + 30'000;
   KafkaWorld world;

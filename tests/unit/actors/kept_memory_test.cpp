@@ -8,6 +8,7 @@
 #include "mqtt_world.hpp"
 #include "persistence/compaction/batch_rewrite.hpp"
 #include "runtime/simulation/sim_faults.hpp"
+#include "support/heap.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -209,6 +210,30 @@ TEST_CASE("wills that wait for the disk, or for their session to be stored, coun
   }
   CHECK(world.metrics().mqtt_packets_received - before < 85);
   world.check_that_it_recovers();
+}
+
+TEST_CASE("a client that comes again and again while its session waits to be opened leaves nothing behind") {
+  ScarceMqttWorld world;
+  world.hang_when_quiet();
+  const auto dial = [&](const std::string& client_id) {
+    const std::uint64_t before = world.metrics().mqtt_packets_received;
+    MqttSim& client = world.client();
+    client.dial({.client_id = client_id, .expiry_s = 1000});
+    REQUIRE(client.wait([&] { return world.metrics().mqtt_packets_received > before; }));
+    return &client;
+  };
+  for (int i = 0; i < 60; ++i) dial("c" + std::to_string(i));  // more than are opened at once
+  const std::string client_id(60'000, 'x');
+  MqttSim* last = dial(client_id);
+  const std::size_t heap_before = heap_bytes_in_use();
+  for (int i = 0; i < 200; ++i) {
+    MqttSim* const former = std::exchange(last, dial(client_id));
+    REQUIRE(former->wait([&] { return former->closed(); }));
+    former->drop();
+  }
+  CHECK(heap_bytes_in_use() < heap_before + 100 * client_id.size());
+  hang_disk(world.machine(), false);
+  CHECK(last->wait([&] { return last->connack == 0; }));
 }
 
 TEST_CASE("QoS 0 messages on their way to stored sessions count against the memory budget") {
