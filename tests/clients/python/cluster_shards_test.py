@@ -200,7 +200,8 @@ class Failover(ShardsCase):
             for node in others:
                 node.freeze()
                 self.addCleanup(node.process.send_signal, signal.SIGCONT)
-            self.assertIn(getattr(commit(), "error_code", None), (None, 15))  # COORDINATOR_NOT_AVAILABLE
+            # COORDINATOR_NOT_AVAILABLE; or NOT_COORDINATOR, if the node has just given up and not yet ended the connection.
+            self.assertIn(getattr(commit(), "error_code", None), (None, 15, 16))
 
     def test_a_member_of_a_shared_subscription_that_begins_anew_takes_no_message_with_it(self):
         one, *_ = self.formed()
