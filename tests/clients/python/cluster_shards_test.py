@@ -285,6 +285,25 @@ class Copies(ShardsCase):
         self.only_with_what_it_has(one, nodes)
         self.assertEqual(self.records(one, "kept"), ["before", "after"])
 
+    def test_a_node_that_is_put_back_while_the_catalog_is_quiet_fetches_what_it_has_forgotten(self):
+        one, two, three = nodes = self.formed("cluster.spread_leaders=false")
+        self.fill(one, "kept", ["before"])
+        two.has_written("before")
+        two.freeze()
+        shutil.copytree(two.data, two.directory / "snapshot")
+        two.process.send_signal(signal.SIGCONT)
+        for value in ("forgotten", "another"):  # with the second written, the first is acknowledged
+            self.fill(one, "kept", [value])
+            two.has_written(value)
+        two.empty()
+        (two.directory / "snapshot").rename(two.data)
+        self.start(two)
+        two.has_written("forgotten")
+        self.whole(*nodes)
+        three.kill()
+        self.fill(one, "kept", ["after"])
+        self.assertEqual(self.records(two, "kept"), ["before", "forgotten", "another", "after"])
+
     def test_the_number_of_a_queue_that_is_gone_never_comes_back(self):
         """Else a node that was away takes its old log for the beginning of the new one."""
         one, two, three = nodes = self.formed()

@@ -3,6 +3,8 @@
 // Residents' work on whoever serves, and what they were promised for it.
 #pragma once
 
+#include <fmt/core.h>
+
 #include "model/batch_builder.hpp"
 #include "persistence/queue/types.hpp"
 #include "shard_world.hpp"
