@@ -166,6 +166,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
   if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
+  look_for_forgotten(from, frame);
   // Who is to lead lacks entries, and only a leader can give them to it.
   if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
       raft_->role() != raft::Role::candidate)

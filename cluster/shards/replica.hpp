@@ -175,6 +175,7 @@ class ShardReplica final : public Quorum {
   void end_offer(raft::ReplicaId follower);
   void count_silence();
 
+  void look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame);
   void hear_offer(raft::ReplicaId from, const CopyOffer& offer);
   void begin_copying(std::vector<LogCut> cuts, std::function<void()> then);
   void go_on_copying();

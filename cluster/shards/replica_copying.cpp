@@ -14,6 +14,23 @@ constexpr std::uint32_t fetch_again_ticks = 2, ask_anew_ticks = 8;
 
 }  // namespace
 
+/// Raft never sends again what was acknowledged, so a follower whose disk was put back would lack that for the rest of
+/// the term, and be taken for in sync. A rejection gives it away; where nothing is appended, one that answers no
+/// append, which Raft passes over. An offer for one that is merely late does no harm: who has all declines it.
+void ShardReplica::look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame) {
+  if (frame.term != raft_->term()) return;
+  const auto* heartbeat = std::get_if<raft::Heartbeat>(&frame.payload);
+  if (heartbeat && heartbeat->commit > raft_->log().last().index)
+    send(from, RaftFrame{frame.term, raft::AppendRejected{RaftIndex{}, raft_->log().last()}});
+  const auto* rejected = std::get_if<raft::AppendRejected>(&frame.payload);
+  if (!rejected || !raft_->leadership() || offers_.contains(from)) return;
+  const auto& followers = raft_->leadership()->followers();
+  if (!followers.contains(from) || rejected->hint.index >= followers.at(from).match()) return;
+  BRAID_LOG_LIMITED(warning, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
+                    "a replica lacks what it has acknowledged, as if its disk was put back: it gets a copy");
+  hear_follower(from, CopyWanted{});
+}
+
 void ShardReplica::hear_offer(raft::ReplicaId from, const CopyOffer& offer) {
   if (!raft::Message{from, id(), offer.term, offer.as_of}.is_well_formed()) return;
   if (raft_->step({from, id(), offer.term, raft::Heartbeat{}}) != raft::Receipt::taken || offer.term != raft_->term())
