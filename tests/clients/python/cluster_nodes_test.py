@@ -96,6 +96,15 @@ class Forming(ClusterCase):
         self.is_stopped_while_it_reads(one)
         self.assertEqual(self.records(one, "kept"), ["before"])
 
+    def test_a_node_whose_journals_are_taken_from_under_it_is_not_well(self):
+        """It goes on writing to the files that it has open."""
+        one, = self.start(self.node(1))
+        for path in (one.data, one.data / "journal"):
+            path.rename(one.directory / "elsewhere")
+            eventually(lambda: "is gone" in one.tries("health").stderr, "it misses them", pause_s=0.2)
+            (one.directory / "elsewhere").rename(path)
+            eventually(lambda: one.probe("/healthz") == 200, "it has them again")
+
     def test_two_emptied_nodes_found_nothing_and_the_third_can_go_on_alone(self):
         one, *others = self.formed()
         self.kcat(one, "-P", "-t", "kept", input="before")
@@ -283,6 +292,12 @@ class GoingOn(ClusterCase):
         self.serving(heir)
         eventually(lambda: "lost" in heir.tries("health").stderr)
         self.assertEqual(self.records(heir, "kept"), ["before", "later"])
+
+    def test_the_last_node_is_not_told_that_another_would_go_on(self):
+        one, = self.start(self.node(1))
+        one.braid("cluster", "join-token")
+        for force in ([], ["--force"]):
+            self.assertIn("is the cluster's last", one.tries("node", "remove", one.id, *force).stderr)
 
     def test_two_removals_at_once_give_up_no_majority_of_the_copies(self):
         one, two, three = self.formed()
