@@ -54,16 +54,18 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
   }
 
  private:
+  /// At the journals' folder, and so it is seen when that is removed: writes to files that are open go on succeeding.
   void measure() {
-    loop().disk().measure_volume(directory_, guard([this](IoResult<VolumeSize> volume) {
-                                   std::int64_t wait_ms = kSeldomMs;
-                                   if (volume)
-                                     wait_ms = measured(volume->usable_bytes);
-                                   else
-                                     BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}",
-                                                       volume.error().what);
-                                   next_ = after(until_next_round(loop(), wait_ms), [this] { measure(); });
-                                 }));
+    const auto answered = [this](IoResult<VolumeSize> volume) {
+      all_.front()->health->journals_are_gone(!volume && volume.error().code == IoErrc::not_found);
+      std::int64_t wait_ms = kSeldomMs;
+      if (volume)
+        wait_ms = measured(volume->usable_bytes);
+      else
+        BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}", volume.error().what);
+      next_ = after(until_next_round(loop(), wait_ms), [this] { measure(); });
+    };
+    loop().disk().measure_volume(directory_ + "/journal", guard(answered));
   }
 
   /// How long the next look can wait.

@@ -58,6 +58,9 @@ HealthCheck NodeHealth::disk_writes(std::int64_t now_ms) const {
 
 HealthCheck NodeHealth::data_is_whole(std::int64_t now_ms) const {
   HealthCheck check{"stored data", {}};
+  if (journals_gone_)
+    check.problems.emplace_back(
+        "the folder journal of the data directory is gone: the next start will find no message");
   const DamageRegister::Open open = damage.open(kDamagesShown);
   for (const DamageRegister::Damage& each : open.shown)
     check.problems.push_back(each.text + " (found " + std::to_string((now_ms - each.since_ms) / 1000) + " s ago)");
@@ -103,6 +106,11 @@ void NodeHealth::stores_have(std::vector<std::string> problems) {
 void NodeHealth::disk_is_low(bool low) {
   const std::lock_guard lock(mutex_);
   disk_low_ = low;
+}
+
+void NodeHealth::journals_are_gone(bool gone) {
+  const std::lock_guard lock(mutex_);
+  journals_gone_ = gone;
 }
 
 }  // namespace braid

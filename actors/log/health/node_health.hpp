@@ -32,6 +32,7 @@ class NodeHealth {
   void listens();
   void stops();
   void disk_is_low(bool low);
+  void journals_are_gone(bool gone);
   /// On a node that has object stores: what is wrong with them, a sentence each.
   void stores_have(std::vector<std::string> problems);
 
@@ -50,7 +51,7 @@ class NodeHealth {
   mutable std::mutex mutex_;
   std::vector<LoopState> loops_;
   std::map<std::string, std::size_t> reading_;
-  bool listening_ = false, stopping_ = false, disk_low_ = false;
+  bool listening_ = false, stopping_ = false, disk_low_ = false, journals_gone_ = false;
   std::optional<HealthCheck> stores_;
 };
 
