@@ -32,6 +32,8 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
     if (read.error != Errc::none) return reply({read.error, read.reason});
     const std::function<void()> again = [=, this] { remove_node(node, by_force, reply); };
     if (is_another_departing(node)) return void(member_.loop().after(kLookAgainMs, member_.guard(again)));
+    if (status_.roster.card_of(node) && status_.roster.enrolled().size() == 1)
+      return reply({Errc::invalid_setting, fmt::format("node {} is the cluster's last", node.value)});
     if (!by_force && may_lose_messages_with(node))
       return reply({Errc::invalid_setting,
                     fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
