@@ -243,6 +243,23 @@ class GoingOn(ClusterCase):
             self.whole(*nodes)
         self.assertEqual(self.records(nodes[1], "kept"), ["before"])
 
+    def test_a_node_that_starts_again_shows_its_certificate_to_the_first_who_comes(self):
+        *_, node = self.formed()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+
+        def certificate():
+            # It listens for an instant to see that the port is free.
+            with contextlib.suppress(ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
+                with socket.create_connection((HOST, node.ports["cluster"]), PATIENCE_S) as tcp, context.wrap_socket(tcp) as peer:
+                    return peer.getpeercert(binary_form=True)
+
+        for _ in range(5):
+            node.kill()
+            node.launch()
+            eventually(certificate, pause_s=0)
+        node.says("; ready")
+
     def test_a_new_node_for_a_dead_one(self):
         one, two, three = self.formed(SECRET)
         self.kcat(one, "-P", "-t", "kept", input="before")
