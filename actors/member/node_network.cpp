@@ -11,7 +11,7 @@ constexpr std::int64_t kNodeHandshakeMs = 3000, kLogRefusalsMs = 10'000;
 
 /// A handshake that ends after its listener leads nowhere.
 struct NodeListener final : Listener {
-  std::unique_ptr<Listener> tcp;
+  std::shared_ptr<Listener> tcp;
   std::shared_ptr<Network::Accepted> accepted;
 
   const Address& address() const override { return tcp->address(); }
@@ -59,7 +59,7 @@ Result<std::unique_ptr<NodeNetwork>, std::string> NodeNetwork::open(Loop& loop, 
 void NodeNetwork::refresh(const cluster::Facts& facts, bool is_open) {
   if (given_) return;
   when_fresh([=, this] {
-    is_refreshing_ = true;
+    set_refreshing(true);
     const auto next = std::make_shared<Trust>(trust_);
     loop_.offload(
         [next, facts, is_open, now = loop_.wall_clock()] {
@@ -69,10 +69,15 @@ void NodeNetwork::refresh(const cluster::Facts& facts, bool is_open) {
         },
         [this, next] {
           trust_ = std::move(*next);
-          is_refreshing_ = false;
+          set_refreshing(false);
           for (auto& work : std::exchange(behind_refresh_, {})) when_fresh(std::move(work));
         });
   });
+}
+
+void NodeNetwork::set_refreshing(bool is_refreshing) {
+  is_refreshing_ = is_refreshing;
+  if (const auto tcp = listening_.lock()) is_refreshing ? tcp->pause() : tcp->resume();
 }
 
 void NodeNetwork::when_fresh(std::function<void()> work) {
@@ -92,6 +97,8 @@ Result<std::unique_ptr<Listener>, std::string> NodeNetwork::listen(const std::st
   });
   if (!tcp) return Unexpected{"listeners.cluster: " + tcp.error()};
   listener->tcp = std::move(*tcp);
+  listening_ = listener->tcp;
+  if (is_refreshing_) listener->pause();
   return std::unique_ptr<Listener>(std::move(listener));
 }
 

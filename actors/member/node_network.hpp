@@ -15,8 +15,8 @@ class NodeNetwork final : public MemberNetwork {
   static Result<std::unique_ptr<NodeNetwork>, std::string> open(Loop& loop, const Settings& settings);
 
   const cluster::NodeAuthority& drafted_authority() const override { return drafted_; }
-  /// `Trust::refresh`, beside the loop. Nobody is dialled meanwhile, so a node that has just read its catalog shows a
-  /// certificate.
+  /// `Trust::refresh`, beside the loop. Nobody is dialled or accepted meanwhile, so a node that has just read its
+  /// catalog shows a certificate.
   void refresh(const cluster::Facts& facts, bool is_open) override;
 
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
@@ -25,6 +25,7 @@ class NodeNetwork final : public MemberNetwork {
 
  private:
   NodeNetwork(Loop& loop, const Settings& settings);
+  void set_refreshing(bool is_refreshing);
   void when_fresh(std::function<void()> work);
 
   Loop& loop_;
@@ -32,6 +33,7 @@ class NodeNetwork final : public MemberNetwork {
   cluster::NodeAuthority drafted_;
   bool is_refreshing_ = false;
   std::vector<std::function<void()>> behind_refresh_;
+  std::weak_ptr<Listener> listening_;
   const TlsSettings files_;
   LoopMetrics metrics_;  ///< apart from those of clients
   std::optional<tls::CertificateWatch> given_;
