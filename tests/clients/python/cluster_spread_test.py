@@ -105,6 +105,19 @@ class Lending(SpreadCase):
                 self.is_spread(topic, two, one, three)
         self.has_each_once(two, topic, sent)
 
+    def test_metadata_names_no_node_whose_connections_have_ended(self):
+        """franz-go asks at once, and not again for five seconds."""
+        nodes = self.formed()
+        for _ in range(4):
+            needed = {nodes[0].status()["leader"], self.serving(*nodes).id}
+            victim = next(node for node in nodes if node.id not in needed)
+            with socket.create_connection((HOST, self.serving(*nodes).ports["kafka"]), PATIENCE_S) as connection:
+                victim.kill()
+                told = kafka_requests.ask(connection, "Metadata", 9, topics=[])
+            self.assertNotIn(victim.id, [each.node_id for each in told.brokers])
+            self.start(victim)
+            self.whole(*nodes)
+
     def test_a_borrower_that_stops_leaves_no_outcome_unknown(self):
         """So even a producer that is not idempotent doubles nothing."""
         one, two, three = nodes = self.formed()
