@@ -136,8 +136,10 @@ void CatalogReplica::end_turn() {
     } catch (const std::bad_alloc&) {
       presence_->end({"out of memory"});  // with half of Raft's output done
     }
+    // Before the reads: Kafka's Metadata waits for one, and then names the nodes in reach.
+    const std::pair leader_and_peers(presence_->leader(), presence_->peers().size());
+    if (std::exchange(reported_, leader_and_peers) != leader_and_peers) report();
     context_.requests.answer_reads(RaftIndex{context_.published.applied_index});
-    if (std::exchange(reported_leader_, presence_->leader()) != presence_->leader()) report();
   }
   if (!spreading_.is_empty())
     spreading_.answer_due(presence_ && !presence_->ending() ? presence_->peers() : PeerIndexes(), loop_.now_ms());

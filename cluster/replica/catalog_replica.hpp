@@ -55,7 +55,7 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   Spreading spreading_;
   std::string sentence_;  ///< why there is no presence
   std::string loss_;      ///< why it has become a new replica, until it is a member again
-  std::optional<ReplicaId> reported_leader_;
+  std::pair<std::optional<ReplicaId>, std::size_t> reported_;  ///< the leader, and how many peers were in reach
   std::function<void()> closed_;
   TimerId timer_;
   std::int64_t start_at_ms_ = INT64_MAX;
