@@ -264,3 +264,39 @@ TEST_CASE("a QoS 2 message that was sent in the broker's last moment comes again
   CHECK(subscriber.received[1].id == subscriber.received[0].id);
   CHECK_FALSE(subscriber.received[2].duplicate);
 }
+
+TEST_CASE(
+    "the identifier of a QoS 2 message that was sent in the broker's last moment is released if that is dropped") {
+  const bool power = GENERATE(false, true);
+  const bool expires = GENERATE(false, true);  // else the client has no room for it any more
+  MqttWorld world(test_seed());
+  auto& absent = world.client(kept("absent"));
+  REQUIRE(absent.subscribe("t", 2) == 2);
+  absent.drop();
+  auto& subscriber = world.client(kept("s"));
+  subscriber.acknowledges = false;
+  REQUIRE(subscriber.subscribe("t", 2) == 2);
+  auto& publisher = world.client({.client_id = "p"});
+  publisher.publish("t", std::string(500, 'x'), 2, false, expires ? 5 : 500);
+  REQUIRE(subscriber.wait_received(1));
+  const std::uint16_t id = subscriber.received[0].id;
+  world.restart(power, 10'000);
+  publisher.connect({.client_id = "p"});
+  publisher.publish_and_wait("t", "behind", 2);
+
+  SimConnect again = kept("s");
+  again.maximum_packet_size = expires ? 0 : 200;
+  subscriber.acknowledges = true;
+  subscriber.connect(again);
+  REQUIRE(subscriber.wait([&] { return subscriber.received.back().payload == "behind"; }));
+  CHECK(subscriber.wait([&] { return subscriber.acknowledged(PacketType::pubrel, id); }));
+
+  // Who never had it does not get it, and need not answer that PUBREL: Paho for C does not in some versions.
+  again.client_id = "absent";
+  again.receive_maximum = 1;
+  absent.acknowledges = false;
+  absent.connect(again);
+  REQUIRE(absent.wait_received(1));
+  CHECK(absent.payloads() == std::vector<std::string>{"behind"});
+  CHECK_FALSE(subscriber.closed());
+}
