@@ -322,6 +322,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void deliver(const DeliverMessages& message);
   void send_stored();
   void send_stored(const Lasting::Message& message, const Publication* judged = nullptr);
+  void drop_stored(const Lasting::Message& message);
   void settle(Offset offset, Settlement settlement);
   void finish_stored(PacketId id, Settlement settlement);
   /// Tells the queue what the turn settled.

@@ -164,7 +164,7 @@ void Session::hook_delivery(const Delivery& delivery, std::string_view name,
       const Publication* it = shown ? shown.get() : delivery.publication.get();
       stored ? send_stored({stored->first, delivery, stored->second}, it) : write_publish(delivery, it);
     } else if (judged.fate() == Fate::dropped) {
-      if (stored) settle(stored->first, Settlement::acknowledge);
+      if (stored) drop_stored({stored->first, delivery, stored->second});
     } else if (phase_ == Phase::leaving && !lasting_ && delivery.share != 0) {
       enqueue(delivery);  // for another member
     }

@@ -116,7 +116,7 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) {
     // A connection that is about to end leaves it for the next.
-    if (!access_.rights().is_revoked()) settle(message.offset, Settlement::acknowledge);
+    if (!access_.rights().is_revoked()) drop_stored(message);
     return;
   }
   if (services_.delivery_hooks || judged) [[unlikely]]
@@ -131,7 +131,7 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
     if (*publish.message_expiry_interval_s == 0 && !message.again) {
       ++services_.metrics.mqtt_expired;
       count_dropped(publication, "expired");
-      return settle(message.offset, Settlement::acknowledge);
+      return drop_stored(message);
     }
   }
   if (delivery.qos != 0) {
@@ -143,7 +143,7 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   if (!fits(publication, publish)) {
     ++services_.metrics.mqtt_too_large;
     count_dropped(publication, "too_large");
-    return settle(message.offset, Settlement::acknowledge);
+    return drop_stored(message);
   }
   if (delivery.qos == 0) {
     settle(message.offset, Settlement::acknowledge);
@@ -156,6 +156,15 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   write(publication, publish);
   ++services_.metrics.mqtt_delivered;
   if (publish.duplicate) ++services_.metrics.mqtt_redelivered;
+}
+
+/// A client that has had the message holds its identifier until PUBREL, and would take the next message under it for
+/// this one. No PUBCOMP is waited for: some clients give none for an identifier that they do not know.
+void Session::drop_stored(const Lasting::Message& message) {
+  const bool may_have_been_sent = message.again || message.offset < lasting_->inherited_end;
+  if (message.delivery.qos == 2 && may_have_been_sent && phase_ == Phase::connected)
+    encode_acknowledgement(out(), level_, PacketType::pubrel, StoredWindow::packet_id(message.offset));
+  settle(message.offset, Settlement::acknowledge);
 }
 
 void Session::settle(Offset offset, Settlement settlement) {
