@@ -116,6 +116,24 @@ TEST_CASE("Mosquitto is a bridge to Braid: in, out and both ways, without an ech
   CHECK(eventually([&] { return retained(braid.mqtt(), state_topic(version)) == "0"; }));
 }
 
+TEST_CASE("a burst at QoS 2 reaches Mosquitto whole over its bridge") {
+  constexpr std::size_t messages = 300;
+  const std::string version = GENERATE("mqttv31", "mqttv311", "mqttv50");
+  CAPTURE(version);
+  Broker braid;
+  Mosquitto mosquitto(braid, version);
+  MqttClient here(braid.mqtt()), there(mosquitto.port());
+  there.subscribe("both/#", 1);
+  REQUIRE(eventually(
+      [&] {
+        here.publish_and_wait("both/ready", "ready");
+        return count(there, "ready") != 0;
+      },
+      20000));
+  for (std::size_t i = 0; i < messages; ++i) here.publish("both/x", "burst", 2);
+  CHECK(eventually([&] { return count(there, "burst") == messages; }, 20000));
+}
+
 TEST_CASE("what is published while a bridge is away reaches it when it comes back") {
   Broker braid;
   const auto away = std::make_unique<Mosquitto>(braid, "mqttv311");
