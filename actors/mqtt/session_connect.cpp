@@ -15,6 +15,9 @@ namespace {
 constexpr std::size_t kConnackBytes = 2;
 /// Of a session that is resumed through an entrance, which would not keep many more.
 constexpr std::size_t kMostBriefedFilters = 1000;
+/// Mosquitto takes so many at a time unless it is told otherwise. Before MQTT 5 it cannot say so: beyond them it drops
+/// messages of QoS 2 and acknowledges them, or hangs up.
+constexpr std::uint16_t kMostInFlightToBridge = 20;
 }  // namespace
 
 void Session::refuse(ReasonCode reason, std::string_view sentence) {
@@ -96,6 +99,7 @@ void Session::handle(const Connect& connect) {
   }
   receive_maximum_ =
       connect.properties.has(PropertyId::receive_maximum) ? connect.properties.receive_maximum : settings.max_inflight;
+  if (bridge_) receive_maximum_ = std::min(receive_maximum_, kMostInFlightToBridge);
   if (const auto aliases = std::min(connect.properties.topic_alias_maximum, settings.topic_alias_maximum); aliases != 0)
     outbound_aliases_ = std::make_unique<OutboundAliases>(aliases);
   log_in(connect);
