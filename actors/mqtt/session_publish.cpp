@@ -124,8 +124,9 @@ void Session::acknowledge_ready() {
     }
     // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
     if (failed) return;
-    if (is_failure(reason) && !v5()) {
-      // MQTT 3 has no word for it: without an acknowledgement the client sends the message again, later.
+    if (is_failure(reason) && (!v5() || extensions_.has_lost_term)) {
+      // MQTT 3 has no word for it, nor MQTT 5 for "not now": without an acknowledgement the client sends the message
+      // again, later.
       failed = true;
       return;
     }

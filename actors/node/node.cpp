@@ -120,7 +120,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->disk_space = disk_space;
     services_.back()->health = health;
     services_.back()->lasting_sessions = lasting_sessions;
-    mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts));
+    mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, has_lost_term_));
     mqtt_extensions_.back()->follow_settings();
     fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
         kafka::FetchSessions::share_of(settings_.kafka_protocol, loop->index().value, loops_.size()),
