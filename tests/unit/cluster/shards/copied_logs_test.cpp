@@ -113,7 +113,8 @@ struct Joining {
     shards.order.keepers = {leader.id, joining.id};
     shards.tell_order();
   }
-  const TransactionIndex& copy_without(std::size_t lost) {
+  /// With `while_broken_off` the copy is broken off before the batch that is lost, and goes on by another offer.
+  const TransactionIndex& copy_without(std::size_t lost, const std::function<void()>& while_broken_off = {}) {
     shards.on(leader, [&] {
       ShardLog& log = leader.logs.at(0);
       for (Bytes& batch : batches) {
@@ -128,6 +129,14 @@ struct Joining {
     push_out_of_cache(2, 4);
     damage_stored_batch(leader, batches[lost]);
     join();
+    if (while_broken_off) {
+      const Offset reached(static_cast<std::int64_t>(lost));
+      REQUIRE(shards.run_until([&] { return joining.journal->state(partition).disk_end == reached; }));
+      shards.run_for(500);
+      shards.crash(joining, false);
+      while_broken_off();
+      shards.start(joining);
+    }
     REQUIRE(shards.run_until([&] { return joining.journal->knows(PartitionId(4)); }, 60'000));
     REQUIRE(joining.journal->state(partition).end == leader.journal->state(partition).end);
     const TransactionIndex* copied = joining.journal->transactions(partition);
@@ -305,6 +314,38 @@ TEST_CASE_METHOD(Joining, "a copy knows that a transaction was committed when it
   CHECK(!copied.first_unstable().has_value());
   CHECK(!copied.find_aborted(*read_batch_header(batches[0])).has_value());
   if (aborts_next) CHECK(copied.find_aborted(*read_batch_header(batches[lost + 1])).has_value());
+}
+
+TEST_CASE_METHOD(Joining, "a copy that goes on within a transaction keeps it committed without its marker",
+                 "[shards]") {
+  for (const Marker marker : {Marker::commit, Marker::abort}) {
+    add_record(7);
+    add_marker(7, marker);
+  }
+  const TransactionIndex& copied = copy_without(1, [] {});
+  CHECK(!copied.find_aborted(*read_batch_header(batches[0])).has_value());
+  CHECK(copied.find_aborted(*read_batch_header(batches[2])).has_value());
+  CHECK(!copied.first_unstable().has_value());
+}
+
+TEST_CASE_METHOD(Joining, "a copy keeps nothing of an aborted transaction that its leader has forgotten", "[shards]") {
+  add_record(7);
+  add_marker(7, Marker::abort);
+  add_record(7);
+  add_marker(7, Marker::commit);
+  const TransactionIndex& copied = copy_without(1, [&] {
+    Journal& journal = *leader.journal;
+    shards.on(leader, [&] { journal.rewritable_end(partition, true); });
+    REQUIRE(shards.run_until([&] { return journal.rewritable_end(partition, false) == Offset(4); }));
+    std::optional<Errc> erased;
+    shards.on(leader, [&] {
+      (void)journal.rewrite({partition, Offset(0), Offset(0), {}, Timestamp(1)}, [&](Errc error) { erased = error; });
+    });
+    REQUIRE(shards.run_until([&] { return erased == Errc::none; }));
+    journal.transactions(partition)->forget_before(Offset(2));
+  });
+  CHECK(!copied.first_unstable().has_value());
+  CHECK(!shards.read(joining, partition).value().records.contains(Offset(0)));
 }
 
 TEST_CASE_METHOD(Joining, "a copy commits no transaction that goes on behind what cannot be read", "[shards]") {
