@@ -129,7 +129,8 @@ ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write wri
 
 std::optional<LogRange> ShardCopy::wanted() const {
   if (current_ == offer_.logs.size()) return std::nullopt;
-  return LogRange{offer_.logs[current_].partition, lost_ ? lost_->looked_to() : next_, offer_.logs[current_].end};
+  const LogRange& offered = offer_.logs[current_];
+  return LogRange{offered.partition, lost_ ? *lost_->wanted(offered.end) : next_, offered.end};
 }
 
 void ShardCopy::open_logs() {
@@ -184,7 +185,7 @@ bool ShardCopy::take(const CopyPiece& piece) {
     write_past_batches(piece.batches, log(), write_);
     next_ = log().start;
   } else if (lost_) {
-    lost_->look_at(piece);
+    if (!lost_->look_at(piece)) begin_log_anew();
   } else if (piece.lost_until > next_) {
     const LogRange lost{log().partition, next_, std::min(piece.lost_until, log().end)};
     lost_.emplace(journal_, lost, resumed_at_, piece.batches);
@@ -204,7 +205,7 @@ bool ShardCopy::take(const CopyPiece& piece) {
       has_taken_ = true;
     }
   }
-  if (lost_ && (lost_->has_room_for_all() || lost_->looked_to() >= log().end)) pass_lost_range();
+  if (lost_ && !lost_->wanted(log().end)) pass_lost_range();
   if (next_ < log().end) return true;
   finish_log();
   open_logs();

@@ -64,7 +64,7 @@ class ShardCopy {
   Offset next_;
   Offset resumed_at_;              ///< the log had the batches before it before this offer
   bool has_taken_ = false;         ///< a batch of the log
-  std::optional<LostRange> lost_;  ///< from `next_` on, while it looks ahead
+  std::optional<LostRange> lost_;  ///< from `next_` on, while it wants pieces of its own
 };
 
 }  // namespace braid::cluster

@@ -21,6 +21,12 @@ Bytes marker_at(Offset offset, ProducerIdentity producer, Marker kind) {
   return marker;
 }
 
+bool begins_with_records(const CopyPiece& piece, ProducerId producer) {
+  if (piece.batches.empty() || piece.batches.front().base_offset != piece.wanted.start) return false;
+  const auto header = read_batch_header(piece.batches.front().bytes);
+  return header && header->producer_id == producer && header->record_count > 0;
+}
+
 }  // namespace
 
 std::vector<CopiedBatch> name_uncommitted(Journal& journal, const LogRange& lost) {
@@ -44,8 +50,10 @@ LostRange::LostRange(Journal& journal, const LogRange& lost, Offset fetched_from
     : lost_(lost), looked_to_(lost.end), free_from_(lost.start) {
   if (const TransactionIndex* own = journal.transactions(lost.partition)) {
     const TransactionIndex::Contents contents = own->as_of(lost.start);
-    for (const auto& [producer, first] : contents.open)
-      if (first >= fetched_from) commits_.emplace(producer, identity_in(journal, lost.partition, producer));
+    for (const auto& [producer, first] : contents.open) {
+      commits_.emplace(producer, identity_in(journal, lost.partition, producer));
+      if (first < fetched_from) doubted_.emplace(first, producer);
+    }
   }
   bool are_all_named = false;
   for (const auto& [offset, bytes] : named) {
@@ -56,9 +64,21 @@ LostRange::LostRange(Journal& journal, const LogRange& lost, Offset fetched_from
     if (offset >= lost.start && offset < lost.end && decode_marker(bytes)) markers_.emplace(offset, bytes);
   }
   if (!are_all_named) commits_.clear();
+  std::erase_if(doubted_, [this](const auto& it) { return !commits_.contains(it.second); });
 }
 
-void LostRange::look_at(const CopyPiece& piece) {
+std::optional<Offset> LostRange::wanted(Offset log_end) const {
+  if (!doubted_.empty()) return doubted_.begin()->first;
+  if (std::ssize(commits_) <= room() || looked_to_ >= log_end) return std::nullopt;
+  return looked_to_;
+}
+
+bool LostRange::look_at(const CopyPiece& piece) {
+  if (const auto doubt = doubted_.extract(piece.wanted.start)) {
+    if (piece.lost_until <= piece.wanted.start) return begins_with_records(piece, doubt.mapped());
+    commits_.erase(doubt.mapped());
+    return true;
+  }
   looked_to_ = std::max(piece.lost_until, Offset(looked_to_.value + 1));
   if (piece.batches.empty()) looked_to_ = piece.wanted.end;
   for (const auto& [offset, bytes] : piece.batches) {
@@ -71,6 +91,7 @@ void LostRange::look_at(const CopyPiece& piece) {
     if (const auto commit = commits_.extract(header->producer_id); commit && decode_marker(bytes) != Marker::commit)
       place_commit(commit.mapped());
   }
+  return true;
 }
 
 std::map<Offset, Bytes> LostRange::take_markers() {

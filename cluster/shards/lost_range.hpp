@@ -6,9 +6,13 @@
 // The leader's index has aborted and open transactions, and nothing of committed ones. So one that is open in the copy
 // and that the leader does not name was committed, here or further on; a marker that comes too early does no harm. But
 // each takes an offset. Where those are too few, the follower looks ahead for who has a marker of their own.
+//
+// A transaction that the follower had before the offer may also have been aborted, erased and forgotten by the leader.
+// So it first fetches the batch with which that one began: while the leader has it, it has forgotten nothing.
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "cluster/wire/parcel.hpp"
 #include "persistence/journal/journal.hpp"
@@ -21,15 +25,14 @@ std::vector<CopiedBatch> name_uncommitted(Journal& journal, const LogRange& lost
 
 class LostRange {
  public:
-  /// The journal's log ends where `lost` begins. It has its batches from `fetched_from` on from this leader; what began
-  /// before may have been aborted, erased and forgotten there, and is not taken for committed.
+  /// The journal's log ends where `lost` begins. It has its batches from `fetched_from` on from this leader.
   LostRange(Journal& journal, const LogRange& lost, Offset fetched_from, const std::vector<CopiedBatch>& named);
 
   Offset end() const { return lost_.end; }
-  bool has_room_for_all() const { return std::ssize(commits_) <= room(); }
-  Offset looked_to() const { return looked_to_; }
-  /// One that begins at `looked_to`.
-  void look_at(const CopyPiece& piece);
+  /// Where the piece begins that has to be looked at before the markers are known.
+  std::optional<Offset> wanted(Offset log_end) const;
+  /// False if the leader's log was compacted where the follower has it.
+  [[nodiscard]] bool look_at(const CopyPiece& piece);
   std::map<Offset, Bytes> take_markers();
 
  private:
@@ -41,6 +44,7 @@ class LostRange {
   Offset looked_to_, free_from_;
   std::map<Offset, Bytes> markers_;
   std::map<ProducerId, ProducerIdentity> commits_;  ///< that have no place yet
+  std::map<Offset, ProducerId> doubted_;            ///< those of them that began before the offer, by where
 };
 
 }  // namespace braid::cluster
