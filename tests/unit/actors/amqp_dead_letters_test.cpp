@@ -2,9 +2,11 @@
 //
 // Dead letters: what leaves a queue unconsumed goes to its dead-letter exchange with a history that reads as
 // RabbitMQ's.
+#include "actors/log/disk_watch.hpp"
 #include "actors/vhosts/dead_letters/copies.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "amqp_world.hpp"
+#include "runtime/simulation/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 
 using namespace braid;
@@ -169,6 +171,7 @@ TEST_CASE("one of a thousand copies goes on, but is copied again only when a cli
   CHECK(world.wait([&] { return one->messages.size() == 1 && other->messages.size() == 1; }));
 
   REQUIRE(world.bind("b0", "parked", "") == "ok");
+  REQUIRE(world.wait([&] { return deaths_counted(world) == 1 + 32 + 32 * 32; }));
   const std::uint64_t before = deaths_counted(world);
   world.publish("a", "", {.body = "second"});
   REQUIRE(world.wait([&] { return deaths_counted(world) >= before + 1 + 32 + 32 * 32; }));
@@ -339,4 +342,65 @@ TEST_CASE("what a full queue refuses is on its publisher's way until the disk ha
   CHECK_FALSE(*hangs);
   CHECK(world.wait([&] { return !*hangs; }));
   CHECK(world.passive("dead").messages == 1);
+}
+
+TEST_CASE("a dead letter that is tried again is counted once") {
+  AmqpWorld world;
+  declare_fan(world, "dead", 1);
+  declare_fan(world, "brief", 1,
+              [](amqp::TableWriter& t) { t.put("x-message-ttl", 1000).put("x-dead-letter-exchange", "dead"); });
+  world.publish("brief", "", {.body = "once"});
+  world.machine.disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  world.world.run_for(5000);
+  world.machine.disk().heal();
+  REQUIRE(world.wait([&] { return deaths_counted(world) >= 1; }));
+  CHECK_FALSE(world.wait([&] { return deaths_counted(world) > 1; }, 5000));
+}
+
+TEST_CASE("dead letters go on while the disk is low, but leave the last half of that room to others") {
+  Settings settings;
+  settings.storage.path = "data";
+  settings.limits.disk_free_bytes = 40u << 20;
+  AmqpWorld world(1, settings);
+  declare_fan(world, "dead", 1);
+  declare_fan(world, "brief", 1,
+              [](amqp::TableWriter& t) { t.put("x-message-ttl", 0).put("x-dead-letter-exchange", "dead"); });
+  const auto dead = world.consume("dead0");
+  const auto space = world.services(1).disk_space = world.services(0).disk_space;
+  SimDisk& disk = world.machine.disk();
+  disk.limit_bytes(disk.used_bytes() + (32u << 20));
+  const auto watch = spawn_disk_watch({&world.services(0), &world.services(1)});
+  REQUIRE(world.wait([&] { return space->low(); }));
+  world.publish("brief", "", {.body = "first"});
+  REQUIRE(world.wait([&] { return dead->messages.size() == 1; }));
+
+  disk.limit_bytes(disk.used_bytes() + (16u << 20));
+  REQUIRE(world.wait([&] { return space->free_bytes() < (20u << 20); }));
+  world.publish("brief", "", {.body = "second"});
+  CHECK_FALSE(world.wait([&] { return dead->messages.size() > 1; }, 5000));
+  disk.limit_bytes(disk.used_bytes() + (32u << 20));
+  CHECK(world.wait([&] { return dead->messages.size() == 2; }));
+}
+
+TEST_CASE("however many dead letters wait for a full queue, its neighbour gets each once") {
+  Settings settings;
+  settings.limits.memory_budget_bytes = 64u << 20;
+  AmqpWorld world(1, settings);
+  constexpr std::uint32_t letters = 70'000;
+  declare_fan(world, "dead", 1);
+  REQUIRE(world.queue("full", [](amqp::TableWriter& t) {
+    t.put("x-max-length", 0).put("x-overflow", "reject-publish");
+  }) == "ok");
+  REQUIRE(world.bind("full", "dead", "") == "ok");
+  declare_fan(world, "brief", 1, [](amqp::TableWriter& t) {
+    t.put("x-queue-type", "quorum").put("x-overflow", "reject-publish").put("x-dead-letter-strategy", "at-least-once");
+    t.put("x-message-ttl", 1).put("x-dead-letter-exchange", "dead");
+  });
+  for (std::uint32_t sent = 0; sent < letters; sent += 1000) world.publish("brief", "", {.body = "x", .copies = 1000});
+  world.world.run_for(400'000);  // each is tried again, 256 a second
+  CHECK(world.passive("dead0").messages <= letters);
+
+  REQUIRE(world.unbind("full", "dead", "") == "ok");
+  REQUIRE(world.wait([&] { return deaths_counted(world) == letters; }, 600'000));
+  CHECK(world.passive("dead0").messages == letters);
 }

@@ -219,6 +219,7 @@ class AmqpWorld {
     std::string body;
     std::string expiration = {};
     std::function<void(amqp::TableWriter&)> headers = {};
+    int copies = 1;
   };
   /// As a session does it: routed on loop 0, a batch for each loop that has queues.
   void publish(const std::string& exchange, const std::string& key, const Message& message) {
@@ -238,12 +239,13 @@ class AmqpWorld {
     const std::string_view body = message.body;
     BatchBuilder batch;
     amqp::MessageRecordEncoder encoder;
-    REQUIRE(encoder.add(batch, machine.loop(0).wall_clock(),
-                        {.exchange = exchange,
-                         .routing_key = key,
-                         .properties = encoded.view(),
-                         .expiration = message.expiration,
-                         .body = std::span(&body, 1)}));
+    for (int i = 0; i < message.copies; ++i)
+      REQUIRE(encoder.add(batch, machine.loop(0).wall_clock(),
+                          {.exchange = exchange,
+                           .routing_key = key,
+                           .properties = encoded.view(),
+                           .expiration = message.expiration,
+                           .body = std::span(&body, 1)}));
     const Bytes bytes = batch.finish();
     std::vector<PublishToQueues> requests(loops, PublishToQueues{bytes, {}, 0, true});
     for (const auto queue : view.topology().route(*number, {key, properties}).queues)
