@@ -37,6 +37,7 @@ struct Routing {
   std::uint64_t bytes = 0;  ///< of the batches
   QueueId from;
   DeadReason reason = DeadReason::rejected;
+  std::uint64_t deaths = 0;     ///< counted when they will not be tried again
   std::vector<Letter> letters;  ///< all of them, or none when what nobody takes is gone
 };
 
@@ -98,8 +99,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     if (const auto delayed = parse_delay_queue_name(letters.name)) {
       go_on(letters, *delayed, routing);
     } else {
-      if (!letters.keep)  // else each when it has arrived
-        for (const MessageRun& run : letters.runs) count(letters.reason, run.count);
+      for (const MessageRun& run : letters.runs) routing->deaths += run.count;
       bury(letters, routing);
     }
     flush(routing);
@@ -128,7 +128,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       reply.kept.push_back(place);
       part_arrivals_.add(routing.from, letter.where, letter.taken_by);
     }
-    count(routing.reason, routing.letters.size() - reply.kept.size());
+    if (routing.done) count(routing.reason, routing.deaths - reply.kept.size());
     routing.promise.deliver(std::move(reply));
   }
 
