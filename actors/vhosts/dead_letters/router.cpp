@@ -308,6 +308,15 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     }
   }
 
+  /// Letters go on longer than publishers, since a queue is emptied by them. But they may be many of one message, and
+  /// must not take the room, and then the reserve, that deletes and restarts need.
+  bool has_room_on_disk() const {
+    const DiskSpace& space = *services_.disk_space;
+    if (!space.low() || space.free_bytes() >= services_.settings.limits.disk_free_bytes / 2) return true;
+    BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on disk");
+    return false;
+  }
+
   void flush(const std::shared_ptr<Routing>& routing) {
     if (batch_.empty()) return;
     const Bytes batch = batch_.finish();
@@ -329,11 +338,16 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
           routing->done = false;
         one_finished(*routing);
       };
-      ask(this, services_.queues[at], std::move(request), answered, [answered](const caf::error&) {
+      const auto fail = [answered](QueueErrc error) {
         Published failed;
-        failed.error = QueueErrc::shutting_down;
+        failed.error = error;
         answered(failed);
-      });
+      };
+      if (has_room_on_disk())
+        ask(this, services_.queues[at], std::move(request), answered,
+            [fail](const caf::error&) { fail(QueueErrc::shutting_down); });
+      else
+        fail(QueueErrc::storage_failed);
     }
     group_ = {};
   }
