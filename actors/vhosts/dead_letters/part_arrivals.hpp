@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A dead letter that has to arrive may be for several queues, of which some take it and one is full. It stays where it
-// is and is tried again; so that the others do not get it each time, it is remembered who has it. Only in memory, and
-// for so many letters: after a restart, or beyond that, a copy may come twice.
+// is and is tried again; so that the others do not get it each time, it is remembered who has it. Only in memory:
+// after a restart a copy may come twice.
 #pragma once
 
 #include <cstddef>
@@ -28,26 +28,33 @@ class PartArrivals {
     const auto found = queue->second.find(letter);
     return found == queue->second.end() ? nullptr : &found->second;
   }
+  bool has_any(QueueId from) const { return queues_.contains(from); }
+  std::size_t bytes() const { return bytes_; }
   void add(QueueId from, const Letter& letter, const std::vector<QueueId>& takers) {
-    if (letters_ >= max_letters || takers.empty()) return;
+    if (takers.empty()) return;
     auto& known = queues_[from][letter];
-    if (known.empty()) ++letters_;
+    bytes_ += (known.empty() ? letter_bytes : 0) + takers.size() * sizeof(QueueId);
     known.insert(known.end(), takers.begin(), takers.end());
   }
   void erase(QueueId from, const Letter& letter) {
     const auto queue = queues_.find(from);
     if (queue == queues_.end()) return;
-    letters_ -= queue->second.erase(letter);
+    if (const auto known = queue->second.extract(letter)) bytes_ -= bytes_of(known.mapped());
     if (queue->second.empty()) queues_.erase(queue);
   }
   void erase(QueueId from) {
-    if (const auto queue = queues_.extract(from)) letters_ -= queue.mapped().size();
+    if (const auto queue = queues_.extract(from))
+      for (const auto& [letter, takers] : queue.mapped()) bytes_ -= bytes_of(takers);
   }
 
  private:
-  static constexpr std::size_t max_letters = 1u << 16;
+  static constexpr std::size_t letter_bytes = 112;
+  static std::size_t bytes_of(const std::vector<QueueId>& takers) {
+    return letter_bytes + takers.size() * sizeof(QueueId);
+  }
+
   std::map<QueueId, std::map<Letter, std::vector<QueueId>>> queues_;
-  std::size_t letters_ = 0;
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace braid::amqp

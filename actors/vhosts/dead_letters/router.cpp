@@ -44,13 +44,14 @@ struct Routing {
 class DeadLetterRouter : public Pinned<QueueListener::base> {
  public:
   DeadLetterRouter(caf::actor_config& config, Loop& loop, VhostServices& services)
-      : Pinned(config, loop), services_(services), on_their_way_(services.budget) {}
+      : Pinned(config, loop), services_(services), on_their_way_(services.budget), remembered_(services.budget, true) {}
   const char* name() const override { return "amqp-dead-letters"; }
 
  protected:
   behavior_type make_behavior() override {
     return {[this](const QueueGone& gone) {
               part_arrivals_.erase(gone.queue);
+              remembered_.set(part_arrivals_.bytes());
               send(services_.amqp_definitions, gone);
             },
             [this](const DeadLetters& letters) { return route(letters); }};
@@ -58,6 +59,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   void on_exit() override {
     on_their_way_.set(0);
+    remembered_.set(0);
     Pinned::on_exit();
   }
 
@@ -128,6 +130,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       reply.kept.push_back(place);
       part_arrivals_.add(routing.from, letter.where, letter.taken_by);
     }
+    remembered_.set(part_arrivals_.bytes());
     if (routing.done) count(routing.reason, routing.deaths - reply.kept.size());
     routing.promise.deliver(std::move(reply));
   }
@@ -143,6 +146,11 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       letter.kept = true;
       BRAID_LOG_LIMITED(warning, "amqp", {{"queue", queue}},
                         "dead letters stay in their queue: no queue is there for them");
+    } else if (targets.size() > 1 && part_arrivals_.has_any(routing.from) &&
+               part_arrivals_.bytes() > services_.budget.cache_bytes(services_.loops) / 4) {
+      // There is no room to remember who takes it. Queues whose letters all arrive are not held up.
+      letter.kept = true;
+      targets.clear();
     }
   }
 
@@ -354,6 +362,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   VhostServices& services_;
   BudgetShare on_their_way_;
+  BudgetShare remembered_;  ///< by `part_arrivals_`
   MessageRecordReader reader_;
   MessageRecordEncoder encoder_;
   DeathHistory history_;
