@@ -311,6 +311,48 @@ TEST_CASE("dead letters that cannot be routed now wait in the log until somebody
   REQUIRE(world.wait([&] { return world.describe(0, queue).unacknowledged == 0; }));
 }
 
+TEST_CASE("many queues together have not many more lots of dead letters on their way than one each") {
+  class Silent : public Pinned<QueueListener::base> {
+   public:
+    Silent(caf::actor_config& config, Loop& at, std::shared_ptr<std::size_t> lots)
+        : Pinned(config, at), lots_(std::move(lots)) {}
+
+   protected:
+    behavior_type make_behavior() override {
+      return {[](const QueueGone&) {},
+              [this](const DeadLetters&) -> caf::result<DeadLettersRouted> {
+                ++*lots_;
+                return unanswered_.emplace_back(this).later();
+              }};
+    }
+
+    void on_exit() override {
+      unanswered_.clear();
+      Pinned::on_exit();
+    }
+
+   private:
+    std::shared_ptr<std::size_t> lots_;
+    std::deque<Promise<DeadLettersRouted>> unanswered_;
+  };
+  QueueWorld world;
+  auto settings = with_dead_letters();
+  settings.max_length = 0;
+  std::vector<QueueId> queues;
+  for (const std::string& name : world.neighbours(100)) queues.push_back(world.declare(name, settings).queue);
+  for (int i = 0; i < 64; ++i) world.publish(0, queues, {"x"});
+  const auto lots = std::make_shared<std::size_t>(0);
+  const QueueListener silent = spawn_on<Silent>(world.machine.loop(0), lots);
+  world.call<QueuesDescribed>(world.own(), 0, ListenToQueues{QueueOwner::amqp, silent});
+  REQUIRE(world.wait([&] { return *lots >= queues.size(); }));
+  CHECK_FALSE(world.wait([&] { return *lots > 1500; }, 5000));
+
+  const auto dead = std::make_shared<Dead>();
+  world.listen(dead);
+  caf::anon_send_exit(silent, caf::exit_reason::user_shutdown);
+  CHECK(world.wait([&] { return dead->letters.size() == 64 * queues.size(); }));
+}
+
 TEST_CASE(
     "a publish that the disk refuses is refused, whoever has it already, and the queue goes on when the disk does") {
   OneQueue world;
