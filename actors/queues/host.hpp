@@ -286,6 +286,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   std::vector<QueueId> pumping_, pumping_now_;
   bool pump_scheduled_ = false;
+  std::size_t dead_outputs_ = 0;  ///< that listeners have not answered
   std::deque<QueueId> waking_;
   std::vector<QueueId> dirty_;
   std::uint64_t flushed_queues_ = 0;  ///< that were ever taken out of `dirty_`

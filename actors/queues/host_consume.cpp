@@ -15,6 +15,8 @@ namespace {
 
 constexpr std::int64_t kReadAgainMs = 1000;
 constexpr std::size_t kPumpsPerTurn = 512;
+/// Past so many on their way each queue has one: CAF looks through all open requests for each new one and each answer.
+constexpr std::size_t kManyDeadOutputs = 1024;
 /// Messages that are settled, or at least looked at, in a step (RequestGate).
 constexpr std::size_t kSettledPerStep = 16;
 /// A consumer of a queue of which so many are held is done with at once.
@@ -263,6 +265,7 @@ void QueueHostActor::pump(Row& row) {
   active.compact = false;
   const Timestamp now = services_.expiry_clock.now();
   QueueOutput out;
+  active.queue.dead_letters_crowded(dead_outputs_ >= portion(kManyDeadOutputs));
   active.queue.pump(now, out);
   for (auto& delivery : out.deliveries) {
     const auto session = sessions_.find(delivery.to.session);
@@ -353,12 +356,14 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
 void QueueHostActor::route(Row& row, QueueOutput::Dead dead) {
   const auto settled = [this, id = row.id, serial = row.active->serial,
                         token = dead.token](const DeadLettersRouted& routed) {
+    --dead_outputs_;
     Row* from = find(id);
     if (!from || !from->active || from->active->serial != serial) return;
     from->active->queue.dead_done(token, routed.done, routed.kept);
     mark_dirty(*from);
     schedule_pump(*from);
   };
+  ++dead_outputs_;
   request(listeners_[static_cast<std::size_t>(row.queue.owner)], caf::infinite,
           DeadLetters{row.id, row.queue.name, row.queue.definition, dead.reason, std::move(dead.runs),
                       row.queue.settings.keep_dead_letters})

@@ -96,6 +96,8 @@ class Queue {
   void change(const QueueSettings& settings);
   /// Whether somebody takes dead letters now; without, they wait.
   void dead_letters_taken(bool taken) { dead_taken_ = taken; }
+  /// Whether that one has very many already; then it gets the next output when it is done with the last.
+  void dead_letters_crowded(bool crowded) { dead_crowded_ = crowded; }
 
   // -- what the log holds
 
@@ -336,7 +338,7 @@ class Queue {
   std::vector<std::uint64_t> ended_gets_;  ///< tokens, to be answered with nothing
   std::vector<Holder> served_;             ///< have a delivery in the output that is being made
 
-  bool dead_taken_ = false;
+  bool dead_taken_ = false, dead_crowded_ = false;
   std::list<DeadRange> dead_;                     ///< to be handed out
   std::map<std::uint64_t, DeadRange> dead_sent_;  ///< by token
   std::list<DeadRange> dead_refused_;             ///< nobody took them: to be tried again

@@ -56,6 +56,7 @@ void Queue::read(Level& level, Stream stream, Offset from, QueueOutput& out) {
   std::uint32_t bytes = stream == kFresh ? portion(kReadBytes, 128) : portion(kReadBytes, 128) / 8;
   // One batch will do when nobody wants messages and all there is to find out is when the head expires.
   if (stream != kDeadLetters && subscribed_ == 0 && gets_.empty() && work_ == 0 && !over_limit()) bytes = 1;
+  if (stream == kDeadLetters && dead_crowded_) bytes = 1;  // an output has no more
   out.reads.push_back({level.priority, stream, from, bytes});
 }
 
@@ -337,7 +338,7 @@ void Queue::route_dead(QueueOutput& out) {
 }
 
 void Queue::send_dead(QueueOutput& out) {
-  while (dead_taken_ && !dead_.empty() && dead_sent_.size() < kDeadOutputs) {
+  while (dead_taken_ && !dead_.empty() && dead_sent_.size() < (dead_crowded_ ? 1 : kDeadOutputs)) {
     DeadRange& range = dead_.front();
     Level& level = this->level(range.priority);
     MessageReader& reader = level.readers[kDeadLetters];
