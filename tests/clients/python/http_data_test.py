@@ -193,6 +193,16 @@ class Mqtt(HttpCase):
         self.assertNotIn(b"secret", base64.urlsafe_b64decode(self.get(path, "ada")["next"] + "=="))
         self.assertEqual([each["name"] for each in self.pages(path, "messages", "ada")], ["a", "a/b", "a/b/secret/c"])
 
+    def test_retained_messages_are_found_once_among_many_that_one_may_not_read(self):
+        client, own = self.paho("admin"), [f"{i}/own/{j}" for i in range(3) for j in range(4)]
+        for name in [f"{i % 3}/other/{i}" for i in range(3000)]:
+            client.publish(name, "v", 0, retain=True)
+        for name in own:
+            client.publish(name, "v", retain=True)
+        self.user("ada", "read mqtt:+/own/#")
+        for limit in 1, 3, 100:
+            self.assertEqual(sorted(each["name"] for each in self.pages(f"/api/v1/mqtt/retained?limit={limit}", "messages", "ada")), own)
+
     def test_a_publish_reaches_subscribers_with_its_properties(self):
         client, got = self.paho("admin"), []
         publish = lambda **more: self.admin("POST", "/api/v1/mqtt/messages", {"name": "a/b", "value": "v"} | more)
