@@ -173,18 +173,25 @@ void show_received(AdminCall& call, const std::shared_ptr<ShownMessages>& shown,
 void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request,
                      const std::shared_ptr<ShownMessages>& shown, std::string next) {
   constexpr std::int64_t search_ms = 2000;
-  // No more than the page has room for, since the index can go on only behind all that it has given.
-  request.limit = static_cast<std::uint32_t>(std::min<std::uint64_t>(shown->left(), 100));
+  const auto room = static_cast<std::uint32_t>(std::min<std::uint64_t>(shown->left(), 100));
   call.inquire<RetainedFound>(access.retained(), request, [=, &call, &access](const RetainedFound& found) mutable {
     std::vector<Received> received;
-    for (const auto& message : found.messages)
-      if (auto one = receive(call, access, message)) received.push_back(std::move(*one));
+    for (std::uint32_t i = 0; i < found.messages.size(); ++i) {
+      if (auto one = receive(call, access, found.messages[i])) received.push_back(std::move(*one));
+      if (received.size() <= room) continue;
+      request.limit = i;  // once more, since the index can go on only behind all that it has given
+      return gather_retained(call, access, request, shown, next);
+    }
     request.position = found.position;
+    request.limit = received.empty() ? static_cast<std::uint32_t>(AdminAgent::kPerStep) : room;
     if (!received.empty())
       next = routing::TopicTree::position_behind(received.back().message->topic.view(), found.position.view());
     const auto go_on = [=, &call, &access, more = found.more] {
-      if (more && !shown->is_full() && (next.empty() || call.age_ms() < search_ms))
+      if (more && !shown->is_full() && call.age_ms() < search_ms)
         return gather_retained(call, access, request, shown, next);
+      if (more && next.empty())
+        return call.fail(504, "timed_out", "two seconds were not enough to find a name that you may read",
+                         "give a narrower filter as 'name'");
       Json::Object rest;
       if (more) rest.emplace_back("next", to_cursor(next));
       ShownMessages::answer(call, shown, std::move(rest));
