@@ -212,7 +212,13 @@ class Life {
     for (const auto& [text, reason] : dead->letters) dead_texts.insert(text);
   }
 
+  bool has_died(const std::string& text) const {
+    return dead_texts.contains(text) ||
+           std::ranges::any_of(dead->letters, [&](const auto& letter) { return letter.first == text; });
+  }
+
   void check() {
+    world.listen(dead);
     for (std::size_t i = 0; i < names.size(); ++i) {
       const auto queue = world.find(names[i]);
       REQUIRE(queue.error == QueueErrc::none);
@@ -232,7 +238,7 @@ class Life {
         INFO("queue " << i << " message " << key.second);
         ++certain;
         if (message.rejected || settings.delivery_limit)  // the ends of sessions are counted, too
-          REQUIRE((there.contains(key.second) || dead_texts.contains(key.second)));
+          REQUIRE((there.contains(key.second) || world.wait([this, text = key.second] { return has_died(text); })));
         else
           REQUIRE(there.contains(key.second));
       }

@@ -27,7 +27,7 @@ void live_beside_model(std::uint64_t seed) {
   using Name = std::pair<std::uint8_t, std::int64_t>;
   std::map<Name, std::string> published;
   std::set<Name> acknowledged, written;
-  std::set<Name> rejected, rejected_written;  // that are kept until they arrive somewhere
+  std::set<Name> rejected, rejected_written;  // for the dead-letter output
   std::map<std::uint64_t, std::size_t> seen;  // of what a consumer was given
   std::map<Name, std::uint64_t> with;         // who holds a message
   std::set<std::uint64_t> subscribed;
@@ -111,7 +111,7 @@ void live_beside_model(std::uint64_t seed) {
           with.erase(name);
           if (how == Settlement::acknowledge || (how == Settlement::reject && !settings.dead_letter))
             acknowledged.insert(name);
-          else if (how == Settlement::reject && settings.keep_dead_letters)
+          else if (how == Settlement::reject)
             rejected.insert(name);
         }
         world.queue->grant(QueueHarness::key(consumer), 0, 100000);

@@ -414,6 +414,29 @@ TEST_CASE("a rejected message stays until the dead-letter output has stored it")
   CHECK(world.texts(1) == Texts{"0", "1", "2"});
 }
 
+TEST_CASE("what a consumer has made a dead letter is one after a restart, and takes no room meanwhile") {
+  const Settlement settlement = GENERATE(Settlement::reject, Settlement::requeue);
+  QueueHarness world(rules([&](QueueSettings& rule) {
+    rule.dead_letter = true;
+    rule.delivery_limit = 0;
+    rule.overflow = Overflow::reject_publish;
+    rule.max_length = 1;
+  }));
+  world.publish({"dead"});
+  world.consume(1, {.prefetch = 1});
+  world.pump();
+  world.dead_succeeds = false;
+  world.settle(1, world.held[1].front(), settlement);
+  world.pump();
+  world.flush();
+  world.open();
+  CHECK(world.queue->ready() == 0);
+  CHECK(world.publish({"next"}) == 1);
+  world.dead_succeeds = true;
+  world.pump();
+  CHECK(world.buried == std::set<std::string>{"dead"});
+}
+
 TEST_CASE("dead letters that have to arrive wait in their queue, over a restart too") {
   QueueHarness world(rules([&](QueueSettings& rule) {
     rule.dead_letter = rule.keep_dead_letters = true;
