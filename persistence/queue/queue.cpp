@@ -101,13 +101,13 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
   if (may_drop && settings_.overflow == Overflow::drop_head) return count;
   std::uint32_t room = count;
   if (settings_.max_length) {
-    const std::uint64_t length = ready() + kept_dead_;
+    const std::uint64_t length = ready() + (settings_.keep_dead_letters ? kept_dead_ : 0);
     room = static_cast<std::uint32_t>(
         std::min<std::uint64_t>(room, *settings_.max_length > length ? *settings_.max_length - length : 0));
   }
   if (settings_.max_length_bytes) {
     // A message is let in while the queue is below its limit before it.
-    std::uint64_t bytes = ready_bytes_ + kept_dead_bytes_;
+    std::uint64_t bytes = ready_bytes_ + (settings_.keep_dead_letters ? kept_dead_bytes_ : 0);
     for (std::uint32_t i = 0; i < room; ++i) {
       if (bytes >= *settings_.max_length_bytes) return i;
       bytes += sizes[i];
@@ -308,8 +308,10 @@ std::vector<Offset> Queue::received(std::uint8_t priority) {
 // -- dead letters -----------------------------------------------------------------------------------------------------
 
 Queue::Holder Queue::dead_holder(DeadReason reason) const {
-  return settings_.keep_dead_letters ? static_cast<Holder>(QueueCursor::kFirstLasting + static_cast<Holder>(reason))
-                                     : kDead;
+  // What has expired or was too much dies again by itself after a restart. What a consumer has done has to be known.
+  const bool lasts =
+      settings_.keep_dead_letters || reason == DeadReason::rejected || reason == DeadReason::delivery_limit;
+  return lasts ? static_cast<Holder>(QueueCursor::kFirstLasting + static_cast<Holder>(reason)) : kDead;
 }
 
 void Queue::add_dead(Level& level, Offset offset, DeadReason reason) {

@@ -202,8 +202,8 @@ class Queue {
 
  private:
   using Holder = QueueCursor::Holder;
-  // What is on its way to the dead-letter output is held by the queue itself: by kDead, or when it has to arrive, by
-  // lasting holders, one for each DeadReason, so that it is known after a restart. The last one has what was received.
+  // What is on its way to the dead-letter output is held by the queue itself: by kDead, or when it has to be known
+  // after a restart, by lasting holders, one for each DeadReason. The last one has what was received.
   static constexpr Holder kDead = 0, kLastDead = 4, kReceived = 5, kOwnHolders = QueueCursor::kLastLasting + 1;
   static_assert(kReceived == QueueCursor::kLastLasting);
   /// Dead letters that nobody took are tried again so much later, and so many at first: while it is in vain it costs
