@@ -172,7 +172,8 @@ TEST_CASE("a transaction whose time is up is aborted, also when the broker has r
   world.world().run_for(4500);
   CHECK(fetch_one(*producer.client, fetch_committed("t", 0, 0)).last_stable_offset == 2);
   CHECK(read_committed(*producer.client, "t").empty());
-  CHECK(producer.end(Marker::commit) == (second ? ErrorCode::invalid_txn_state : ErrorCode::producer_fenced));
+  // Kafka Streams goes on behind this error, and dies of INVALID_TXN_STATE.
+  CHECK(producer.end(Marker::commit) == ErrorCode::producer_fenced);
   CHECK(producer.end(Marker::abort) == (second ? ErrorCode::none : ErrorCode::producer_fenced));
   REQUIRE(producer.init(producer.identity) == ErrorCode::none);
   producer.write("t", "again");
