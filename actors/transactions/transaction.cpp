@@ -74,8 +74,11 @@ ErrorCode Transaction::end(ProducerIdentity producer, Marker marker, bool ends_e
   using enum TransactionState;
   const bool commits = marker == Marker::commit;
   const bool has_ended_so = record_.state == (commits ? complete_commit : complete_abort);
-  if (ends_epoch && producer.is_set() && producer == record_.previous && record_.state != empty)
-    return has_ended_so ? ErrorCode::none : ErrorCode::invalid_txn_state;
+  if (ends_epoch && producer.is_set() && producer == record_.previous && record_.state != empty) {
+    if (has_ended_so) return ErrorCode::none;
+    // Who commits what is aborted has made no mistake, but was too late.
+    return commits ? ErrorCode::producer_fenced : ErrorCode::invalid_txn_state;
+  }
   if (const ErrorCode error = check(producer); error != ErrorCode::none) return error;
   if (!is_ongoing() && !ends_epoch) return has_ended_so ? ErrorCode::none : ErrorCode::invalid_txn_state;
   // A producer of the second generation that is not sure whether anything was enrolled aborts all the same.
