@@ -207,6 +207,31 @@ TEST_CASE("no client is sent to a data node that says that it does not serve", "
   }
 }
 
+TEST_CASE("while no data node serves, no node says that there are no groups or transactions", "[member]") {
+  braid::test::KafkaWorld world;
+  auto& client = world.client();
+  const auto of_groups = [&] {
+    return client.call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest{}, 5).error_code;
+  };
+  while (of_groups() == kafka::ErrorCode::coordinator_load_in_progress) world.world().run_for(1);
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
+  status.data = first_of_three;
+  for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
+    world.node().services(loop).has_residents = false;
+    world.node().services(loop).data_elsewhere = cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{7}, "three:9092"};
+  }
+  // This node is about to serve, another is, or the last one still does.
+  for (const std::int32_t appointed : {1, 2, 3}) {
+    status.data->replica = replica_of(appointed);
+    world.node().services(0).member->show(status);
+    const auto told = appointed == 3 ? kafka::ErrorCode::none : kafka::ErrorCode::coordinator_load_in_progress;
+    CHECK(of_groups() == told);
+    CHECK(client.call<kafka::ListTransactionsResponse>(kafka::ListTransactionsRequest{}, 2).error_code == told);
+  }
+}
+
 TEST_CASE("an operator's word that the shards would never follow is refused", "[member]") {
   using DirectionKind = cluster::Direction::Kind;
   const NodeId one{1}, two{2}, three{3};
