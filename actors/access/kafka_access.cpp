@@ -1,9 +1,12 @@
 // Braid, Apache-2.0.
 #include "actors/access/kafka_access.hpp"
 
+#include <fmt/format.h>
+
 #include "actors/door/caller_view.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "cluster/shards/lane.hpp"
+#include "cluster/still_serves.hpp"
 #include "model/internal_topics.hpp"
 #include "model/names.hpp"
 
@@ -34,6 +37,10 @@ TopicList Access::list_topics() const {
 
 std::string Access::whole_topic(std::string_view name) const {
   return tenant().empty() || !is_valid_topic_name(name) ? std::string(name) : whole_name(tenant(), name);
+}
+
+bool Access::misses_coordinator() const {
+  return services_.data_elsewhere && !cluster::still_serves(*member_status(), *services_.data_elsewhere);
 }
 
 OpenGroup Access::open_group(Verb verb, std::string_view name) {

@@ -100,6 +100,9 @@ class Access final : public ConnectionAccess {
   /// What the client calls a topic that it has opened.
   std::string_view name_of(const Topic& topic) const { return name_within(tenant(), topic.name).value(); }
 
+  /// No node is known to serve groups and transactions now. The next one may be this, or one that has answered already.
+  bool misses_coordinator() const;
+
   OpenGroup open_group(Verb verb, std::string_view name);
   /// Asks each coordinator, and calls `done(GroupsListed)` with what of its answer the client may describe.
   template <class Self, class Done>

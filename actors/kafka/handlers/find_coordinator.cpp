@@ -3,7 +3,6 @@
 // FindCoordinator: one node coordinates all groups and all transactions.
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
-#include "cluster/still_serves.hpp"
 
 namespace braid::kafka {
 
@@ -24,8 +23,7 @@ FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type
                                      {key_type == kGroup ? Kind::group : Kind::transactional_id, key.view()})) {
     found.error_code =
         key_type == kGroup ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
-  } else if (const auto& elsewhere = session.services().data_elsewhere;
-             elsewhere && !cluster::still_serves(*session.access().member_status(), *elsewhere)) {
+  } else if (session.access().misses_coordinator()) {
     // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
     found.error_code = ErrorCode::coordinator_not_available;
     found.error_message = Text::literal("no node that leads the shards is in reach");
