@@ -14,7 +14,9 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 import pika
+import proton
 
+from amqp10_wire import Wire, composite, opening, sender, transfer
 from broker import HOST, eventually
 from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from kafka_requests import ask
@@ -112,6 +114,44 @@ class Failover(ShardsCase):
         eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
         publishing.result(PATIENCE_S)
         self.assertLess(max(reasons), b"\x80")
+    def test_a_leader_that_stops_doubles_no_dead_letter(self):
+        one, *others = self.formed()
+        channel = amqp_channel(one)
+        channel.queue_declare("dead", durable=True)
+        channel.queue_declare("expiring", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+        ready = lambda: channel.queue_declare("dead", passive=True).method.message_count
+        bodies, together = [str(number) for number in range(4000)], channel.connection.channel()
+        together.tx_select()  # their times begin with the commit, and one is over each millisecond
+        for body in bodies:
+            together.basic_publish("", "expiring", body, pika.BasicProperties(delivery_mode=2, expiration=body))
+        together.tx_commit()
+        eventually(ready)
+        self.assertEqual(one.stop(), 0)
+        channel = amqp_channel(self.serving(*others))
+        eventually(lambda: ready() >= len(bodies))
+        self.assertEqual(sorted(drained(channel, "dead"), key=int), bodies)
+
+    def test_a_deposed_leader_rejects_no_message_of_amqp_10_and_so_lets_its_sender_fail_over(self):
+        one, *others = self.formed()
+        amqp_channel(one).queue_declare("work", durable=True)
+        plain, committing = (Wire((HOST, one.ports["amqp"]), opening() + sender(0, "/queues/work")) for _ in range(2))
+        message = lambda body: proton.Message(body, durable=True).encode()
+        plain.expect("flow"), committing.expect("flow")
+        committing.send(sender(1, "coordinator"))
+        committing.expect("flow")
+        committing.send(transfer(1, 0, message(composite("declare"))))
+        name = committing.expect("disposition")[4].value[0]
+        committing.send(transfer(0, 1, message("who knows"), state=composite("transactional", name)))
+        committing.expect("disposition")
+        one.freeze()
+        self.serving(*others)
+        plain.send(transfer(0, 0, message("who knows")))
+        committing.send(transfer(1, 2, message(composite("discharge", name, False))))
+        one.process.send_signal(signal.SIGCONT)
+        for wire in (plain, committing):
+            with contextlib.closing(wire), contextlib.suppress(ConnectionError):
+                while (frame := wire.next()).name not in ("close", "gone"):
+                    self.assertNotEqual(frame.name, "disposition", frame)
 
     def test_a_leader_whose_disk_refuses_makes_way(self):
         one, *others = nodes = self.formed()
