@@ -44,6 +44,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   const char* name() const override { return "queue-host"; }
   /// Sessions and listeners have a handle of this actor and it has theirs: none of them would ever be destroyed.
   void on_exit() override;
+  /// For the ordered end: further dead letters stay in their queues. Whether some are still on their way.
+  bool stop_routing();
 
  protected:
   behavior_type make_behavior() override;
@@ -281,6 +283,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::uint64_t next_serial_ = 1;
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::array<QueueListener, 3> listeners_;
+  bool routes_ = true;
+  std::size_t being_routed_ = 0;  ///< lots of dead letters that a listener has not answered
   std::unordered_map<std::uint64_t, Get> gets_;
   std::uint64_t next_get_ = 1;
 
@@ -316,7 +320,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 };
 
 QueueHost spawn_queue_host(QueueServices& services);
-/// For the ordered end: calls `drained` on the loop when what was settled in its queues is on the disk.
+/// For the ordered end: calls `drained` on the loop when what was settled in its queues, or has left them as a dead
+/// letter, is on the disk.
 void drain_queues(QueueServices& services, std::function<void()> drained);
 /// The shard that has, or will have, the queue of this name.
 ShardId queue_shard(const QueueServices& services, std::string_view name);
