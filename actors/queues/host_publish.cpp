@@ -38,6 +38,8 @@ QueueErrc to_queue_error(Errc error) {
       return QueueErrc::overloaded;
     case Errc::unknown_outcome:
       return QueueErrc::unknown_outcome;
+    case Errc::not_leader:
+      return QueueErrc::shutting_down;
     case Errc::batch_too_large:
       return QueueErrc::invalid_batch;
     default:
