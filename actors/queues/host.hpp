@@ -284,13 +284,12 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::array<QueueListener, 3> listeners_;
   bool routes_ = true;
-  std::size_t being_routed_ = 0;  ///< lots of dead letters that a listener has not answered
+  std::size_t dead_outputs_ = 0;  ///< lots of dead letters that a listener has not answered
   std::unordered_map<std::uint64_t, Get> gets_;
   std::uint64_t next_get_ = 1;
 
   std::vector<QueueId> pumping_, pumping_now_;
   bool pump_scheduled_ = false;
-  std::size_t dead_outputs_ = 0;  ///< that listeners have not answered
   std::deque<QueueId> waking_;
   std::vector<QueueId> dirty_;
   std::uint64_t flushed_queues_ = 0;  ///< that were ever taken out of `dirty_`

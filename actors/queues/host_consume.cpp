@@ -355,16 +355,14 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
 
 bool QueueHostActor::stop_routing() {
   routes_ = false;
-  return being_routed_ > 0;
+  return dead_outputs_ > 0;
 }
 
 void QueueHostActor::route(Row& row, QueueOutput::Dead dead) {
   if (!routes_) return;
-  ++being_routed_;
   const auto settled = [this, id = row.id, serial = row.active->serial,
                         token = dead.token](const DeadLettersRouted& routed) {
     --dead_outputs_;
-    --being_routed_;
     Row* from = find(id);
     if (!from || !from->active || from->active->serial != serial) return;
     from->active->queue.dead_done(token, routed.done, routed.kept);
