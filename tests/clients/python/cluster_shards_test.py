@@ -114,6 +114,7 @@ class Failover(ShardsCase):
         eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
         publishing.result(PATIENCE_S)
         self.assertLess(max(reasons), b"\x80")
+
     def test_a_leader_that_stops_doubles_no_dead_letter(self):
         one, *others = self.formed()
         channel = amqp_channel(one)

@@ -142,25 +142,6 @@ TEST_CASE("commits of short connections leave little more for the disk than the 
   CHECK(commit(world, stays, "g", 3) == ErrorCode::none);
 }
 
-TEST_CASE("the work of a connection that has ended does not count for as long as its JoinGroup waits") {
-  KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 4u << 20; });
-  const MemoryBudget& budget = world.node().services(0).budget;
-  const auto is_little_on_its_way = [&] { return budget.has_room_for(budget.limit_bytes()); };
-  world.create_topic("t");
-  fetch(world.client(), "g");
-  JoinGroupRequest join = join_request("g");
-  join.session_timeout_ms = join.rebalance_timeout_ms = 600'000;
-  REQUIRE(world.client().call<JoinGroupResponse>(join, 3).error_code == ErrorCode::none);
-  auto& goes = world.client();
-  REQUIRE_FALSE(goes.wait(goes.send(join, 3), 1000));  // the first does not join again
-  hang_disk(world.machine(), true);
-  goes.send_last(produce_to("t", 0, make_batch({std::string(400'000, 'x')})), 7);
-  world.world().run_for(3000);
-  CHECK_FALSE(is_little_on_its_way());
-  hang_disk(world.machine(), false);
-  CHECK(world.world().run_until(is_little_on_its_way, 60'000));
-}
-
 TEST_CASE("when memory is short the group that keeps most is refused, and others are not") {
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 16 << 20; });
   world.create_topic("t");

@@ -292,6 +292,11 @@ TEST_CASE("a Produce for very many partitions that runs out of time loses its co
   request.timeout_ms = 1000;
   hang_disk(world.machine(), true);
   const std::int32_t id = client.send(request, 3);
+  if (is_vast) {  // its decoding on another thread hangs with the disk, and is let through alone
+    REQUIRE_FALSE(client.wait(id, 500));
+    hang_disk(world.machine(), false);
+    hang_disk(world.machine(), true);
+  }
   REQUIRE(world.world().run_until([&] { return client.answered(id) || client.is_closed(); }, 20'000));
   CHECK(client.answered(id) == !is_vast);
   hang_disk(world.machine(), false);
