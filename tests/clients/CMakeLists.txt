@@ -138,7 +138,7 @@ set_tests_properties("clients: python http crowd" "clients: python idle" PROPERT
 set_tests_properties("clients: python idle" PROPERTIES LABELS "clients;long")
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load;
 # `./dev test long cuts` is ten runs of 300 s with kills, pauses, cuts and full disks, or BRAID_RUNS.
-foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test
+foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test access_test
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
     spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test)

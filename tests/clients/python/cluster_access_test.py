@@ -1,0 +1,108 @@
+# Braid, Apache-2.0.
+#
+# Who is let in, and who may what, through a node that has missed a change or only passes a request on; and what
+# strangers can do to the port between nodes.
+import contextlib
+import http.client
+import json
+import signal
+import socket
+import ssl
+
+import kafka_requests
+from broker import HOST, eventually
+from cluster_case import SECRET, ClusterCase
+from kafka_requests import ask, found
+from secured import PASSWORD, basic
+from tls_case import PATIENCE_S
+
+CLUSTER, LITERAL, ALL, ALLOW = 4, 3, 2, 3
+
+
+class Access(ClusterCase):
+    def setUp(self):
+        super().setUp()
+        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
+        self.secured = ["node.loops=1", SECRET, "security.authentication=required", f"security.admin_password={PASSWORD}"]
+
+    def send(self, node, method, path, body=None, **headers):
+        """The connection, whose answer is still to be read."""
+        connection = self.enterContext(contextlib.closing(http.client.HTTPConnection(HOST, node.ports["http"], PATIENCE_S)))
+        connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json", **headers})
+        return connection
+
+    def administrator(self, node, name):
+        node.braid("user", "create", name, "--role", "administrator", "--password-file", "-", input=PASSWORD)
+
+    def kafka(self, node, user):
+        eventually(lambda: node.listens("kafka"))
+        connection = self.enterContext(socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S))
+        self.assertEqual(kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code, 0)
+        return connection
+
+    @contextlib.contextmanager
+    def away(self, node, *others):
+        node.freeze()
+        eventually(lambda: all(other.probe("/healthz") == 503 for other in others), "the others miss it")
+        yield
+        node.process.send_signal(signal.SIGCONT)
+
+    def test_a_node_that_was_away_takes_no_password_or_token_that_has_been_replaced(self):
+        one, two, three = self.formed(*self.secured)
+        for name in ("ada", "bob", "eve"):
+            self.administrator(one, name)
+        token = json.load(self.send(one, "POST", "/api/v1/users/bob/token", **basic("admin")).getresponse())["token"]
+        log_ins = [basic("ada"), {"Authorization": "Bearer " + token}, basic("eve")]
+        self.assertEqual([self.send(two, "GET", "/api/v1/users", **each).getresponse().status for each in log_ins], [200] * 3)
+        with self.away(two, one, three):
+            one.braid("user", "set", "ada", "--password-file", "-", input="another one")
+            self.assertEqual(self.send(one, "DELETE", "/api/v1/users/bob/token", **basic("admin")).getresponse().status, 200)
+            one.braid("acl", "allow", "eve", "read", "topic:news")  # which is no reason to refuse her
+            late = [self.send(two, "POST", "/api/v1/users", {"name": f"heir{number}", "roles": ["administrator"]}, **each)
+                    for number, each in enumerate(log_ins)]
+        self.assertEqual([each.getresponse().status for each in late], [401, 401, 201])
+
+    def test_a_node_that_was_away_changes_nothing_for_a_deleted_user_of_kafka(self):
+        one, two, three = self.formed(*self.secured)
+        self.administrator(one, "eve")
+        one.braid("topic", "create", "orders")
+        requests = [("DeleteTopics", 1, dict(topic_names=["orders"], timeout_ms=30_000)),
+                    ("CreateAcls", 1, dict(resource_type=CLUSTER, resource_name="kafka-cluster", resource_pattern_type=LITERAL,
+                                           principal="User:heir", host="*", operation=ALL, permission_type=ALLOW))]
+        late = [self.kafka(two, "eve") for _ in requests]
+        with self.away(two, one, three):
+            one.braid("user", "delete", "eve")
+            for connection, (name, version, values) in zip(late, requests):
+                message = kafka_requests.filled(kafka_requests.MESSAGES[name + "Request"], version, values)
+                message.API_VERSION = version
+                message.with_header()
+                connection.sendall(message.encode(header=True, framed=True))
+        for connection in late:
+            with contextlib.suppress(ConnectionError):
+                while connection.recv(1024):
+                    pass
+        self.whole(one, two, three)
+        self.assertEqual((two.topics(), "heir" in json.dumps(two.get("/api/v1/rules"))), ({"orders"}, False))
+        for name, version, values in requests:
+            self.assertEqual(found(ask(self.kafka(two, "admin"), name, version, **values), "error_code"), [0])
+
+    def test_which_names_the_admin_port_answers_to_is_for_the_node_that_was_dialled(self):
+        _, two, _ = nodes = self.seeds(*self.secured)
+        # Others reach it through that, so it has a name.
+        two.settings += ["listeners.proxies=127.0.0.1", "listeners.more=" + json.dumps(
+            [{"name": "balancer", "protocol": "http", "bind": HOST, "port": two.held_for_nodes.numbers[1], "proxy_protocol": True}])]
+        self.serving(*self.whole(*self.start(*nodes)))
+        eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes))
+        for path in ("/api/v1/users", "/api/v1/queues"):
+            self.assertEqual([self.send(node, "GET", path, Host="broker.example", **basic("admin")).getresponse().status
+                              for node in nodes], [421, 200, 421], path)
+
+    def test_strangers_who_say_nothing_take_no_nodes_place_at_the_clusters_port(self):
+        one, *_ = self.formed(*self.secured)
+        for number in range(17 * 32):
+            self.enterContext(socket.create_connection((HOST, one.ports["cluster"]), PATIENCE_S, (f"127.0.1.{1 + number // 32}", 0)))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        # From the nodes' address. That it has no certificate it would learn behind the handshake.
+        with context.wrap_socket(socket.create_connection((HOST, one.ports["cluster"]), PATIENCE_S)) as peer:
+            self.assertTrue(peer.getpeercert(binary_form=True))
