@@ -182,6 +182,8 @@ class Access final : public ConnectionAccess {
   /// find the messages without a majority, too.
   bool can_catch_up() const;
   void catch_up(std::function<void()> done);
+  /// In a cluster. `done` when its rights are those that a majority knows of, or with why that cannot be told.
+  void confirm_rights(cluster::MemberLink::Done done) { services_.read_barrier->wait(std::move(done)); }
   template <class Self>
   void unpark(Self* self, PartitionId partition) {
     services_.led_partitions.tell(self, partition, Unpark{self->id()});

@@ -117,6 +117,27 @@ void caught_up(Session& session, const Call& call, Request request) {
       [&session, call, request = std::move(request)]() mutable { Work(session, call, std::move(request)); }));
 }
 
+/// For a request that changes the catalog. A node that was away goes by the users and rules of before, and what it
+/// proposes is committed when it is back: an administrator who was deleted meanwhile could make another.
+template <class Request, void (*Work)(Session&, const Call&, Request)>
+void with_confirmed_rights(Session& session, const Call& call, Request request) {
+  if (session.access().is_unlimited() || !session.access().member_status())
+    return Work(session, call, std::move(request));
+  session.hold_requests();
+  const auto held = std::make_shared<Request>(std::move(request));
+  session.access().confirm_rights(session.guard([&session, call, held](const cluster::MemberAnswer& answer) {
+    if (session.is_ended()) return;
+    if (answer.error != Errc::none) return session.disconnect("no majority confirms what it may change");
+    Work(session, call, std::move(*held));
+    session.release_requests();
+  }));
+}
+
+template <class Request, void (*Work)(Session&, const Call&, Request)>
+constexpr ServedApi serve_change(std::int16_t first, std::int16_t last) {
+  return serve<Request, with_confirmed_rights<Request, Work>>(first, last);
+}
+
 // Produce is advertised from version 0, as Kafka 4 does: librdkafka before 2.11 takes a broker without it for one that
 // knows no compression and sends everything uncompressed, silently (KAFKA-18659). InitProducerId 6 is not stable yet.
 constexpr std::array kServed = {
@@ -138,10 +159,11 @@ constexpr std::array kServed = {
     serve<ListGroupsRequest, list_groups>(0, 5),
     serve<SaslHandshakeRequest, sasl_handshake>(0, 1),
     serve<ApiVersionsRequest, api_versions>(0, 4),
-    serve<CreateTopicsRequest, create_topics>(2, 7),
-    serve<DeleteTopicsRequest,
-          in_parts<&DeleteTopicsRequest::topics, &DeleteTopicsResponse::responses,
-                   in_parts<&DeleteTopicsRequest::topic_names, &DeleteTopicsResponse::responses, delete_topics>>>(1, 6),
+    serve_change<CreateTopicsRequest, create_topics>(2, 7),
+    serve_change<
+        DeleteTopicsRequest,
+        in_parts<&DeleteTopicsRequest::topics, &DeleteTopicsResponse::responses,
+                 in_parts<&DeleteTopicsRequest::topic_names, &DeleteTopicsResponse::responses, delete_topics>>>(1, 6),
     serve<DeleteRecordsRequest, delete_records>(0, 2),
     serve<InitProducerIdRequest, init_producer_id>(0, 5),
     serve<OffsetForLeaderEpochRequest, offset_for_leader_epoch>(2, 4),
@@ -151,36 +173,37 @@ constexpr std::array kServed = {
     serve<WriteTxnMarkersRequest, write_txn_markers>(1, 2),
     serve<TxnOffsetCommitRequest, txn_offset_commit>(0, 5),
     serve<DescribeAclsRequest, describe_acls>(1, 3),
-    serve<CreateAclsRequest, create_acls>(1, 3),
-    serve<DeleteAclsRequest, delete_acls>(1, 3),
+    serve_change<CreateAclsRequest, create_acls>(1, 3),
+    serve_change<DeleteAclsRequest, delete_acls>(1, 3),
     serve<DescribeConfigsRequest,
           in_parts<&DescribeConfigsRequest::resources, &DescribeConfigsResponse::results, describe_configs>>(1, 4),
-    serve<AlterConfigsRequest,
-          in_parts<&AlterConfigsRequest::resources, &AlterConfigsResponse::responses, alter_configs>>(0, 2),
+    serve_change<AlterConfigsRequest,
+                 in_parts<&AlterConfigsRequest::resources, &AlterConfigsResponse::responses, alter_configs>>(0, 2),
     serve<AlterReplicaLogDirsRequest, alter_replica_log_dirs>(1, 2),
     serve<DescribeLogDirsRequest, describe_log_dirs>(1, 5),
     serve<SaslAuthenticateRequest, sasl_authenticate>(0, 2),
-    serve<CreatePartitionsRequest,
-          in_parts<&CreatePartitionsRequest::topics, &CreatePartitionsResponse::results, create_partitions>>(0, 3),
+    serve_change<CreatePartitionsRequest,
+                 in_parts<&CreatePartitionsRequest::topics, &CreatePartitionsResponse::results, create_partitions>>(0,
+                                                                                                                    3),
     serve<DeleteGroupsRequest,
           in_parts<&DeleteGroupsRequest::groups_names, &DeleteGroupsResponse::results, delete_groups>>(0, 2),
-    serve<ElectLeadersRequest, elect_leaders>(0, 2),
-    serve<IncrementalAlterConfigsRequest,
-          in_parts<&IncrementalAlterConfigsRequest::resources, &IncrementalAlterConfigsResponse::responses,
-                   incremental_alter_configs>>(0, 1),
-    serve<AlterPartitionReassignmentsRequest, alter_partition_reassignments>(0, 1),
+    serve_change<ElectLeadersRequest, elect_leaders>(0, 2),
+    serve_change<IncrementalAlterConfigsRequest,
+                 in_parts<&IncrementalAlterConfigsRequest::resources, &IncrementalAlterConfigsResponse::responses,
+                          incremental_alter_configs>>(0, 1),
+    serve_change<AlterPartitionReassignmentsRequest, alter_partition_reassignments>(0, 1),
     serve<ListPartitionReassignmentsRequest, list_partition_reassignments>(0, 0),
     serve<OffsetDeleteRequest, in_parts<&OffsetDeleteRequest::topics, &OffsetDeleteResponse::topics, offset_delete>>(0,
                                                                                                                      0),
     serve<DescribeClientQuotasRequest, describe_client_quotas>(0, 1),
-    serve<AlterClientQuotasRequest, alter_client_quotas>(0, 1),
+    serve_change<AlterClientQuotasRequest, alter_client_quotas>(0, 1),
     serve<DescribeUserScramCredentialsRequest, describe_user_scram_credentials>(0, 0),
-    serve<AlterUserScramCredentialsRequest, alter_user_scram_credentials>(0, 0),
+    serve_change<AlterUserScramCredentialsRequest, alter_user_scram_credentials>(0, 0),
     serve<DescribeQuorumRequest, describe_quorum>(0, 2),
     serve<UpdateFeaturesRequest, update_features>(0, 2),
     serve<DescribeClusterRequest, describe_cluster>(0, 2),
     serve<DescribeProducersRequest, describe_producers>(0, 0),
-    serve<UnregisterBrokerRequest, unregister_broker>(0, 0),
+    serve_change<UnregisterBrokerRequest, unregister_broker>(0, 0),
     serve<DescribeTransactionsRequest,
           in_parts<&DescribeTransactionsRequest::transactional_ids, &DescribeTransactionsResponse::transaction_states,
                    describe_transactions>>(0, 0),
