@@ -35,11 +35,7 @@ void HttpSession::begin_request() {
   path_ = target.substr(0, target.find('?'));
   query_ = target.substr(std::min(path_.size() + 1, target.size()));
   route_ = find_route(head.method, path_);
-  caller_.leave();
-  const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
-  session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
-  if (!claim) return await_body(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
-  caller_.log_in(this, *claim, [this](Login login) {
+  log_in([this](std::optional<Login> login) {
     if (phase_ == Phase::verifying) {
       enter_phase(Phase::reading, port_.request_ms);
       read_on();
@@ -51,7 +47,16 @@ void HttpSession::begin_request() {
   stream().pause_reading();
 }
 
-/// `login`: nothing when the request does not say who it is, and should.
+/// `then` at once or later; with nothing when the request does not say who it is, and should.
+void HttpSession::log_in(std::function<void(std::optional<Login>)> then) {
+  const auto& head = parser_.head();
+  caller_.leave();
+  const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
+  session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
+  if (!claim) return then(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
+  caller_.log_in(this, *claim, std::move(then));
+}
+
 void HttpSession::await_body(std::optional<Login> login) {
   const auto& head = parser_.head();
   refusal_ = check_head(login);
@@ -166,7 +171,14 @@ void HttpSession::finish_request() {
     if (caller_.is_unlimited() ? caller_.needs_login()
                                : caller_.principal().name == security::kAnonymous && !caller_.takes_anonymous())
       return respond(error_at(path_, 401, "not_authorized", "this broker needs a log-in"));
-    caught ? parse_body() : respond(error_at(path_, 503, "unavailable", caught.error().text));
+    if (!caught) return respond(error_at(path_, 503, "unavailable", caught.error().text));
+    if (!caller_.has_changed()) return parse_body();
+    // Or that its password or its token is another by now.
+    log_in([this, number](std::optional<Login> login) {
+      if (number != answers_) return;
+      auto refusal = check_head(login);
+      refusal ? respond(std::move(*refusal)) : parse_body();
+    });
   }));
 }
 

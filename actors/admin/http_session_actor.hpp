@@ -59,6 +59,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
 
   // http_request.cpp
   void begin_request();
+  void log_in(std::function<void(std::optional<Login>)> then);
   void await_body(std::optional<Login> login);
   std::size_t most_body_bytes() const;
   std::optional<AdminResponse> check_head(std::optional<Login> login);

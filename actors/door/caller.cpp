@@ -181,7 +181,7 @@ void Caller::set_client(std::string_view client_id) {
 }
 
 std::string Caller::begin_session() {
-  if (rights_version() != limited_->changes_told) return {};
+  if (has_changed()) return {};
   return door_.house().verifier.load()->begin_session(principal(), *door_.accounts(),
                                                       loop_services().loop.wall_clock().value);
 }

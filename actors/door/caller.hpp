@@ -90,6 +90,8 @@ class Caller {
   void watch(Self* self, Changed changed) {
     if (limited_) watch(self->guard(std::move(changed)));
   }
+  /// Its user or its rules have changed since its log-in, its password perhaps. Not for who watches them.
+  bool has_changed() const { return limited_ && rights_version() != limited_->changes_told; }
   bool has_run_out() const { return limited_ && limited_->run_out; }
 
   // What it may.
@@ -107,7 +109,7 @@ class Caller {
   security::AccountsRef read_accounts();
   /// False, and `done` is not called, unless it may alter the cluster.
   [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done);
-  /// Of the admin port. Empty when the user has changed since its log-in, its password perhaps.
+  /// Of the admin port. Empty when it `has_changed`.
   std::string begin_session();
   void end_session(std::string_view secret);
 
