@@ -144,8 +144,7 @@ void HttpSession::count_body(std::size_t bytes) {
 }
 
 bool HttpSession::is_addressed_to_us(std::string_view host) {
-  const bool is_local = port_.is_behind_entrance ? is_loopback(stream().local_address().ip) : port_.local_only;
-  if (!is_local || host.empty()) return true;
+  if (!port_.local_only || host.empty()) return true;
   const auto name = host.front() == '[' ? host.substr(1, host.find(']') - 1) : host.substr(0, host.find(':'));
   return name == "localhost" || is_ip_address(std::string(name));
 }

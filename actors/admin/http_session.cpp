@@ -108,6 +108,7 @@ bool HttpSession::is_http(std::string_view start) {
   const auto event = ahead.advance(start);
   if (event == http::RequestParser::Event::need_more) return false;
   if (event == http::RequestParser::Event::failed || !is_for_data_node(ahead.head())) return known_ = true;
+  if (!is_addressed_to_us(ahead.head().field("host"))) return known_ = true;  // the data node cannot tell
   if (port_.reaches_data_node()) return give_to(port_.pass_on);
   if (draining_ || !port_.expects_data_node() || loop().now_ms() - phase_began_ms_ >= kAwaitDataNodeMs)
     return known_ = true;

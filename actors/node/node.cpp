@@ -415,7 +415,7 @@ void Node::open_admin_ports() {
     port.reaches_data_node = [&relay] { return relay.find_target().has_value(); };
     port.expects_data_node = [&relay] { return relay.expects_data_node(); };
     port.pass_on = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "relayed http");
-    relayed_admin_ports_.push_back({.api = port.api, .is_behind_entrance = true});
+    relayed_admin_ports_.push_back({.api = port.api, .local_only = false, .is_behind_entrance = true});
     admin_ports_.push_back(std::move(port));
   }
 }
