@@ -8,6 +8,8 @@ namespace braid::member {
 namespace {
 
 constexpr std::int64_t kNodeHandshakeMs = 3000, kLogRefusalsMs = 10'000;
+/// A node's name may lead elsewhere at each of its starts. Who is missed is dialled, and so known again.
+constexpr std::size_t kMostDialledIps = 1024;
 
 /// A handshake that ends after its listener leads nowhere.
 struct NodeListener final : Listener {
@@ -92,8 +94,10 @@ Result<std::unique_ptr<Listener>, std::string> NodeNetwork::listen(const std::st
     if (const auto take = weak.lock()) (*take)(std::move(stream));
   };
   auto tcp = loop_.network().listen(bind, port, [this, established](std::unique_ptr<Stream> stream) {
-    if (const std::string ip = stream->peer().ip; gate_.admit(ip) == ConnectionGate::Verdict::admitted)
-      acceptor_.shake_hands(std::move(stream), Admission(gate_, ip), established);
+    const std::string ip = stream->peer().ip;
+    ConnectionGate& gate = dialled_ips_.contains(ip) ? gate_of_nodes_ : gate_;
+    if (gate.admit(ip) == ConnectionGate::Verdict::admitted)
+      acceptor_.shake_hands(std::move(stream), Admission(gate, ip), established);
   });
   if (!tcp) return Unexpected{"listeners.cluster: " + tcp.error()};
   listener->tcp = std::move(*tcp);
@@ -106,6 +110,8 @@ void NodeNetwork::connect(const std::string& host, std::uint16_t port, std::int6
   using Made = Result<std::unique_ptr<Stream>, std::string>;
   loop_.network().connect(host, port, timeout_ms, [=, this](Made tcp) {
     if (!tcp) return connected(std::move(tcp));
+    if (dialled_ips_.size() >= kMostDialledIps) dialled_ips_.clear();
+    dialled_ips_.insert((*tcp)->peer().ip);
     // Into a new connection it would take what is about to be replaced.
     if (is_refreshing_) return when_fresh([=, this] { connect(host, port, timeout_ms, connected); });
     const std::string hint = given_ ? "see cluster.tls on both" : trust_.hint();

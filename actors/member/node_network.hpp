@@ -3,6 +3,8 @@
 // The network between nodes: the loop's, behind TLS in which both ends have proved themselves.
 #pragma once
 
+#include <set>
+
 #include "actors/member/member_network.hpp"
 #include "actors/member/trust.hpp"
 #include "actors/tls/acceptor.hpp"
@@ -37,9 +39,10 @@ class NodeNetwork final : public MemberNetwork {
   const TlsSettings files_;
   LoopMetrics metrics_;  ///< apart from those of clients
   std::optional<tls::CertificateWatch> given_;
-  /// Of handshakes, which anybody can begin.
+  std::set<std::string> dialled_ips_;
+  /// Of handshakes, which anybody can begin. Those from where this node dials others have places of their own.
   MemoryBudget budget_{256 << 20};
-  ConnectionGate gate_{budget_, 512, 32};
+  ConnectionGate gate_{budget_, 512, 32}, gate_of_nodes_{budget_, 512, 32};
   tls::Acceptor acceptor_;
 };
 
