@@ -9,6 +9,8 @@ import signal
 import socket
 import ssl
 
+import pika
+
 import kafka_requests
 from broker import HOST, eventually
 from cluster_case import SECRET, ClusterCase
@@ -85,6 +87,25 @@ class Access(ClusterCase):
         self.assertEqual((two.topics(), "heir" in json.dumps(two.get("/api/v1/rules"))), ({"orders"}, False))
         for name, version, values in requests:
             self.assertEqual(found(ask(self.kafka(two, "admin"), name, version, **values), "error_code"), [0])
+
+    def test_a_data_node_that_was_away_changes_nothing_for_a_deleted_user_of_amqp(self):
+        one, *others = self.formed(*self.secured)
+        self.administrator(one, "eve")
+        connection = pika.BlockingConnection(pika.ConnectionParameters(
+            HOST, one.ports["amqp"], credentials=pika.PlainCredentials("eve", PASSWORD), heartbeat=0))
+        channel = connection.channel()
+        channel.exchange_declare("orders", durable=True)
+        with self.away(one):
+            successor = self.serving(*others)
+            successor.braid("user", "delete", "eve")
+            channel._impl.exchange_delete("orders")  # which waits for no answer
+            connection.process_data_events(0.01)
+        one.says("starts again from its journals")
+        self.whole(one, *others)
+        # Only the next data node reads the definitions again.
+        successor.braid("partition", "transfer", one.id, "-y")
+        self.serving(one)
+        self.assertIn("orders", [each["name"] for each in eventually(lambda: one.get("/api/exchanges"))])
 
     def test_which_names_the_admin_port_answers_to_is_for_the_node_that_was_dialled(self):
         _, two, _ = nodes = self.seeds(*self.secured)
