@@ -339,7 +339,7 @@ class Parts(ProbeCase):
         self.assertEqual([self.ask("", headers=each)[0] for each in ({}, basic("ada"))], [401, 403])
         self.assertEqual(self.http("GET", "/ext/nobody")[0], 404)
 
-        add = lambda shard, text: eventually(lambda: (it := self.ask(f"?shard={shard}", text))[0] != 404 and it[1])
+        add = lambda shard, text: eventually(lambda: (it := self.ask(f"?shard={shard}", text))[0] == 200 and it[1])
         self.assertEqual([add(0, "a"), add(1, "b"), add(0, "c")], ["node 1 has a", "node 1 has b", "node 1 has ac"])
         self.broker.restart(by_force=True)
         self.assertEqual([add(0, "d"), add(1, "e")], ["node 1 has acd", "node 1 has be"])

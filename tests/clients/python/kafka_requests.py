@@ -12,9 +12,9 @@ MESSAGES = {name: getattr(module, name) for module in (admin, consumer, metadata
             if name.endswith(("Request", "Response"))}
 
 
-def batch():
+def batch(value=b"x"):
     builder = MemoryRecordsBuilder(2, 0, 1024)
-    builder.append(None, None, b"x")
+    builder.append(None, None, value)
     builder.close()
     return bytes(builder.buffer())
 
