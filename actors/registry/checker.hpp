@@ -65,7 +65,10 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
   ext::Verdict judge(HookedMessage& message);
   ext::Verdict judge_for(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
                          std::shared_ptr<ext::Postponed> postponed);
-  ext::Verdict act(const Topic& topic, const schemas::Reading& reading, ext::Message& message);
+  ext::Verdict act(const Topic& topic, const schemas::Reading& reading, ext::Message& message,
+                   std::shared_ptr<ext::Postponed> postponed);
+  ext::Verdict refuse(const std::string& reason, ext::Message& message);
+  void confirm_lead(ext::Done then);
   void sift_on(const std::shared_ptr<Sifting>& sifting);
   void note_sifted(const std::shared_ptr<Sifting>& sifting, const schemas::Reading& reading);
   void finish_sifting_part(const std::shared_ptr<Sifting>& sifting);

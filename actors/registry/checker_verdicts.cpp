@@ -3,6 +3,7 @@
 // What becomes of a message for a topic that asks for schemas: in the hook, where its publisher still waits, and in a
 // batch that comes by another way.
 #include "actors/registry/checker.hpp"
+#include "cluster/shards/lane.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -69,8 +70,9 @@ ext::Verdict SchemaChecker::judge(HookedMessage& message) {
 /// `postponed`: null while it is in the hook.
 ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
                                       std::shared_ptr<ext::Postponed> postponed) {
-  const auto verdict_by = [this, is_queued](const Topic& topic, const schemas::Reading& reading, ext::Message& it) {
-    if (reading.is != schemas::Reading::Is::fits) return act(topic, reading, it);
+  const auto verdict_by = [this, is_queued](const Topic& topic, const schemas::Reading& reading, ext::Message& it,
+                                            const std::shared_ptr<ext::Postponed>& waiting) {
+    if (reading.is != schemas::Reading::Is::fits) return act(topic, reading, it, waiting);
     if (!is_queued) ++services_.metrics.schema_passed;
     return ext::Verdict::pass;
   };
@@ -79,13 +81,13 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
     topics.pop_back();
     const schemas::Question question = check_of(*topic, unless_null(message.key()), unless_null(message.value()));
     if (const auto reading = read_now(question)) {
-      if (const ext::Verdict verdict = verdict_by(*topic, *reading, message); verdict != ext::Verdict::pass)
+      if (const ext::Verdict verdict = verdict_by(*topic, *reading, message, postponed); verdict != ext::Verdict::pass)
         return verdict;
       continue;
     }
     if (!postponed) postponed = message.postpone();
     read_later(question, [=, this](const schemas::Reading& reading) {
-      ext::Verdict verdict = verdict_by(*topic, reading, postponed->message());
+      ext::Verdict verdict = verdict_by(*topic, reading, postponed->message(), postponed);
       if (verdict == ext::Verdict::pass) verdict = judge_for(topics, is_queued, postponed->message(), postponed);
       if (verdict != ext::Verdict::later) postponed->answer(verdict);
     });
@@ -94,22 +96,46 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
   return ext::Verdict::pass;
 }
 
-ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& reading, ext::Message& message) {
+ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& reading, ext::Message& message,
+                                std::shared_ptr<ext::Postponed> postponed) {
   log_failure(topic, reading);
   const Action action = action_for(topic, reading);
-  if (action == Action::drop) return ++services_.metrics.schema_dropped, ext::Verdict::drop;
-  // A will may never be published, and is no letter yet.
-  if (action == Action::refuse || message.is_will()) {
-    ++services_.metrics.schema_refused;
-    message.set_reason(reading.reason);
-    return ext::Verdict::refuse;
+  // Its schema may have been registered with this node's successor, and its publisher would not send it again.
+  const bool is_in_doubt = services_.is_replicated() && message.qos() > 0 && !message.is_will();
+  if (action == Action::drop) {
+    if (is_in_doubt) confirm_lead(message.hold());
+    return ++services_.metrics.schema_dropped, ext::Verdict::drop;
   }
+  if (action == Action::refuse && is_in_doubt) {
+    if (!postponed) postponed = message.postpone();
+    confirm_lead(guard([this, postponed, reason = reading.reason](const ext::Status& leads) {
+      if (!leads) postponed->message().hold()(leads);
+      postponed->answer(leads ? refuse(reason, postponed->message()) : ext::Verdict::drop);
+    }));
+    return ext::Verdict::later;
+  }
+  // A will may never be published, and is no letter yet.
+  if (action == Action::refuse || message.is_will()) return refuse(reading.reason, message);
   Letter letter{unless_null(message.key()), unless_null(message.value()), {}, reading.reason, message.client().user()};
   for (const ext::Header& each : message.headers()) letter.headers.push_back({each.name, each.value});
   write_dead_letter(topic, std::move(letter), [held = message.hold()](Errc error, const std::string& why_not) {
     held({error == Errc::none ? ext::Status::Code::ok : ext::Status::Code::unavailable, why_not});
   });
   return ext::Verdict::drop;
+}
+
+ext::Verdict SchemaChecker::refuse(const std::string& reason, ext::Message& message) {
+  ++services_.metrics.schema_refused;
+  message.set_reason(reason);
+  return ext::Verdict::refuse;
+}
+
+/// A lane has heard of a successor before the catalog's answer comes.
+void SchemaChecker::confirm_lead(ext::Done then) {
+  services_.lane->options().confirm([lane = services_.lane, then = std::move(then)](bool is_current) {
+    if (is_current && lane->serves()) return then({});
+    then({ext::Status::Code::unavailable, "this node may not have the newest schemas"});
+  });
 }
 
 // -- in batches -------------------------------------------------------------------------------------------------------
