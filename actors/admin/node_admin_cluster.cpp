@@ -2,6 +2,7 @@
 //
 // A node alone answers as a cluster of one.
 #include "actors/admin/node_admin.hpp"
+#include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
 #include "runtime/log.hpp"
 
@@ -98,8 +99,12 @@ void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
   if (!status) return reply(ok);
   if (services_.duty == cluster::Duty::waiting)
     return reply(Unexpected{AdminError{Errc::not_leader, "this node does not serve yet: " + status->awaited}});
-  services_.read_barrier->wait([reply](const MemberAnswer& answer) {
-    answer.error == Errc::none ? reply(ok) : reply(Unexpected{AdminError{answer.error, answer.text}});
+  services_.read_barrier->wait([&services = services_, reply](const MemberAnswer& answer) {
+    if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
+    // The news may be that it has a successor. Its residents would still answer, with what they had.
+    if (services.has_residents && services.is_replicated() && !services.lane->serves())
+      return reply(Unexpected{AdminError{Errc::not_leader, "this node leads the shards no more"}});
+    reply(ok);
   });
 }
 
