@@ -72,9 +72,15 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const bool is_of_anybody = request.route->need.of == Need::Of::login;
   if (is_of_anybody) shard.reset();
   std::optional<Extension::Responder> responder;
+  bool has_shard = false;
   for (const auto& each : extensions_of(services.hooks))
-    if (each->name == name && (!is_of_anybody || each->takes_requests_of_all))
+    if (each->name == name && (!is_of_anybody || each->takes_requests_of_all)) {
       responder = each->find_responder(services.loop.index().value, shard);
+      has_shard = each->at_each_shard && shard.value_or(0) < each->shards;
+    }
+  // Behind a start or a change of the data node it reads its state first.
+  if (!responder && has_shard)
+    return reply(error_response(503, "unavailable", "the extension's shard takes no requests now", "try again"));
   if (!responder)
     return reply(error_response(404, "not_found", "no extension of that name answers here now",
                                 "GET /api/v1/extensions lists them"));
