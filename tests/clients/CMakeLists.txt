@@ -57,6 +57,8 @@ function(braid_python_suite name)
   braid_client_suite("python ${name}" KIND python SETTINGS ${SUITE_SETTINGS} ENVIRONMENT ${SUITE_ENVIRONMENT}
     "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/python:${SUITE_PACKAGES}" PYTHONDONTWRITEBYTECODE=1
     COMMAND ${python} -m unittest -v ${SUITE_MODULES})
+  list(TRANSFORM SUITE_MODULES REPLACE "\\..*" "")
+  set_property(DIRECTORY APPEND PROPERTY BRAID_PYTHON_MODULES ${SUITE_MODULES})
 endfunction()
 braid_python_suite("kafka-python 2" MODULES kafka_python_test)
 braid_python_suite("kafka-python 3" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES kafka_python_test)
@@ -275,6 +277,15 @@ set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_on
 
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
+
+# A module that no suite names could never fail.
+file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
+list(TRANSFORM unnamed REPLACE "\\.py$" "")
+get_directory_property(named BRAID_PYTHON_MODULES)
+list(REMOVE_ITEM unnamed simulation_test ${named})
+if(unnamed)
+  message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
+endif()
 
 # Paho for C is compiled like our own tests.
 find_library(PAHO_C paho-mqtt3c REQUIRED)
