@@ -308,6 +308,36 @@ TEST_CASE("dead letters go where a policy says, from the moment it says so") {
   CHECK(dead->messages.size() == 1);
 }
 
+TEST_CASE("dead letters that a policy has let go hold up none that have to arrive later") {
+  Settings settings;
+  settings.limits.memory_budget_bytes = 16u << 20;  // who has taken them is remembered of some 1,100
+  PolicyWorld world(test_seed(), settings);
+  constexpr int letters = 2000;
+  REQUIRE(world.queue("dead") == "ok");
+  REQUIRE(world.queue("full", [](auto& table) { table.put("x-max-length", 0).put("x-overflow", "reject-publish"); }) ==
+          "ok");
+  for (const char* name : {"dead", "full"}) REQUIRE(world.bind(name, "amq.fanout", "") == "ok");
+  REQUIRE(world.queue("brief", [](auto& table) {
+    table.put("x-queue-type", "quorum").put("x-overflow", "reject-publish");
+    table.put("x-message-ttl", 1).put("x-dead-letter-exchange", "amq.fanout");
+  }) == "ok");
+  const auto choose = [&](std::string_view strategy) {
+    return world.set(policy_request("p", "^brief$", [&](auto& table) { table.put("dead-letter-strategy", strategy); }));
+  };
+  REQUIRE(choose("at-least-once") == "ok");
+  world.publish("", "brief", {.body = "x", .copies = letters});
+  REQUIRE(world.wait([&] { return world.passive("dead").messages >= 1200; }));
+
+  REQUIRE(choose("at-most-once") == "ok");
+  const auto expired = [&](std::size_t loop) { return world.services(loop).metrics.amqp_dead_expired; };
+  REQUIRE(world.wait([&] { return expired(0) + expired(1) == letters; }));
+
+  REQUIRE(choose("at-least-once") == "ok");
+  const auto before = world.passive("dead").messages;
+  world.publish("", "brief", {.body = "later"});
+  CHECK(world.wait([&] { return world.passive("dead").messages > before; }));
+}
+
 TEST_CASE("a virtual host takes its policies along when it goes") {
   PolicyWorld world(test_seed());
   CHECK(AmqpWorld::said(world.define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal) == "ok");
