@@ -97,6 +97,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       for (const MessageRun& run : letters.runs)
         for (std::uint32_t i = 0; i < run.count; ++i)
           routing->letters.push_back({{run.priority, Offset(run.first.value + i)}});
+    else  // a policy may have changed that, and then nothing else would forget those that waited
+      part_arrivals_.erase(letters.queue);
     const auto later = routing->promise.later();
     if (const auto delayed = parse_delay_queue_name(letters.name)) {
       go_on(letters, *delayed, routing);
