@@ -288,6 +288,11 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
       report.checks.back().problems.emplace_back("the node that leads the shards is not in reach");
     if (probe == Probe::healthy && (count_leaderless_shards(services_) > 0 || services_.duty == cluster::Duty::waiting))
       report.checks.back().problems.emplace_back("shards are leaderless: no node in reach serves them");
+    if (probe == Probe::healthy)
+      for (const NodeId other : services_.health->contradicted_by())
+        report.checks.back().problems.push_back("the shards' logs here and on node " + std::to_string(other.value) +
+                                                " contradict each other, as when a directory was put back from a copy: "
+                                                "one of the two nodes has to be emptied");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
   }

@@ -32,14 +32,19 @@ Receipt Replica::step(const Message& message) {
   if (request && request->ballot != Ballot::transfer && has_living_leader()) return Receipt::taken;
   if (message.term > term()) enter_term({message.term});  // §3.3
 
-  if (message.is_from_leader()) return hear_leader(message);
+  if (message.is_from_leader()) return note_contradiction(message.from, hear_leader(message));
   if (request)
     consider_candidate(message.from, *request);
   else if (const auto* granted = std::get_if<VoteGranted>(&message.payload))
     count_vote(message.from, granted->ballot);
   else if (leadership_)
-    return leadership_->hear_follower(message);
+    return note_contradiction(message.from, leadership_->hear_follower(message));
   return Receipt::taken;
+}
+
+Receipt Replica::note_contradiction(ReplicaId from, Receipt receipt) {
+  if (receipt == Receipt::impossible && log_.members().is_member(from)) contradicted_by_ = from;
+  return receipt;
 }
 
 void Replica::tick(std::uint64_t chance) {

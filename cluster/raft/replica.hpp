@@ -25,6 +25,11 @@ class Replica {
   const Log& log() const { return log_; }
   /// Null unless it leads.
   const Leadership* leadership() const { return leadership_.get(); }
+  /// A member whose word has shown that the two have different histories, so that something promised was forgotten.
+  /// They may seem to agree again once the logs have grown, so this holds for as long as both are what they were.
+  std::optional<ReplicaId> contradicted_by() const {
+    return contradicted_by_ && log_.members().is_member(*contradicted_by_) ? contradicted_by_ : std::nullopt;
+  }
 
   Receipt step(const Message& message);
   /// `chance` is any random number: election timeouts are drawn from it.
@@ -64,6 +69,7 @@ class Replica {
  private:
   bool leads_in(Term asked) const { return leadership_ && asked == term(); }
   bool is_vote_synced() const { return synced_vote_ == vote_; }
+  Receipt note_contradiction(ReplicaId from, Receipt receipt);
   void send_to(ReplicaId to, Payload payload);
   void enter_term(Vote vote);
   void become_follower();
@@ -92,6 +98,7 @@ class Replica {
   OwnReads own_reads_;
   Output output_;
   bool disk_works_ = true;
+  std::optional<ReplicaId> contradicted_by_;
 
   Role role_ = Role::follower;
   std::optional<ReplicaId> leader_;

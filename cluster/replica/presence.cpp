@@ -175,6 +175,11 @@ ReplicaStatus Presence::status() const {
     status.phase = Phase::joining;
     status.sentence =
         "waiting for a majority of cluster \"" + own_.charter->cluster_id + "\" to take it in as a new replica";
+  } else if (const auto other = host_.replica().contradicted_by()) {
+    status.sentence = fmt::format(
+        "the catalog's logs here and on node {} contradict each other, as when a directory was put back from a copy: "
+        "one of the two nodes has to be emptied",
+        other->node.value);
   }
   return status;
 }

@@ -152,6 +152,12 @@ void Lane::read_suspects() {
                       [](const ReadResult&) {});
 }
 
+std::optional<NodeId> Lane::contradicted_by() const {
+  for (const auto& replica : replicas_)
+    if (const auto other = replica->contradicted_by()) return other->node;
+  return std::nullopt;
+}
+
 LaneFigures Lane::figures() const {
   LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
   for (const auto& replica : replicas_) {

@@ -60,6 +60,8 @@ class Lane {
   bool is_replicated() const { return order_.has_value() || !serves_; }
   std::size_t memory_bytes() const { return tail_bytes + history_bytes_; }
   LaneFigures figures() const;
+  /// A node that has another history of some shard than this one.
+  std::optional<NodeId> contradicted_by() const;
   /// Grows when committed records are written once more, as another node has them.
   std::uint64_t copied_bytes() const { return copied_bytes_; }
   /// Whether fewer replicas are in sync than this, and than there are.

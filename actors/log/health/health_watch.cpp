@@ -4,6 +4,7 @@
 #include "actors/log/health/accepted_damage.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/services.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/internal_topics.hpp"
 #include "persistence/queue/types.hpp"
 #include "runtime/log.hpp"
@@ -51,7 +52,8 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
       for (const DamagedRange& range : journal->damaged_ranges())
         if (const auto shard = services_.find_shard(range.partition)) report_damage(services_, *shard, range);
     }
-    services_.health->turned(loop().index().value, loop().now_ms(), failed_writes);
+    services_.health->turned(loop().index().value, loop().now_ms(), failed_writes,
+                             services_.lane ? services_.lane->contradicted_by() : std::nullopt);
     services_.health->damage.forget([this](ShardId shard, const DamagedRange& range) {
       if (!services_.has(shard)) return false;
       const ShardLog& log = services_.log_of(shard);

@@ -69,11 +69,21 @@ HealthCheck NodeHealth::data_is_whole(std::int64_t now_ms) const {
   return check;
 }
 
-void NodeHealth::turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes) {
+void NodeHealth::turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes,
+                        std::optional<NodeId> contradicted_by) {
   const std::lock_guard lock(mutex_);
   LoopState& state = loops_.at(loop);
   state.turned_ms = now_ms;
   if (std::exchange(state.failed_writes, failed_writes) != failed_writes) state.failed_ms = now_ms;
+  state.contradicted_by = contradicted_by;
+}
+
+std::set<NodeId> NodeHealth::contradicted_by() const {
+  const std::lock_guard lock(mutex_);
+  std::set<NodeId> nodes;
+  for (const LoopState& loop : loops_)
+    if (loop.contradicted_by) nodes.insert(*loop.contradicted_by);
+  return nodes;
 }
 
 void NodeHealth::reads(const std::string& what) {

@@ -8,11 +8,13 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "actors/log/health/damage_register.hpp"
 #include "actors/log/health/report.hpp"
+#include "model/ids.hpp"
 
 namespace braid {
 
@@ -24,7 +26,10 @@ class NodeHealth {
   HealthReport report(Probe probe, std::int64_t now_ms) const;
 
   /// Told by every loop every second (health_watch.hpp).
-  void turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes);
+  void turned(std::size_t loop, std::int64_t now_ms, std::uint64_t failed_writes,
+              std::optional<NodeId> contradicted_by);
+  /// The nodes that have another history of some shard than this one.
+  std::set<NodeId> contradicted_by() const;
 
   /// Somebody has to read state from the log before he can answer; and has. Calls come in pairs.
   void reads(const std::string& what);
@@ -43,6 +48,7 @@ class NodeHealth {
     std::int64_t turned_ms = -1;  ///< -1: has not begun
     std::uint64_t failed_writes = 0;
     std::int64_t failed_ms = -1;  ///< when it saw the last of them; -1: never
+    std::optional<NodeId> contradicted_by{};
   };
   HealthCheck loops_turn(std::int64_t now_ms) const;
   HealthCheck disk_writes(std::int64_t now_ms) const;

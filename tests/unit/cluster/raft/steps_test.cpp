@@ -174,6 +174,18 @@ TEST_CASE("what no correct peer sends is called impossible", "[raft]") {
   CHECK(a.log().last() == at(2, 2));
 }
 
+TEST_CASE("a member that has contradicted the log is remembered for as long as it is one", "[raft]") {
+  Stepped a;
+  a.hears('b', 3, append_after(at(1, 1), {at(2, 2)}));
+  a.hears('d', 3, Heartbeat{});
+  CHECK(!a.contradicted_by().has_value());
+  a.hears('b', 3, append_after(at(1, 1), {at(3, 2)}));
+  CHECK(a.hears('c', 4, Heartbeat{}) == Receipt::taken);
+  CHECK((a.contradicted_by() == named('b')));
+  a.hears('c', 4, Snapshot{at(4, 9), voters_named("ac")});
+  CHECK(!a.contradicted_by().has_value());
+}
+
 TEST_CASE("nothing that a peer sends reaches an assertion", "[raft][long]") {
   std::mt19937_64 random(test_seed());
   int steps_as_leader = 0;
