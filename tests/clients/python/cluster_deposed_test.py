@@ -2,21 +2,26 @@
 #
 # A data node that does not know yet of its successor, or is just becoming one, gives no answer that a client would take
 # for the last word (docs/cluster.md).
+import concurrent.futures
 import contextlib
 import http.client
 import json
 import signal
 import socket
 import struct
+import threading
 import types
 
+import pika
+
+from amqp10_wire import Wire, composite, frame, opening
 from broker import HOST, eventually
-from cluster_clients import ShardsCase
+from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel
 from kafka_requests import ask, batch, found
 from tls_case import PATIENCE_S, packet, receive
 
 CHECKED = ("--partitions", "1", "--config", "confluent.value.schema.validation=true")
-INVALID_RECORD = 87
+OFFSET_OUT_OF_RANGE, INVALID_RECORD = 1, 87
 
 
 def call(node, method, path, body=None):
@@ -52,6 +57,114 @@ class Deposed(ShardsCase):
         connection.sendall(packet(0x10, b"\0\4MQTT\4" + flags + b"\0\0" + struct.pack(">H", len(client_id)) + client_id))
         self.assertEqual(receive(connection, 4), b"\x20\2\0\0")
         return connection
+
+    def asked_asleep(self, node, questions):
+        """Each is given a function to call when it has sent its request. What they return, by name; None for an end."""
+        sent = threading.Barrier(len(questions), lambda: node.process.send_signal(signal.SIGCONT), PATIENCE_S)
+
+        def answer(question):
+            with contextlib.suppress(ConnectionError):
+                return question(sent.wait)
+
+        with concurrent.futures.ThreadPoolExecutor(len(questions)) as threads:
+            return dict(zip(questions, threads.map(answer, questions.values())))
+
+    def kafka_question(self, node, request, version, field, **values):
+        connection = self.enterContext(socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S))
+        ask(connection, "ApiVersions", 0)
+        over = lambda sent: types.SimpleNamespace(sendall=lambda data: (connection.sendall(data), sent()), recv=connection.recv)
+        return lambda sent: found(ask(over(sent), request, version, **values), field)
+
+    def test_it_acknowledges_no_publish_that_has_a_subscriber_only_at_the_successor(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+        device = self.mqtt3(one, b"device")
+        subscriber = self.mqtt3(self.overtaken(one, others), b"stored", flags=b"\0")
+        subscriber.sendall(packet(0x82, b"\0\1\0\4news\1"))
+        self.assertEqual(receive(subscriber, 5), b"\x90\3\0\1\1")
+        device.sendall(packet(0x32, b"\0\4news\0\1x"))
+        one.process.send_signal(signal.SIGCONT)
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual(receive(device, 4), b"")
+
+    def test_it_neither_confirms_nor_returns_nor_denies_what_only_the_successor_has_a_queue_for(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+
+        def question(act):
+            channel = amqp_channel(one)
+
+            def put(sent):
+                channel.connection._impl.ioloop.call_later(0, lambda: channel.connection._impl.ioloop.call_later(0, sent))
+                try:
+                    act(channel)
+                    return "done"
+                except (pika.exceptions.ChannelClosedByBroker, pika.exceptions.UnroutableError) as refusal:
+                    return repr(refusal)
+                except AMQP_ENDS:
+                    return None
+
+            return put
+
+        questions = {"publish": question(lambda it: it.basic_publish("amq.direct", "new", b"x", PERSISTENT)),
+                     "mandatory": question(lambda it: it.basic_publish("", "new", b"x", PERSISTENT, mandatory=True)),
+                     "passive": question(lambda it: it.queue_declare("new", passive=True))}
+        channel = amqp_channel(self.overtaken(one, others))
+        channel.queue_declare("new", durable=True)
+        channel.queue_bind("new", "amq.direct", "new")
+        self.assertEqual(self.asked_asleep(one, questions), dict.fromkeys(questions))
+
+    def test_it_tells_a_consumer_of_kafka_no_offset_of_before(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+        one.braid("topic", "create", "log", "--partitions", "1")
+
+        def commit(node, offset):
+            with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+                eventually(lambda: found(ask(connection, "OffsetCommit", 2, group_id="g", generation_id_or_member_epoch=-1, member_id="",
+                                             name="log", partition_index=0, committed_offset=offset), "error_code") == [0])
+
+        self.fill(one, "log", ["a"])
+        commit(one, 1)
+        questions = {"committed": self.kafka_question(one, "OffsetFetch", 1, "committed_offset", group_id="g", name="log", partition_indexes=[0]),
+                     "end": self.kafka_question(one, "ListOffsets", 1, "offset", replica_id=-1, name="log", partition_index=0, timestamp=-1),
+                     "error": self.kafka_question(one, "Fetch", 4, "error_code", replica_id=-1, topic="log", partition=0, fetch_offset=3)}
+        successor = self.overtaken(one, others)
+        self.fill(successor, "log", ["b", "c"])
+        commit(successor, 3)
+        stale = {"committed": [1], "end": [1], "error": [OFFSET_OUT_OF_RANGE]}
+        self.assertEqual(dict(it for it in self.asked_asleep(one, questions).items() if it in stale.items()), {})
+
+    def test_one_that_has_stood_still_and_has_no_successor_answers_what_it_was_sent_meanwhile(self):
+        one, *others = nodes = self.formed("cluster.spread_leaders=false")
+        device = self.mqtt3(one, b"device")
+        for node in nodes:
+            node.freeze()
+        device.sendall(packet(0xC0, b""))
+        device.settimeout(2)  # for as long as makes it doubt
+        self.assertRaises(TimeoutError, device.recv, 1)
+        device.settimeout(PATIENCE_S)
+        one.process.send_signal(signal.SIGCONT)
+        self.assertEqual(receive(device, 2), b"\xd0\0")
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+
+    def test_one_that_makes_way_refuses_no_durable_subscription_of_amqp_10(self):
+        one, two, _ = self.formed("cluster.spread_leaders=false")
+        durable = composite("source", "/exchanges/amq.topic/news", 2)
+        wire, errors = self.enterContext(contextlib.closing(Wire((HOST, one.ports["amqp"]), opening()))), []
+
+        def subscribe_until_the_end():
+            with contextlib.suppress(ConnectionError):
+                while True:
+                    wire.send(frame("attach", "news", 0, True, None, None, durable, composite("target")), frame("detach", 0, True))
+                    while (answer := wire.next()).name != "detach":
+                        if answer.name in ("close", "gone"):
+                            return
+                    errors.append(answer.fields[2])
+
+        subscribing = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(subscribe_until_the_end)
+        eventually(lambda: errors)
+        eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
+        subscribing.result(PATIENCE_S)
+        self.assertEqual({str(each.value) for each in errors if each is not None}, set())
 
     def test_a_record_is_not_refused_for_a_schema_that_only_the_successor_has(self):
         one, *others = self.formed("cluster.spread_leaders=false")
