@@ -5,6 +5,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "runtime/holding_network.hpp"
 #include "support/heap.hpp"
 #include "unit/runtime/plain_client.hpp"
 #include "unit/runtime/stream_server.hpp"
@@ -180,6 +181,34 @@ TEST_CASE("What is left in the buffer while reading is paused is offered again, 
     });
   }
   CHECK(server.eventually([&] { return server.side.received == text; }));
+}
+
+TEST_CASE("Behind the time until which a loop may read its streams are held back, with their ends, and lose nothing") {
+  Server server;
+  const auto read_until = [&](std::int64_t ms) {
+    server.on([&] { dynamic_cast<HoldingNetwork&>(server.runtime.loop(0).network()).read_until(ms); });
+  };
+  read_until(1);
+  PlainClient client(server.port);
+  REQUIRE(server.accepted());
+  REQUIRE(client.send("late"));
+  client.shut_down_sending();
+  server.on([&] { server.side.stream->write(Bytes::copy(std::string_view("beat"))); });
+  REQUIRE(client.receive(4) == "beat");
+  server.on([&] { server.side.stream->resume_reading(); });
+  read_until(2);
+  for (int i = 0; i < 20; ++i) server.on([&] { CHECK(server.side.reads + server.side.closed == 0); });
+  SECTION("it goes on") {
+    read_until(INT64_MAX - 1);
+    REQUIRE(server.eventually([&] { return server.side.closed == 1; }));
+    server.on([&] { CHECK(server.side.received == "late"); });
+  }
+  SECTION("it has ended meanwhile") {
+    server.on([&] { server.side.stream->abort(); });
+    REQUIRE(server.eventually([&] { return server.side.closed == 1; }));
+    read_until(INT64_MAX);
+    server.on([&] { CHECK(server.side.reads == 0); });
+  }
 }
 
 TEST_CASE("Closing sends what is written first, then ends in order") {
