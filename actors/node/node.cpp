@@ -26,6 +26,7 @@
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
+#include "actors/node/read_lease.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/retained.hpp"
 #include "actors/routing/router.hpp"
@@ -136,6 +137,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   if (auto opened = open_doors(); !opened) return opened;
   if (auto opened = open_extensions(); !opened) return opened;
   open_relays();
+  if (has_journals()) open_read_leases();
   open_admin_ports();
   open_traces();
   spawn_actors();

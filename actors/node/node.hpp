@@ -35,6 +35,7 @@ namespace braid {
 
 class NodeAdmin;
 class NodeExtensions;
+class ReadLease;
 class SpanRecorder;
 namespace mqtt {
 class Extensions;
@@ -173,6 +174,9 @@ class Node {
   /// On the loop of a lane whose term is over.
   void await_new_start(Services& services);
   void give_up_residents(Services& services);
+  void open_read_leases();
+  /// Has each loop look, soon. From any thread.
+  void review_read_leases();
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 
@@ -196,6 +200,7 @@ class Node {
   std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
   std::vector<AdminPort> admin_ports_, relayed_admin_ports_;           ///< by loop
   std::deque<relay::Relay> relays_;                                    ///< by loop
+  std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop; none in a simulation
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS

@@ -171,7 +171,10 @@ void Node::open_lanes() {
     cluster::LaneOptions options;
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
     options.report = [this, &own = *services](cluster::LaneStatus status) {
-      if (!status.ending.empty() && !has_lost_term_.exchange(true)) await_new_start(own);
+      if (!status.ending.empty() && !has_lost_term_.exchange(true)) {
+        review_read_leases();
+        await_new_start(own);
+      }
       start_.link->report(own.lane, std::move(status));
     };
     options.serves = has_data();

@@ -6,10 +6,12 @@
 // them, and those that work outside the cluster are stopped.
 //
 // A node whose disk hangs cannot start anew either. It does the same, but that it keeps nobody.
+#include "actors/core/connected_client.hpp"
 #include "actors/core/idle_connection.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/mqtt/understudy.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/read_lease.hpp"
 #include "actors/tier/archive.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
@@ -71,6 +73,22 @@ void Node::await_new_start(Services& services) {
       });
   }
   if (keeps_clients) services.loop.after(kLookForMajorityMs, [this, &services] { await_new_start(services); });
+}
+
+void Node::open_read_leases() {
+  for (const auto& each : services_) {
+    auto* const network = dynamic_cast<HoldingNetwork*>(&each->loop.network());
+    if (!network) return;
+    // A lane has heard of a successor before the catalog's answer comes.
+    const auto is_deposed = [this, &its = *each] { return its.has_residents && has_lost_term_; };
+    read_leases_.push_back(
+        std::make_unique<ReadLease>(each->loop, *network, *start_.link, *each->read_barrier, is_deposed));
+  }
+  review_read_leases();
+}
+
+void Node::review_read_leases() {
+  for (std::size_t i = 0; i < read_leases_.size(); ++i) loops_[i]->post([this, i] { read_leases_[i]->look(); });
 }
 
 void Node::give_up_residents(Services& services) {

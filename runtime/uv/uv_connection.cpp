@@ -122,13 +122,23 @@ void UvConnection::read_stop() {
   if (std::exchange(reading_, false)) uv_read_stop(stream(&tcp_));
 }
 
+void UvConnection::read_on() {
+  if (state_ != State::open || !handler_ || paused_) return;
+  read_start();
+  if (!received_.empty()) offer_later();
+}
+
+void UvConnection::offer_received() {
+  static_cast<UvNetwork&>(loop_.network()).holds_back(*this) ? read_stop() : handler_->on_read(received_);
+}
+
 void UvConnection::on_read(std::ptrdiff_t count) {
   if (state_ == State::open) {
     received_.commit(count > 0 ? static_cast<std::size_t>(count) : 0);
     if (count > 0) {
       if (handler_) {
         const std::type_info& reader = typeid(*handler_);
-        handler_->on_read(received_);
+        offer_received();
         loop_.handled("read", &reader);
       }
       return note_backlog();
@@ -195,7 +205,7 @@ void UvConnection::flush() {
   // What is queued may still be wanted by a peer that only says no more.
   if (lost_ != 0 && (lost_ != UV_EOF || state_ != State::draining)) return end_lost();
   if (std::exchange(offer_, false) && handler_ && !paused_ && state_ == State::open && !received_.empty())
-    handler_->on_read(received_);
+    offer_received();
   const bool blocked_before = waits_for_peer();
   send_queued();
   if (waits_for_peer() && !blocked_before) compact_queue(queue_first_);
@@ -390,6 +400,7 @@ void UvConnection::notify(CloseReason reason) {
 void UvConnection::release(bool reset) {
   if (state_ == State::closing) return;
   state_ = State::closing;
+  static_cast<UvNetwork&>(loop_.network()).forget(*this);
   if (aside_) *std::exchange(aside_, nullptr) = nullptr;
   if (deadline_.value != 0) loop_.cancel(std::exchange(deadline_, TimerId{}));
   if (queue_bytes_ >= kSlowToFreeBytes && !loop_.stopped())

@@ -77,6 +77,9 @@ class UvConnection final : public UvHandleOwner {
   void check_marks();
   void read_start();
   void read_stop();
+  /// Unless it is paused or not started, and beginning with what is in the buffer.
+  void read_on();
+  void offer_received();
   /// Runs `work`; without memory for it the connection ends. Nothing may throw through libuv.
   template <class Work>
   void attempt(Work work) {

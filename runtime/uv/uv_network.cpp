@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "runtime/coarse_clock.hpp"
 #include "runtime/uv/uv_connection.hpp"
 #include "runtime/uv/uv_listener.hpp"
 #include "runtime/uv/uv_loop.hpp"
@@ -263,6 +264,19 @@ void UvNetwork::connect(const std::string& host, std::uint16_t port, std::int64_
     return;
   }
   request.release();
+}
+
+void UvNetwork::read_until(std::int64_t ms) {
+  read_until_ms_ = ms;
+  if (held_.empty() || loop_.now_ms() >= ms) return;
+  for (UvConnection* const each : std::exchange(held_, {})) each->read_on();
+}
+
+/// Not by the time of the turn: the loop may have stood still since that began.
+bool UvNetwork::holds_back(UvConnection& connection) {
+  if (read_until_ms_ == INT64_MAX || coarse_now_us() / 1000 < read_until_ms_) return false;
+  held_.insert(&connection);
+  return true;
 }
 
 void UvNetwork::flush_later(UvConnection& connection) {

@@ -7,9 +7,10 @@
 
 #include <memory>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
-#include "runtime/stream.hpp"
+#include "runtime/holding_network.hpp"
 #include "runtime/uv/listen_table.hpp"
 
 namespace braid {
@@ -17,7 +18,7 @@ namespace braid {
 class UvLoop;
 class UvConnection;
 
-class UvNetwork final : public Network {
+class UvNetwork final : public HoldingNetwork {
  public:
   UvNetwork(UvLoop& loop, std::shared_ptr<ListenTable> listening) : loop_(loop), listening_(std::move(listening)) {}
 
@@ -27,7 +28,11 @@ class UvNetwork final : public Network {
                                                                 Accepted accepted) override;
   Result<std::array<std::unique_ptr<Stream>, 2>, std::string> open_pair() override;
   void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override;
+  void read_until(std::int64_t ms) override;
 
+  /// Whether what `connection` has received must wait; then it is offered again in its time, unless it is forgotten.
+  bool holds_back(UvConnection& connection);
+  void forget(UvConnection& connection) { held_.erase(&connection); }
   /// `connection` has something to send at the turn's end, or has lost its peer.
   void flush_later(UvConnection& connection);
   /// Closes every socket that is left; their owners hear nothing.
@@ -40,6 +45,8 @@ class UvNetwork final : public Network {
   std::shared_ptr<ListenTable> listening_;
   std::vector<UvConnection*> to_flush_, flushing_;
   std::vector<UvConnection*> lost_;  ///< more than end in one turn
+  std::int64_t read_until_ms_ = INT64_MAX;
+  std::unordered_set<UvConnection*> held_;
 };
 
 /// "ip:port" of a socket's end; empty when the system does not tell.

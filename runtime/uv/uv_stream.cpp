@@ -27,9 +27,7 @@ UvStream::~UvStream() {
 void UvStream::start(StreamHandler& handler) {
   if (!connection_ || connection_->state_ != UvConnection::State::open) return;
   connection_->handler_ = &handler;
-  if (connection_->paused_) return;
-  connection_->read_start();
-  if (!connection_->received_.empty()) connection_->offer_later();
+  connection_->read_on();
 }
 
 std::unique_ptr<Stream> UvStream::take_over() {
@@ -86,9 +84,7 @@ void UvStream::pause_reading() {
 void UvStream::resume_reading() {
   if (!connection_ || connection_->state_ != UvConnection::State::open) return;
   connection_->paused_ = false;
-  if (!connection_->handler_) return;
-  connection_->read_start();
-  if (!connection_->received_.empty()) connection_->offer_later();
+  connection_->read_on();
 }
 
 void UvStream::close(std::int64_t deadline_ms) {
