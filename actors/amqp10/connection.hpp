@@ -101,7 +101,10 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   template <class Reply, class Request>
   void define(Request request, std::function<void(const Reply&)> then) {
     if (const auto definitions = access_.define(request))
-      return await<Reply>(**definitions, std::move(request), std::move(then));
+      return await<Reply>(**definitions, std::move(request), [this, then = std::move(then)](const Reply& reply) {
+        if (!reply.refusal || reply.refusal->code != amqp::ReplyCode::internal_error) return then(reply);
+        give_no_answer(reply.refusal->text);
+      });
     Reply refused;
     refused.refusal = access_.refusal();
     then(refused);
@@ -140,6 +143,9 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void take_close();
   void drain();
   void fail(const Error& error);
+  /// For what the node could not do, and its successor may. What is refused is not tried again; a client that comes
+  /// back does that.
+  void give_no_answer(std::string why);
   void end();
 
   // connection_links.cpp: sessions, links and their flow

@@ -262,6 +262,12 @@ void Connection::drain() {
   if (flights_ == 0) fail({condition::connection_forced, "the broker shuts down"});
 }
 
+void Connection::give_no_answer(std::string why) {
+  // The residents' failures may come before the node has got round to this connection.
+  if (services_.data_elsewhere && strand()) return;
+  fail({condition::connection_forced, std::move(why)});
+}
+
 void Connection::fail(const Error& error) {
   if (phase_ >= Phase::closing) return;
   if (error.condition != condition::connection_forced) ++services_.metrics.protocol_errors;

@@ -220,12 +220,8 @@ void Connection::send_batch(amqp::SealedBatch sealed) {
   ++flights_;
   in_flight_bytes_ += flight->bytes;
   const auto published = [this, flight](const Published& reply) {
-    // What is rejected is not sent again, so these get no outcome: a client that comes back sends them anew.
-    if (reply.error == QueueErrc::unknown_outcome || reply.error == QueueErrc::shutting_down) {
-      // The residents' failures may come before the node has got round to this connection.
-      if (services_.data_elsewhere && strand()) return;
-      return fail({condition::connection_forced, "it is not known whether messages are stored"});
-    }
+    if (reply.error == QueueErrc::unknown_outcome || reply.error == QueueErrc::shutting_down)
+      return give_no_answer("it is not known whether messages are stored");
     std::uint32_t refused_from = reply.error == QueueErrc::none ? UINT32_MAX : 0;
     for (const Published::Refusal& refusal : reply.refused) refused_from = std::min(refused_from, refusal.from);
     landed(*flight, refused_from);
