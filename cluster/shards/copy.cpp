@@ -130,7 +130,7 @@ ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write wri
 std::optional<LogRange> ShardCopy::wanted() const {
   if (current_ == offer_.logs.size()) return std::nullopt;
   const LogRange& offered = offer_.logs[current_];
-  return LogRange{offered.partition, lost_ ? *lost_->wanted(offered.end) : next_, offered.end};
+  return lost_ ? lost_->wanted(offered.end) : LogRange{offered.partition, next_, offered.end};
 }
 
 void ShardCopy::open_logs() {

@@ -67,10 +67,14 @@ LostRange::LostRange(Journal& journal, const LogRange& lost, Offset fetched_from
   std::erase_if(doubted_, [this](const auto& it) { return !commits_.contains(it.second); });
 }
 
-std::optional<Offset> LostRange::wanted(Offset log_end) const {
-  if (!doubted_.empty()) return doubted_.begin()->first;
+std::optional<LogRange> LostRange::wanted(Offset log_end) const {
+  if (!doubted_.empty()) {
+    // That batch alone: were it erased, a longer read would go on to the damage, and look as if it were lost too.
+    const Offset first = doubted_.begin()->first;
+    return LogRange{lost_.partition, first, Offset(first.value + 1)};
+  }
   if (std::ssize(commits_) <= room() || looked_to_ >= log_end) return std::nullopt;
-  return looked_to_;
+  return LogRange{lost_.partition, looked_to_, log_end};
 }
 
 bool LostRange::look_at(const CopyPiece& piece) {

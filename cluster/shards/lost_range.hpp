@@ -29,8 +29,8 @@ class LostRange {
   LostRange(Journal& journal, const LogRange& lost, Offset fetched_from, const std::vector<CopiedBatch>& named);
 
   Offset end() const { return lost_.end; }
-  /// Where the piece begins that has to be looked at before the markers are known.
-  std::optional<Offset> wanted(Offset log_end) const;
+  /// What has to be looked at before the markers are known.
+  std::optional<LogRange> wanted(Offset log_end) const;
   /// False if the leader's log was compacted where the follower has it.
   [[nodiscard]] bool look_at(const CopyPiece& piece);
   std::map<Offset, Bytes> take_markers();
