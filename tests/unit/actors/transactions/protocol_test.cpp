@@ -179,6 +179,18 @@ TEST_CASE("a transaction whose time is up is aborted, also when the broker has r
   producer.write("t", "again");
 }
 
+TEST_CASE("a transaction is not aborted for having been read by a clock that has just jumped ahead") {
+  KafkaWorld world;
+  world.create_topic("t");
+  TransactionalClient producer(world, "id", false, 60000);
+  producer.write("t", "v");
+  world.restart();
+  world.machine().jump_clock(86'400'000);
+  world.world().run_for(5000);
+  producer.reconnect();
+  CHECK(producer.end(Marker::commit) == ErrorCode::none);
+}
+
 TEST_CASE("offsets of a transaction count when it is committed, and until then nobody is told a stable one") {
   const bool second = GENERATE(false, true);
   KafkaWorld world;
