@@ -109,6 +109,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
+    services_.back()->expiry_clock.now();  // it knows a jump only by an earlier look
     services_.back()->duty = start_.duty;
     services_.back()->has_residents = has_data();
     if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();

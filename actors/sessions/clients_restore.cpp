@@ -293,9 +293,10 @@ void Registry::adopt(Shard& shard, Loading loading) {
   session.is_away = true;
   count_away(1);
   // A client that was connected went when the broker did; nobody knows when that was, so its time begins now.
-  const std::int64_t now_ms = loop().wall_clock().value;
-  session.away_since_ms = record.away_since_ms != 0 ? std::min(record.away_since_ms, now_ms) : now_ms;
-  session.away_since_us = loop().now_us() - (now_ms - session.away_since_ms) * 1000;
+  session.away_since_ms = record.away_since_ms != 0 ? record.away_since_ms : loop().wall_clock().value;
+  // A time that is yet to come stays as it is written: the next to read it may have a better clock than this one.
+  const std::int64_t away_ms = std::max<std::int64_t>(services_.expiry_clock.now().value - session.away_since_ms, 0);
+  session.away_since_us = loop().now_us() - away_ms * 1000;
   session.filters.all_of([&](std::string_view filter) {
     const SubscriptionNote note = read_note(session.filters.note(filter));
     if (!note.retained_to_come) return true;

@@ -299,7 +299,7 @@ void TransactionCoordinatorActor::account(Entry& entry) {
   // A clock that was set back does not make it longer.
   const TransactionRecord& record = transaction.record();
   const std::int64_t age_ms =
-      std::clamp<std::int64_t>(loop().wall_clock().value - record.started.value, 0, record.timeout_ms);
+      std::clamp<std::int64_t>(services_.expiry_clock.now().value - record.started.value, 0, record.timeout_ms);
   entry.timer = after(record.timeout_ms - age_ms, [this, &entry] {
     BRAID_LOG_LIMITED(info, "transactions", {{"id", entry.id}}, "aborted: its producer has not ended it within {} ms",
                       entry.transaction.record().timeout_ms);
