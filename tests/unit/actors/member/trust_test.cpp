@@ -84,6 +84,7 @@ TEST_CASE("a node's certificate runs out, and the node makes another") {
   Trust node = node_with("", ours);
   REQUIRE(node.refresh(ours, true, in_hours(-8 * 24)));
   CHECK(meeting(node, node_with("", ours)).empty());
+  CHECK_THAT(node.hint(), Catch::Contains("clocks"));
   REQUIRE(node.refresh(ours, true, in_hours(0)));
   CHECK(meeting(node, node_with("", ours)) == "node 1");
 }

@@ -19,6 +19,16 @@ TEST_CASE_METHOD(ThreeNodes, "nodes that start minutes apart say whom they wait 
   form();
 }
 
+TEST_CASE_METHOD(ThreeNodes, "nodes whose clocks differ say so until they agree", "[nodes]") {
+  form();
+  n3.node.jump_clock(120'000);
+  require_says(n1, "the clock of node 3 is more than a minute ahead of this node's");
+  require_says(n3, "the clock of node 1 is more than a minute behind this node's");
+  require_whole();
+  n3.node.jump_clock(-110'000);
+  CHECK(run_until([&] { return !n1.says("clock") && !n2.says("clock") && !n3.says("clock"); }));
+}
+
 TEST_CASE_METHOD(ThreeNodes, "nodes with different seeds form nothing", "[nodes]") {
   n2.options.seeds.pop_back();
   start_all();
