@@ -85,7 +85,7 @@ Hello Presence::own_hello() const {
 
 Pulse Presence::own_pulse() const {
   const RosterRow* leading = leader() ? host_.roster().find(*leader()) : nullptr;
-  return {leading ? leading->card.address : "", context_.published.applied_index};
+  return {leading ? leading->card.address : "", context_.published.applied_index, loop_.wall_clock().value};
 }
 
 PeerIndexes Presence::peers() const {
@@ -130,6 +130,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
+    compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }
   if (auto* parcel = std::get_if<Parcel>(&frame.body))
@@ -159,6 +160,16 @@ void Presence::note_sighting(Sighting seen) {
   all.push_back(seen);
 }
 
+/// Who leads deletes for all, by its own clock. Which of two is right only a person can tell.
+void Presence::compare_clocks(NodeId peer, std::int64_t its_wall_ms) {
+  constexpr std::int64_t minute_ms = 60'000;
+  const std::int64_t own_ms = loop_.wall_clock().value;
+  if (its_wall_ms != 0 && (its_wall_ms > own_ms + minute_ms || its_wall_ms < own_ms - minute_ms))
+    other_clocks_[peer] = its_wall_ms > own_ms ? "ahead of" : "behind";
+  else
+    other_clocks_.erase(peer);
+}
+
 ReplicaStatus Presence::status() const {
   ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
                        host_.replica().term(), leader(), committed_members(), host_.roster()};
@@ -180,6 +191,11 @@ ReplicaStatus Presence::status() const {
         "the catalog's logs here and on node {} contradict each other, as when a directory was put back from a copy: "
         "one of the two nodes has to be emptied",
         other->node.value);
+  } else if (status.leader) {
+    for (const auto& [node, way] : other_clocks_)
+      if (status.peers.contains(node))
+        status.sentence += fmt::format("{}the clock of node {} is more than a minute {} this node's",
+                                       status.sentence.empty() ? "" : "; ", node.value, way);
   }
   return status;
 }

@@ -47,6 +47,7 @@ class Presence final : Mesh::Handler {
 
   const raft::Membership& committed_members() const { return host_.replica().log().applied().members; }
   void note_sighting(Sighting seen);
+  void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
   void try_to_form();
   bool lacks_witness() const;
   void wait_for(const std::string& sentence);
@@ -59,6 +60,7 @@ class Presence final : Mesh::Handler {
   RaftHost host_;
   std::map<NodeId, std::string> leader_by_hearsay_;
   PeerIndexes in_force_;
+  std::map<NodeId, std::string_view> other_clocks_;  ///< those that differ from the own, and which way
   std::uint64_t told_in_force_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;

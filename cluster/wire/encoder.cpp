@@ -182,7 +182,9 @@ class Packer {
   Offset<wire::Refusal> pack(const Refusal& it) {
     return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));
   }
-  Offset<wire::Pulse> pack(const Pulse& it) { return wire::CreatePulse(out_, pack(it.leader), it.in_force); }
+  Offset<wire::Pulse> pack(const Pulse& it) {
+    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms);
+  }
   Offset<wire::Raft> pack(const RaftFrame& frame) {
     const RaftFields it = std::visit(FieldsOf{}, frame.payload);
     const auto* append = std::get_if<raft::Append>(&frame.payload);

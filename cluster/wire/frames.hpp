@@ -36,6 +36,7 @@ struct Refusal {
 struct Pulse {
   std::string leader{};
   std::uint64_t in_force = 0;  ///< the last entry that the sender's loops have; 0: none, or it does not say
+  std::int64_t wall_ms = 0;    ///< the sender's time of day; 0: it does not say
 };
 /// For the leader to append, in their order.
 struct Forward {
