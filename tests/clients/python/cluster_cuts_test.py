@@ -18,6 +18,7 @@ import unittest
 
 import kafka_requests
 from broker import eventually
+from cluster_clients import PERSISTENT, amqp_channel
 from cluster_load import LoadCase
 from cluster_witnesses import LONG, Witnesses, programs
 from kafka_requests import ask
@@ -151,6 +152,19 @@ class Cuts(CutsCase):
                 pauses = self.under_load(self.formed(*self.SETTINGS), self.for_300_s())
                 self.assertEqual({name: pause_s for name, pause_s in pauses.items() if pause_s >= self.LONGER_S.get(name, 10)}, {})
             self.doCleanups()
+
+
+class NarrowLinks(CutsCase):
+    def test_the_data_node_stays_while_a_message_takes_seconds_to_reach_the_others(self):
+        data = self.serving(*self.formed())
+        channel = amqp_channel(data)
+        channel.queue_declare("bulky", durable=True)
+        try:
+            shell(f"tc -n n{data.id} qdisc add dev out root tbf rate 16mbit burst 64kb latency 50ms")
+        except subprocess.CalledProcessError:
+            self.skipTest("this machine narrows no link")
+        channel.basic_publish("", "bulky", bytes(8 << 20), PERSISTENT)  # eight seconds for the two copies
+        self.assertNotIn("leads shard", data.text())
 
 
 class Healing(CutsCase):

@@ -414,6 +414,20 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   CHECK(piece->log_start == wanted.end);
 }
 
+TEST_CASE_METHOD(Copying, "a copy goes over a link that takes seconds only once", "[shards]") {
+  constexpr int batches = 10;
+  Keeper& far = shards.keepers[2];
+  shards.wipe(far);
+  append(batches);
+  std::size_t& copied = shards.tally["batches copied"];
+  copied = 0;
+  far.hears_late_ms = 3000;
+  shards.start(far);
+  REQUIRE(shards.run_until([&] { return copied > 0 && shards.is_whole(); }, 300'000));
+  CHECK(copied <= std::size_t{batches});
+  CHECK(shards.read(far, partition) == shards.read(shards.appointed(), partition));
+}
+
 TEST_CASE_METHOD(Copying, "a piece that is slow to arrive is not sent for each fetch", "[shards]") {
   Keeper& away = shards.keepers[2];
   shards.crash(away);

@@ -68,7 +68,8 @@ void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {
     receiver.node.loop().post(
         [&receiver, sender, frame] { receiver.lane->hear(sender, std::get<Parcel>(frame->body)); });
   };
-  const auto delay_ms = static_cast<std::int64_t>(world.random() % (world.random() % 200 == 0 ? 300 : 3));
+  const auto delay_ms =
+      receiver.hears_late_ms + static_cast<std::int64_t>(world.random() % (world.random() % 200 == 0 ? 300 : 3));
   wire_.loop().post([this, delay_ms, arrive] { wire_.loop().after(delay_ms, arrive); });
 }
 

@@ -22,6 +22,7 @@ struct Keeper {
   LaneStatus status{};
   std::uint64_t life = 0;
   std::set<NodeId> deaf_to{};
+  std::int64_t hears_late_ms = 0;  ///< as behind a narrow link
   bool hears_catalog = true;
   std::int64_t ended_at_us = 0;
 
