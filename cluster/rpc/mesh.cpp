@@ -12,11 +12,33 @@ namespace {
 constexpr std::uint64_t pulse_ticks = 4;  ///< dialling is tried as often
 constexpr std::int64_t dial_timeout_ms = 1000;
 constexpr std::size_t max_links = 8 * max_nodes;
+/// Each is under 200 bytes, and a control frame is short.
+constexpr std::size_t most_overtaking = max_control_frame_bytes / 256;
 
 Channel channel_for(const FrameBody& body) {
   if (std::holds_alternative<Pulse>(body)) return Channel::control;
   const auto* message = std::get_if<RaftFrame>(&body);
   return message && !std::holds_alternative<raft::Append>(message->payload) ? Channel::control : Channel::bulk;
+}
+
+/// What decides who leads. Of all else that shards say they count on the order.
+bool may_overtake(const ShardMessage& message) {
+  const auto* frame = std::get_if<RaftFrame>(&message.body);
+  return frame && (std::holds_alternative<raft::Heartbeat>(frame->payload) ||
+                   std::holds_alternative<raft::HeartbeatReply>(frame->payload) ||
+                   std::holds_alternative<raft::VoteRequest>(frame->payload) ||
+                   std::holds_alternative<raft::VoteGranted>(frame->payload));
+}
+
+std::vector<Parcel> take_overtaking(Parcel& parcel) {
+  std::vector<Parcel> taken;
+  for (const ShardMessage& message : parcel.messages) {
+    if (!may_overtake(message)) continue;
+    if (taken.empty() || taken.back().messages.size() == most_overtaking) taken.push_back({parcel.generation, {}});
+    taken.back().messages.push_back(message);
+  }
+  std::erase_if(parcel.messages, may_overtake);
+  return taken;
 }
 
 }  // namespace
@@ -172,6 +194,11 @@ void Mesh::send_pulses() {
 bool Mesh::send(ReplicaId to, FrameBody body) {
   if (!reaches(to)) return false;
   Link& link = *find_link(to, channel_for(body));
+  // Also where no backlog is seen: the system's buffer alone may hold seconds of a narrow link.
+  if (auto* parcel = std::get_if<Parcel>(&body)) {
+    for (Parcel& ahead : take_overtaking(*parcel)) send_on(*find_link(to, Channel::control), std::move(ahead));
+    if (parcel->messages.empty()) return true;
+  }
   return send_on(link, std::move(body));
 }
 
