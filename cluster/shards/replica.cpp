@@ -167,6 +167,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
                       "a message contradicts the shard's log here");
   if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
   look_for_forgotten(from, frame);
+  if (const auto* confirmed = std::get_if<raft::LeaderConfirmed>(&frame.payload)) note_arrival(from, confirmed->round);
   // Who is to lead lacks entries, and only a leader can give them to it.
   if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
       raft_->role() != raft::Role::candidate)

@@ -125,9 +125,9 @@ class ShardReplica final : public Quorum {
   struct Offer {
     bool is_made = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
-    LogRange failed{};          ///< what the last read that failed was for
-    LogRange sent{};            ///< what the last piece was for
-    std::uint32_t repeats = 0;  ///< of the fetch for that
+    LogRange failed{};             ///< what the last read that failed was for
+    LogRange sent{};               ///< what the last piece was for
+    std::uint64_t on_its_way = 0;  ///< the number of the offer or the last piece, until it has arrived or is lost
   };
 
   raft::ReplicaId id() const;
@@ -173,6 +173,9 @@ class ShardReplica final : public Quorum {
   bool has_caught_up(raft::ReplicaId member) const;
   void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
   void send_piece(raft::ReplicaId follower, CopyPiece piece);
+  /// An offer or a piece.
+  void send_for_copy(raft::ReplicaId follower, ShardMessage::Body body);
+  void note_arrival(raft::ReplicaId follower, std::uint64_t number);
   void end_offer(raft::ReplicaId follower);
   void count_silence();
 
@@ -222,6 +225,7 @@ class ShardReplica final : public Quorum {
   std::uint32_t ticks_as_leader_ = 0;
   std::map<NodeId, std::uint64_t> incarnations_;  ///< as the nodes have said in this term
   std::map<raft::ReplicaId, Offer> offers_;
+  std::uint64_t sent_for_copies_ = 0;
   bool is_steering_due_ = false;
 
   // Of a follower.

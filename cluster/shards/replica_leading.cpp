@@ -2,8 +2,6 @@
 //
 // What a leader does beside appending: it brings the members to what the catalog wants, gives copies to those who need
 // one, and makes way for the node that is to lead.
-#include <bit>
-
 #include "cluster/nodes/steering.hpp"
 #include "cluster/shards/lane.hpp"
 #include "cluster/shards/replica.hpp"
@@ -19,12 +17,6 @@ constexpr std::uint32_t offer_ticks = 8;
 constexpr std::uint32_t first_ticks = 4;
 /// In a row, of one place. A follower asks twice a second, and a disk may only be busy.
 constexpr std::uint32_t reads_before_loss = 10;
-
-/// A piece that is asked for again may only be slow, and each double of it holds up the next one. So it is sent ever
-/// more seldom, down to once in eight seconds.
-bool is_sent_again(std::uint32_t repeats) {
-  return std::has_single_bit(repeats) || repeats % 16 == 0;
-}
 
 }  // namespace
 
@@ -110,7 +102,8 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (!fetch) return end_offer(from);
   offer->second.silent_ticks = 0;
   if (fetch->wanted.start == fetch->wanted.end) return;
-  if (fetch->wanted == offer->second.sent && !is_sent_again(++offer->second.repeats)) return;
+  // A piece that is asked for again may only be slow, and each double of it would hold up the next one.
+  if (fetch->wanted == offer->second.sent && offer->second.on_its_way != 0) return;
   const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
   read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece, Errc error) {
     const auto open = offers_.find(from);
@@ -132,7 +125,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
     } else {
       open->second.failed_reads = 0;
     }
-    if (std::exchange(open->second.sent, piece.wanted) != piece.wanted) open->second.repeats = 0;
+    open->second.sent = piece.wanted;
     send_piece(from, std::move(piece));
   });
 }
@@ -142,10 +135,24 @@ void ShardReplica::send_piece(raft::ReplicaId follower, CopyPiece piece) {
   for (const CopiedBatch& batch : piece.batches) bytes += batch.bytes.size();
   const std::int64_t delay_ms =
       lane_.copy_pace.delay_ms(bytes, lane_.order().copy_bytes_per_second, lane_.loop().now_us());
-  if (delay_ms == 0) return send(follower, std::move(piece));
+  if (delay_ms == 0) return send_for_copy(follower, std::move(piece));
   lane_.loop().after(delay_ms, [this, follower, piece = std::move(piece)] {
-    if (offers_.contains(follower)) send(follower, piece);
+    if (offers_.contains(follower)) send_for_copy(follower, piece);
   });
+}
+
+/// No time tells a slow link from a loss. So each tick sends a question after it, which cannot overtake it: Raft's for
+/// a read index, which every follower answers and shards have no other use for.
+void ShardReplica::send_for_copy(raft::ReplicaId follower, ShardMessage::Body body) {
+  offers_.at(follower).on_its_way = ++sent_for_copies_;
+  send(follower, std::move(body));
+}
+
+void ShardReplica::note_arrival(raft::ReplicaId follower, std::uint64_t number) {
+  const auto offer = offers_.find(follower);
+  if (offer == offers_.end() || offer->second.on_its_way != number) return;
+  offer->second.on_its_way = 0;
+  offer->second.silent_ticks = 0;
 }
 
 std::size_t ShardReplica::open_offers() const {
@@ -171,7 +178,7 @@ bool ShardReplica::make_offer(bool also_to_guest) {
       if (const auto end = ends.find(log.partition); end != ends.end()) log.end = std::min(log.end, end->second);
       log.start = std::min(log.start, log.end);
     }
-    send(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs)});
+    send_for_copy(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs)});
     return offer.is_made = true;
   }
   return false;
@@ -187,9 +194,13 @@ void ShardReplica::end_offer(raft::ReplicaId follower) {
 void ShardReplica::count_silence() {
   is_steering_due_ = true;
   std::vector<raft::ReplicaId> over;
-  for (auto& [follower, offer] : offers_)
-    if (offer.is_made ? ++offer.silent_ticks > offer_ticks : !raft_->leadership()->followers().contains(follower))
-      over.push_back(follower);
+  const auto& followers = raft_->leadership()->followers();
+  for (auto& [follower, offer] : offers_) {
+    const bool is_on_its_way = offer.on_its_way != 0, is_member = followers.contains(follower);
+    if (is_on_its_way) send(follower, RaftFrame{raft_->term(), raft::ConfirmLeader{offer.on_its_way}});
+    const bool is_only_slow = is_on_its_way && is_member && followers.at(follower).is_alive(answers_at_all);
+    if (offer.is_made ? ++offer.silent_ticks > offer_ticks && !is_only_slow : !is_member) over.push_back(follower);
+  }
   for (const auto follower : over) end_offer(follower);
   if (!offers_.empty()) lane_.offers_changed();
 }
