@@ -4,6 +4,7 @@
 // received is known after a restart.
 #include "model/batch_builder.hpp"
 #include "queue_world.hpp"
+#include "runtime/simulation/sim_disk.hpp"
 #include "support/seed.hpp"
 #include "support/tiny_portions.hpp"
 
