@@ -146,6 +146,19 @@ class Deposed(ShardsCase):
         for node in others:
             node.process.send_signal(signal.SIGCONT)
 
+    def test_one_that_has_given_up_its_residents_starts_anew_without_waiting_for_a_request(self):
+        """As for that of a probe, which it does not read if it has stood still."""
+        one, *others = self.formed("cluster.spread_leaders=false")
+        for node in others:
+            node.freeze()
+        one.says("leads no more")
+        with socket.create_connection((HOST, one.ports["http"]), PATIENCE_S):
+            self.assertEqual(one.probe("/livez"), 200)  # so the one before it is accepted
+            for node in others:
+                node.process.send_signal(signal.SIGCONT)
+            eventually(lambda: "http on" in one.text().partition("starts again from its journals")[2], one.text)
+        self.assertNotIn("finish sessions", one.text())
+
     def test_one_that_makes_way_refuses_no_durable_subscription_of_amqp_10(self):
         one, two, _ = self.formed("cluster.spread_leaders=false")
         durable = composite("source", "/exchanges/amq.topic/news", 2)
