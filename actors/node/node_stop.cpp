@@ -84,9 +84,11 @@ void Node::stop(std::function<void(bool)> done) {
   const auto ending = std::make_shared<SessionsEnding>();
   ending->loops_with_sessions = loops_.size();
   const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
+  // Until it has started anew the cluster lacks it. And a request that the read lease holds back would never come.
+  const bool hurries = hands_over || has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,
-                   everywhere([ending, hands_over](Services& services, std::function<void()> finished) {
-                     if (!hands_over) return services.sessions.drain(std::move(finished));
+                   everywhere([ending, hurries](Services& services, std::function<void()> finished) {
+                     if (!hurries) return services.sessions.drain(std::move(finished));
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
                      await_standstill(services, SIZE_MAX, ending, finished);
                    }));
