@@ -110,6 +110,9 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
       result = http_->send(request);
     }
+  if (method != "GET" && result.error() == httplib::Error::Read && !is_encrypted_)
+    fail("the request was interrupted: " + address_ + " has not answered, and may have done what it was asked",
+         exit_code::unhealthy);
   if (!result) fail_without_answer(static_cast<int>(result.error()));
   return {result->status, std::move(result->body), result->get_header_value("ETag")};
 }

@@ -333,6 +333,17 @@ class Diagnosis(CommandCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return {(each["check"], each["verdict"]): each["finding"] for each in json.loads(done.stdout)}
 
+    def test_a_change_that_gets_no_answer_is_not_said_to_have_met_no_broker(self):
+        """As that of a node which is asked to remove itself."""
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+
+        def hang_up():
+            with listener.accept()[0] as connection:
+                connection.recv(4096)
+
+        threading.Thread(target=hang_up, daemon=True).start()
+        self.assertIn("may have done", self.sh(f"braid node remove 1 --broker 127.0.0.1:{listener.getsockname()[1]}", 3))
+
     def test_a_change_is_asked_for_again_when_the_node_starts_anew_before_it_answers(self):
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
 
