@@ -8,6 +8,7 @@
 #include "actors/admin/node_admin.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/read_lease.hpp"
 #include "cluster/member_link.hpp"
 #include "persistence/catalog/commands.hpp"
 #include "persistence/catalog/store.hpp"
@@ -181,6 +182,50 @@ TEST_CASE("a cluster is not healthy before the node that was appointed serves", 
     services.member->show(status);
     CHECK(state_when_served_by(3) == (over == 7 ? "degraded" : "healthy"));
   }
+}
+
+TEST_CASE("a node that serves is up, whatever it has to say of clocks", "[member]") {
+  braid::test::KafkaWorld world;
+  Services& services = world.node().services(0);
+  NodeAdmin admin({&services}, services, world.settings());
+  const std::int32_t own = world.settings().node_id;
+  cluster::MemberStatus status;
+  status.replica = catalog_of(own, nodes_of({own}), {});
+  status.replica.sentence = "the clock of node 3 is more than a minute ahead of this node's";
+  for (const cluster::Phase phase : {cluster::Phase::member, cluster::Phase::joining}) {
+    status.replica.phase = phase;
+    services.member->show(status);
+    const Json described = admin.describe_cluster();
+    CHECK(described.items("nodes").front().text("state") == (phase == cluster::Phase::member ? "up" : "waiting"));
+    CHECK(described.items("nodes").front().text("note") == status.replica.sentence);
+  }
+}
+
+TEST_CASE("a data node whose term is over reads on while its catalog keeps it from starting anew", "[member]") {
+  struct Told final : HoldingNetwork {
+    Result<std::unique_ptr<Listener>, std::string> listen(const std::string&, std::uint16_t, Accepted) override {
+      return Unexpected{std::string("it has no ports")};
+    }
+    void connect(const std::string&, std::uint16_t, std::int64_t, Connected) override {}
+    void read_until(std::int64_t ms) override { until_ms = ms; }
+    std::int64_t until_ms = INT64_MAX;
+  } network;
+  SimWorld world({.seed = 1});
+  Loop& loop = world.add_node("one").loop();
+  const auto link = std::make_shared<cluster::MemberLink>();
+  cluster::ReadBarrier barrier(loop, *link);
+  ReadLease lease(loop, network, *link, barrier, [] { return true; });
+  const auto show = [&](cluster::Phase phase) {
+    cluster::MemberStatus status;
+    status.replica.phase = phase;
+    link->show(status);
+  };
+  const auto reads = [&] { return network.until_ms > loop.now_ms(); };
+  show(cluster::Phase::member);
+  world.on(loop, [&] { lease.look(); });
+  REQUIRE(!reads());
+  show(cluster::Phase::starting);  // as when its disk refuses
+  CHECK(world.run_until(reads, 60'000));
 }
 
 TEST_CASE("no client is sent to a data node that says that it does not serve", "[member]") {
