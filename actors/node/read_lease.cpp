@@ -20,8 +20,11 @@ void ReadLease::look() {
     looks_left_ = std::make_shared<int>(static_cast<int>(kLongestDoubtMs / kLookInDoubtMs));
     barrier_.wait([left = looks_left_](const cluster::MemberAnswer&) { *left = 0; });
   }
-  const bool is_in_cluster = link_.status() != nullptr;
-  const bool holds = is_in_cluster && (*looks_left_ > 0 || is_deposed_());
+  const auto status = link_.status();
+  const bool is_in_cluster = status != nullptr;
+  // Only a member starts anew. Where the catalog's disk has failed that may be hours away, and probes are to tell why.
+  const bool starts_anew = is_in_cluster && status->replica.phase == cluster::Phase::member && is_deposed_();
+  const bool holds = starts_anew || (is_in_cluster && *looks_left_ > 0);
   if (*looks_left_ > 0) --*looks_left_;
   until_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
   network_.read_until(holds ? 0 : until_ms_);
