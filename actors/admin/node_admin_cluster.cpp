@@ -71,7 +71,8 @@ Json::Array nodes_of(const MemberStatus& status, NodeId own, const cluster::Trai
                   !is_up && it.unreached.contains(card.address) ? it.unreached.at(card.address) : "", card.traits);
   }
   const std::string& note = status.awaited.empty() ? it.sentence : status.awaited;
-  nodes[own] = node_json(own, status.address, role_of(it.replica), note.empty() ? "up" : "waiting", &status,
+  const bool waits = !status.awaited.empty() || it.phase != cluster::Phase::member;
+  nodes[own] = node_json(own, status.address, role_of(it.replica), waits ? "waiting" : "up", &status,
                          it.catalog.applied_index, note, traits);
   Json::Array all;
   for (auto& [id, node] : nodes) all.push_back(std::move(node));
