@@ -3,6 +3,7 @@
 // Who dials says hello first; who accepts answers with its own, or with a refusal. A pulse then says "admitted".
 #include "cluster/rpc/mesh.hpp"
 
+#include "cluster/rpc/overtaking.hpp"
 #include "config/address.hpp"
 #include "runtime/log.hpp"
 
@@ -12,33 +13,11 @@ namespace {
 constexpr std::uint64_t pulse_ticks = 4;  ///< dialling is tried as often
 constexpr std::int64_t dial_timeout_ms = 1000;
 constexpr std::size_t max_links = 8 * max_nodes;
-/// Each is under 200 bytes, and a control frame is short.
-constexpr std::size_t most_overtaking = max_control_frame_bytes / 256;
 
 Channel channel_for(const FrameBody& body) {
   if (std::holds_alternative<Pulse>(body)) return Channel::control;
   const auto* message = std::get_if<RaftFrame>(&body);
   return message && !std::holds_alternative<raft::Append>(message->payload) ? Channel::control : Channel::bulk;
-}
-
-/// What decides who leads. Of all else that shards say they count on the order.
-bool may_overtake(const ShardMessage& message) {
-  const auto* frame = std::get_if<RaftFrame>(&message.body);
-  return frame && (std::holds_alternative<raft::Heartbeat>(frame->payload) ||
-                   std::holds_alternative<raft::HeartbeatReply>(frame->payload) ||
-                   std::holds_alternative<raft::VoteRequest>(frame->payload) ||
-                   std::holds_alternative<raft::VoteGranted>(frame->payload));
-}
-
-std::vector<Parcel> take_overtaking(Parcel& parcel) {
-  std::vector<Parcel> taken;
-  for (const ShardMessage& message : parcel.messages) {
-    if (!may_overtake(message)) continue;
-    if (taken.empty() || taken.back().messages.size() == most_overtaking) taken.push_back({parcel.generation, {}});
-    taken.back().messages.push_back(message);
-  }
-  std::erase_if(parcel.messages, may_overtake);
-  return taken;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cluster/rpc/overtaking.hpp"
 #include "cluster/shards/records.hpp"
 #include "cluster/storage/vote_file.hpp"
 #include "cluster/wire/frames.hpp"
@@ -93,6 +94,21 @@ TEST_CASE("frames and records are read as they were written, by this version and
     const std::vector<std::uint8_t> stored(std::istreambuf_iterator<char>(file), {});
     CHECK(recoded(name, seal(stored)).view() == sealed.view());
   }
+}
+
+TEST_CASE("however many messages of shards overtake, each parcel of them fits a control frame", "[nodes]") {
+  const raft::Position last{Term{INT64_MAX}, RaftIndex{INT64_MAX}};
+  const RaftFrame longest{last.term, raft::VoteRequest{raft::Ballot::transfer, last}};
+  Parcel parcel{UINT64_MAX, std::vector(1000, ShardMessage{ShardId(255), UINT64_MAX, UINT64_MAX, longest})};
+  parcel.messages[500].body = CopyWanted{};
+  std::size_t taken = 0;
+  for (const Parcel& ahead : take_overtaking(parcel)) {
+    CHECK(ahead.generation == parcel.generation);
+    CHECK(encode_frame({UINT64_MAX, ahead}).size() <= max_control_frame_bytes);
+    taken += ahead.messages.size();
+  }
+  CHECK(taken == 999);
+  CHECK(parcel.messages.size() == 1);
 }
 
 TEST_CASE("the largest hello and the largest votes fit their places", "[nodes]") {

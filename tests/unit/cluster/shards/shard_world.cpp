@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "cluster/wire/frames.hpp"
+#include "cluster/rpc/overtaking.hpp"
 #include "model/batch_walker.hpp"
 #include "runtime/log.hpp"
 
@@ -51,7 +51,7 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); }});
 }
 
-void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {
+void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
   Keeper& receiver = keepers[static_cast<std::size_t>(to.value - 1)];
   ++tally["parcels"];
   if (world.random() % 1'000'000 < loss_per_million) return;
@@ -60,7 +60,12 @@ void ShardWorld::carry(Keeper& from, NodeId to, const Parcel& parcel) {
     tally["leaves granted"] += std::holds_alternative<LeaveGranted>(message.body);
     if (const auto* piece = std::get_if<CopyPiece>(&message.body)) tally["batches copied"] += piece->batches.size();
   }
-  auto& in_order = on_their_way_[{from.id, to}];
+  for (const Parcel& ahead : take_overtaking(parcel)) carry_in_order(from, receiver, Channel::control, ahead);
+  if (!parcel.messages.empty()) carry_in_order(from, receiver, Channel::bulk, parcel);
+}
+
+void ShardWorld::carry_in_order(Keeper& from, Keeper& receiver, Channel channel, const Parcel& parcel) {
+  auto& in_order = on_their_way_[{from.id, receiver.id, channel}];
   in_order.push_back(encode_frame({0, parcel}));
   const auto arrive = [&in_order, &receiver, sender = from.id] {
     const auto frame = std::make_shared<Frame>(decode_frame(in_order.pop_front()).value());

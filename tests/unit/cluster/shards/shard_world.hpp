@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cluster/shards/lane.hpp"
+#include "cluster/wire/frames.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 
@@ -78,11 +79,12 @@ class ShardWorld {
  private:
   void open(Keeper& keeper, bool is_alone);
   void tell_order(Keeper& keeper);
-  void carry(Keeper& from, NodeId to, const Parcel& parcel);
+  void carry(Keeper& from, NodeId to, Parcel parcel);
+  void carry_in_order(Keeper& from, Keeper& receiver, Channel channel, const Parcel& parcel);
   void attend(Keeper& keeper);
 
   const std::size_t history_bytes_;
-  std::map<std::pair<NodeId, NodeId>, Fifo<Bytes>> on_their_way_;
+  std::map<std::tuple<NodeId, NodeId, Channel>, Fifo<Bytes>> on_their_way_;
   SimNode& wire_;  ///< its loop has the parcels that are on their way
 };
 
