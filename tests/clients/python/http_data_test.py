@@ -189,7 +189,7 @@ class Mqtt(HttpCase):
         for name, value in ("a", "\1" * 800_000), ("a/b", "\1" * 800_000), ("a/b/secret", "s"), ("a/b/secret/c", "c"):
             self.paho("admin").publish(name, value, retain=True)
         self.user("ada", "read mqtt:a", "read mqtt:a/b", "read mqtt:a/+/+/c")
-        path = "/api/v1/mqtt/retained?limit=3&max_value_bytes=800000"
+        path = "/api/v1/mqtt/retained?limit=2&max_value_bytes=800000"
         self.assertNotIn(b"secret", base64.urlsafe_b64decode(self.get(path, "ada")["next"] + "=="))
         self.assertEqual([each["name"] for each in self.pages(path, "messages", "ada")], ["a", "a/b", "a/b/secret/c"])
 
