@@ -22,8 +22,8 @@ constexpr std::int16_t kFirstFetchWithIds = 13, kFirstFetchWithLeaderHints = 16;
 constexpr std::int32_t kFinalEpoch = -1, kInitialEpoch = 0;
 }  // namespace
 
-FetchWork::FetchWork(Session& session, const Call& call, FetchRequest request, bool denies_lead)
-    : session_(session), call_(call), number_(call.number), request_(std::move(request)), denies_lead_(denies_lead) {}
+FetchWork::FetchWork(Session& session, const Call& call, FetchRequest request)
+    : session_(session), call_(call), number_(call.number), request_(std::move(request)) {}
 
 bool FetchWork::by_id() const {
   return call_.version >= kFirstFetchWithIds;
@@ -177,7 +177,6 @@ void FetchWork::add_source(const OpenTopic& known, const FetchRequest::Partition
   const auto place = known.partition(asked.partition);
   if (!place) return fail(source, known.error());
   source.at = *place;
-  if (denies_lead_) return fail(source, ErrorCode::not_leader_or_follower);
   if (asked.current_leader_epoch >= 0) source.epoch = LeaderEpoch{asked.current_leader_epoch};
   if (asked.last_fetched_epoch >= 0) source.last_read_epoch = LeaderEpoch{asked.last_fetched_epoch};
   source.from = source.next = Offset{asked.fetch_offset};

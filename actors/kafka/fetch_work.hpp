@@ -28,8 +28,7 @@ class Session;
 
 class FetchWork : public std::enable_shared_from_this<FetchWork> {
  public:
-  /// `denies_lead`: each partition is answered "not the leader" (dead_coordinator.hpp).
-  FetchWork(Session& session, const Call& call, FetchRequest request, bool denies_lead);
+  FetchWork(Session& session, const Call& call, FetchRequest request);
 
   /// Of its request, or of the one whose parked reads it took over.
   std::uint64_t number() const { return number_; }
@@ -123,7 +122,6 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   Call call_;
   std::uint64_t number_;
   FetchRequest request_;
-  const bool denies_lead_;
   FetchResponse response_;
   std::vector<TopicName> topics_;
   std::vector<Source> sources_;

@@ -20,7 +20,6 @@
 #include "actors/access/quotas.hpp"
 #include "actors/core/connected_client.hpp"
 #include "actors/kafka/call.hpp"
-#include "actors/kafka/dead_coordinator.hpp"
 #include "actors/kafka/fetch_sessions.hpp"
 #include "actors/kafka/parked_reads.hpp"
 #include "actors/kafka/produce_batch.hpp"
@@ -218,7 +217,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void keep_quiet_fetch(std::shared_ptr<FetchWork> fetch) { quiet_fetch_ = std::move(fetch); }
   std::shared_ptr<FetchWork> take_quiet_fetch() { return std::move(quiet_fetch_); }
   FirstBatches& first_batches() { return first_batches_; }
-  DeadCoordinator& dead_coordinator() { return dead_coordinator_; }
   /// Partitions that may still hold a parked read of this session.
   ParkedReads& parked() { return parked_; }
 
@@ -312,7 +310,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   int share_fetches_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
-  DeadCoordinator dead_coordinator_;
   struct SequenceGap {
     std::uint64_t series;
     std::int64_t found_ms;

@@ -38,7 +38,6 @@ void api_versions(Session& session, const Call& call, ApiVersionsRequest request
     return session.respond(call, response);
   }
   session.set_software(request.client_software_name.view(), request.client_software_version.view());
-  session.dead_coordinator().note_api_versions();
   // Clients that are told of telemetry keep asking what is wanted of them.
   const bool wants_metrics = !session.access().resource_configs()->client_metrics.empty();
   for (const ServedApi& served : served_apis())

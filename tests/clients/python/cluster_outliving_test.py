@@ -40,9 +40,8 @@ class Outliving(ShardsCase):
         self.spread(*nodes)
         for node in nodes:
             eventually(lambda: ask(self.kafka(node), "Metadata", 9, topics=[]), "it has heard where the leader listens")
-        stories = [story(nodes) for story in (self.metadata_waits_for_the_next_leader, self.kafkajs_is_made_to_join_again,
-                                              self.each_listener_has_its_addresses, self.others_name_the_leader,
-                                              self.amqp, self.mqtt, self.policies_and_quotas, self.durabilities)]
+        stories = [story(nodes) for story in (self.metadata_waits_for_the_next_leader, self.each_listener_has_its_addresses,
+                                              self.others_name_the_leader, self.amqp, self.mqtt, self.policies_and_quotas, self.durabilities)]
         for story in stories:
             next(story)
         self.killed_at = time.monotonic()
@@ -67,27 +66,6 @@ class Outliving(ShardsCase):
                 self.assertEqual({each.node_id: each.port for each in told.brokers}, {node.id: node.ports["kafka"] for node in named})
                 self.assertNotEqual(told.controller_id, dead.id)
         self.serving(*nodes)
-
-    def kafkajs_is_made_to_join_again(self, nodes):
-        """Only an error in a Fetch makes it leave a dead coordinator. Its connections for fetching ask for no versions."""
-        survivor = nodes[1]
-        survivor.braid("topic", "create", "fetched", "--partitions", 6)
-        places = ask(self.kafka(survivor), "Metadata", 9, name="fetched").topics[0].partitions
-        partition = next(each.partition_index for each in places if each.leader_id == survivor.id)
-
-        def errors(connection, times):
-            wanted = dict(topic="fetched", partition=partition, fetch_offset=0, max_wait_ms=0, session_epoch=-1, forgotten_topics_data=[])
-            return [found(ask(connection, "Fetch", 11, **wanted), "error_code")[-1] for _ in range(times)]
-
-        kafkajs, other = self.kafka(survivor), self.kafka(survivor)
-        ask(other, "ApiVersions", 0)
-        eventually(lambda: errors(kafkajs, 1) == errors(other, 1) == [0])
-        yield
-        eventually(lambda: found(ask(self.kafka(survivor), "FindCoordinator", 2, key="g"), "node_id") in ([nodes[1].id], [nodes[2].id]))
-        of_a_new_connection = errors(self.kafka(survivor), 2)
-        if time.monotonic() - self.killed_at < 15:
-            self.assertEqual(of_a_new_connection, [NOT_LEADER, 0])
-        self.assertEqual((errors(kafkajs, 2), errors(other, 2)), ([NOT_LEADER, 0], [0, 0]))
 
     def each_listener_has_its_addresses(self, nodes):
         def addresses(connection):
