@@ -23,6 +23,36 @@ TEST_CASE("An appended batch is read back from memory at once") {
   CHECK(fixture.journal->statistics().disk_reads == 0);
 }
 
+TEST_CASE("Batches that nobody reads from one checkpoint to the next leave memory, and come from the disk") {
+  constexpr std::uint64_t kBatches = 100, kBytes = 100'000;  // more than goes in one turn
+  JournalFixture fixture;
+  fixture.open();
+  const auto memory_bytes = [&] { return fixture.journal->statistics().memory_bytes; };
+  for (std::uint64_t i = 0; i < kBatches; ++i) REQUIRE(fixture.append(kFirst, plain_batch(1, kBytes)) == Errc::none);
+  REQUIRE(fixture.checkpoint() == Errc::none);
+  CHECK(memory_bytes() > kBatches * kBytes);
+
+  // What a reader has before it stays, however old it is.
+  for (const std::int64_t from : {60, 61}) {
+    CHECK(fixture.read_all(kFirst, from).size() == kBatches - static_cast<std::uint64_t>(from));
+    REQUIRE(fixture.checkpoint() == Errc::none);
+    CHECK(memory_bytes() < kBatches * kBytes / 2);
+  }
+  // And so does what has come since.
+  REQUIRE(fixture.append(kSecond, plain_batch(2)) == Errc::none);
+  REQUIRE(fixture.checkpoint() == Errc::none);
+  CHECK(memory_bytes() < kBytes);
+  CHECK(fixture.read_all(kSecond) == std::vector{plain_batch(2).str()});
+  CHECK(fixture.journal->statistics().disk_reads == 0);
+
+  for (int i = 0; i < 2; ++i) REQUIRE(fixture.checkpoint() == Errc::none);
+  REQUIRE(fixture.append(kSecond, plain_batch(3)) == Errc::none);
+  CHECK(fixture.read_all(kSecond) == std::vector{plain_batch(2).str(), plain_batch(3).str()});
+  CHECK(fixture.journal->statistics().disk_reads == 1);
+  const bool is_whole = fixture.read_all(kFirst) == std::vector<std::string>(kBatches, plain_batch(1, kBytes).str());
+  CHECK(is_whole);
+}
+
 TEST_CASE("Batches of many partitions come back after a restart, small and large, in order") {
   for (const bool crash : {true, false}) {
     JournalFixture fixture(7, {.file_bytes = 64 << 10});
