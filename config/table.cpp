@@ -243,7 +243,8 @@ void add_storage(std::vector<Setting>& t) {
                    "Size of a journal file. What lives in one that is mostly dead moves on, so that it can go: smaller "
                    "files give space back sooner."));
   t.push_back(size("storage.tail_cache_bytes", BRAID_FIELD(storage.tail_cache_bytes), 0, tib,
-                   "Recent record batches that each event loop keeps in memory for readers at the tail."));
+                   "Recent record batches that each event loop keeps in memory for readers at the tail. Those that "
+                   "nobody reads go after one or two `storage.checkpoint_interval`."));
   t.push_back(duration("storage.sync_interval", BRAID_FIELD(storage.sync_interval_ms), 10, hour,
                        "How often topics of durability `os` are synced in the background."));
   t.push_back(duration("storage.checkpoint_interval", BRAID_FIELD(storage.checkpoint_interval_ms), second, day,

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/portion.hpp"
 #include "persistence/journal/checkpointer.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/mover.hpp"
@@ -180,7 +181,12 @@ class FileJournal final : public Journal {
   bool is_halted() const override { return writer_.is_halted(); }
 
   void sync() override { writer_.sync(); }
-  void checkpoint(std::function<void(Errc)> done) override { checkpointer_.start(std::move(done)); }
+  void checkpoint(std::function<void(Errc)> done) override {
+    // These come regularly, and so are the tail cache's rounds. One that succeeds has all before it on the disk.
+    checkpointer_.start([this, unused = store_.tail.end_round(), done = std::move(done)](Errc error) {
+      error == Errc::none ? evict_unused(unused, done) : done(error);
+    });
+  }
   void close(std::function<void(Errc)> done) override {
     if (writer_.is_halted()) return writer_.answer(std::move(done), Errc::storage_failed);
     writer_.end_commits();
@@ -206,6 +212,16 @@ class FileJournal final : public Journal {
   const Row* find(PartitionId partition) const {
     const std::uint32_t row = store_.partitions.find(partition);
     return row == PartitionTable::kNone ? nullptr : &store_.partitions[row];
+  }
+
+  /// Freeing so much takes under a millisecond.
+  static constexpr std::uint64_t kEvictedAtOnceBytes = 4u << 20;
+  void evict_unused(TailCache::Place before, const std::function<void(Errc)>& done) {
+    const std::uint64_t bytes = store_.tail.bytes();
+    const std::uint64_t kept = bytes - std::min(bytes, portion(kEvictedAtOnceBytes, 4096));
+    store_.tail.evict_down_to(kept, before);
+    if (kept == 0 || store_.tail.bytes() > kept) return done(Errc::none);
+    store_.disk.in_next_turn(while_alive(store_, [this, before, done] { evict_unused(before, done); }));
   }
 
   /// A file goes when two checkpoints do not need it. They are written at once: room may be all that is waited for.

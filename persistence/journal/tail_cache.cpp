@@ -53,11 +53,12 @@ std::deque<TailCache::Piece>::const_iterator TailCache::locate(std::uint32_t fil
   return behind;
 }
 
-Bytes TailCache::find(std::uint32_t file, std::uint32_t position, std::uint32_t length) const {
+Bytes TailCache::find(std::uint32_t file, std::uint32_t position, std::uint32_t length) {
   const auto piece = locate(file, position);
   if (piece == pieces_.end()) return {};
   const std::uint32_t inside = position - piece->position;
   if (length > piece->size - inside) return {};
+  first_used_ = std::min(first_used_, Place(file, position));
   return piece->bytes.slice(inside, length);
 }
 
@@ -75,11 +76,13 @@ std::vector<Bytes> TailCache::range(std::uint32_t file, std::uint32_t begin, std
   return chunks;
 }
 
-void TailCache::evict(std::uint32_t file, std::uint32_t position) {
-  while (bytes_ > limit_bytes_ && !pieces_.empty()) {
-    const Piece& first = pieces_.front();
-    if (std::make_tuple(first.file, first.position + first.size) > std::make_tuple(file, position)) return;
-    bytes_ -= first.size;
+TailCache::Place TailCache::end_round() {
+  return std::exchange(first_used_, pieces_.empty() ? Place() : pieces_.back().end());
+}
+
+void TailCache::evict_down_to(std::uint64_t kept_bytes, Place before) {
+  while (bytes_ > kept_bytes && !pieces_.empty() && pieces_.front().end() <= before) {
+    bytes_ -= pieces_.front().size;
     pieces_.pop_front();
   }
 }
@@ -87,7 +90,7 @@ void TailCache::evict(std::uint32_t file, std::uint32_t position) {
 void TailCache::cut(std::uint32_t file, std::uint32_t position) {
   while (!pieces_.empty()) {
     Piece& last = pieces_.back();
-    if (std::make_tuple(last.file, last.position + last.size) <= std::make_tuple(file, position)) break;
+    if (last.end() <= Place(file, position)) break;
     if (last.file == file && last.position < position) {
       const std::uint32_t keep = position - last.position;
       bytes_ -= last.size - keep;
