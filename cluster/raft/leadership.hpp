@@ -41,6 +41,9 @@ class Leadership {
   void entries_loaded(ReplicaId follower, std::vector<Entry> entries);
   void snapshot_ended(ReplicaId follower);
   void end_turn(OwnReads& own_reads);
+  void shrink() {
+    for (auto& follower : followers_) follower.second.shrink();
+  }
 
  private:
   struct Transfer {

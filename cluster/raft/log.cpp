@@ -97,6 +97,11 @@ void Log::forget_through(RaftIndex index) {
   term_starts_.front() = new_base;
 }
 
+void Log::shrink() {
+  if (tail_.empty()) tail_ = {};
+  if (pending_writes_.empty()) pending_writes_ = {};
+}
+
 std::optional<LogWrite> Log::take_write() {
   if (written_ == last().index) return std::nullopt;
   ++last_write_.value;

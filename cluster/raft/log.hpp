@@ -55,6 +55,7 @@ class Log {
   void install_snapshot(const Snapshot& snapshot);
   void commit_through(RaftIndex index);
   void forget_through(RaftIndex index);
+  void shrink();
 
   std::optional<LogWrite> take_write();
   void write_synced(WriteNumber number);

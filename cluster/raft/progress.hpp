@@ -72,6 +72,10 @@ class Progress {
   /// Tried again after the next probe, so that a bad disk is not asked in a circle.
   void load_failed() { probing_ = true; }
 
+  void shrink() {
+    if (in_flight_.empty()) in_flight_ = {};
+  }
+
  private:
   struct InFlight {
     RaftIndex last;

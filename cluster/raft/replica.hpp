@@ -62,6 +62,11 @@ class Replica {
   void snapshot_ended(ReplicaId follower, Term sent_in);
   /// The journal gives up the applied entries through `index` (log compaction, §5.1).
   void forget_through(RaftIndex index) { log_.forget_through(index); }
+  /// Frees the room that empty queues keep for the next entries: for a host of many groups, when this one is idle.
+  void shrink() {
+    log_.shrink();
+    if (leadership_) leadership_->shrink();
+  }
   /// The disk fails or hangs: a leader gives up its term. Until it recovers the replica votes, but does not stand.
   void disk_refused();
   void disk_recovered() { disk_works_ = true; }

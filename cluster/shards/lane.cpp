@@ -418,8 +418,11 @@ void Lane::end_turn() {
       replica->end_turn();
     }
   while (history_bytes_ > portion(options_.history_bytes, 16384)) forget_oldest();
-  for (std::size_t left = portion(forgotten_at_once); left > 0 && has_outdated_history(); --left)
+  for (std::size_t left = portion(forgotten_at_once); left > 0 && has_outdated_history(); --left) {
+    ShardReplica& replica = *history_.front().replica;
     return_freed_memory(forget_oldest());
+    replica.shrink_if_idle();
+  }
   if (std::exchange(are_offers_due_, false)) make_offers();
   if (are_loans_due_) pursue_loans();
   for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);

@@ -386,4 +386,13 @@ void ShardReplica::forget_through(RaftIndex index) {
   if (raft_) raft_->forget_through(std::min(index, applied_.index));
 }
 
+void ShardReplica::shrink_if_idle() {
+  if (!history_.empty() || !tail_.empty()) return;
+  history_ = {};
+  tail_ = {};
+  if (when_written_.empty()) when_written_ = {};
+  if (answers_.empty()) answers_ = {};
+  if (raft_) raft_->shrink();
+}
+
 }  // namespace braid::cluster

@@ -40,6 +40,8 @@ class ShardReplica final : public Quorum {
   std::optional<raft::ReplicaId> contradicted_by() const { return raft_ ? raft_->contradicted_by() : std::nullopt; }
   void end_turn();
   void forget_through(RaftIndex index);
+  /// When all its history has gone for its age, so does the room that its queues have kept since they were last busy.
+  void shrink_if_idle();
   /// For good. What waits has an unknown outcome.
   void stop();
 
