@@ -363,54 +363,6 @@ class Copies(ShardsCase):
         self.only_with_what_it_has(one, nodes)
         self.assertEqual(self.records(one, "kept"), ["before", "after"])
 
-    def test_a_node_that_is_put_back_while_the_catalog_is_quiet_fetches_what_it_has_forgotten(self):
-        one, two, three = nodes = self.formed("cluster.spread_leaders=false")
-        self.fill(one, "kept", ["before"])
-        two.has_written("before")
-        two.freeze()
-        shutil.copytree(two.data, two.directory / "snapshot")
-        two.process.send_signal(signal.SIGCONT)
-        for value in ("forgotten", "another"):  # with the second written, the first is acknowledged
-            self.fill(one, "kept", [value])
-            two.has_written(value)
-        two.empty()
-        (two.directory / "snapshot").rename(two.data)
-        self.start(two)
-        two.has_written("forgotten")
-        self.whole(*nodes)
-        three.kill()
-        self.fill(one, "kept", ["after"])
-        self.assertEqual(self.records(two, "kept"), ["before", "forgotten", "another", "after"])
-
-    def test_two_nodes_whose_logs_contradict_each_other_are_not_well_until_one_is_emptied(self):
-        """The first votes alone, so it goes on from its snapshot, and the second has entries that it has forgotten."""
-        def problems(node):
-            return (node.status() or {"problems": ["it starts anew"]})["problems"]
-
-        def are_together():
-            return not problems(one) and not problems(two) and "braid_shards_followed 256" in two.metrics()
-
-        one, = self.start(self.node(1, "cluster.spread_leaders=false"))
-        self.fill(one, "kept", ["before"])
-        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
-        eventually(are_together, pause_s=0.1)
-        one.freeze()
-        shutil.copytree(one.data, one.directory / "snapshot")
-        one.process.send_signal(signal.SIGCONT)
-        for value in ("forgotten", "another", "a third"):  # each tells that those before are committed
-            self.fill(one, "kept", [value])
-            two.has_written(value)
-        one.empty()
-        (one.directory / "snapshot").rename(one.data)
-        one.launch()
-        eventually(lambda: "put back from a copy" in str(problems(one) + problems(two)), two.text, pause_s=0.1)
-        if "contradict" not in str(problems(one) + problems(two)):
-            self.skipTest("the catalog has changed behind the snapshot, which is noticed otherwise")
-        eventually(lambda: one.probe("/healthz") == 503 and "contradict" in str(problems(one)), one.status)
-        two.empty()
-        self.start(two)
-        eventually(are_together, one.status, pause_s=0.1)
-
     def test_the_number_of_a_queue_that_is_gone_never_comes_back(self):
         """Else a node that was away takes its old log for the beginning of the new one."""
         one, two, three = nodes = self.formed()

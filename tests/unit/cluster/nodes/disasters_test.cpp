@@ -9,6 +9,7 @@ namespace braid::cluster::test {
 TEST_CASE_METHOD(ThreeNodes, "an entry that the leader's disk refused and one follower has stays one entry",
                  "[nodes]") {
   const auto [head, near, far] = form();
+  run_for(5000);  // the entry's is the next write, and not one of sightings
   world.cut(head->node, far->node);
   head->node.disk().fail(GENERATE(SimDisk::Operation::write, SimDisk::Operation::sync));
   CHECK(await(create_topic(*head)) == Errc::unknown_outcome);

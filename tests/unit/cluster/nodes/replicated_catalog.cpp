@@ -46,7 +46,7 @@ ReplicatedCatalog spawn_replicated_catalog(Loop& loop, ReplicaOptions options, s
                                            CatalogServiceOptions service_options) {
   const auto replica = std::make_shared<CatalogReplica>(loop, std::move(options));
   auto owner = spawn_on<ReplicaOwner>(loop, replica);
-  return {spawn_catalog_door(loop, replica, std::move(directories), service_options), std::move(owner)};
+  return {spawn_catalog_door(loop, replica, std::move(directories), service_options), std::move(owner), replica};
 }
 
 }  // namespace braid::cluster

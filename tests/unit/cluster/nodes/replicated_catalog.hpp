@@ -8,6 +8,8 @@
 
 namespace braid::cluster {
 
+class CatalogReplica;
+
 /// Answered when this node's directories have every change that anybody was told of before, on any node (read index).
 struct SyncCatalog {};
 
@@ -22,6 +24,7 @@ using ReplicaActor = Interface<Answers<SyncCatalog, ReplicaAnswer>, Answers<Remo
 struct ReplicatedCatalog {
   CatalogActor catalog;  ///< `CloseCatalog` stops the replica too
   ReplicaActor replica;
+  std::weak_ptr<CatalogReplica> carrier{};  ///< for who plays the node's lanes, on its loop
 };
 
 /// `directories`: one per loop, empty. They may be behind the cluster, and behind what they held before the node

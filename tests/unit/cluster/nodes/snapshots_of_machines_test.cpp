@@ -1,0 +1,90 @@
+// Braid, Apache-2.0.
+//
+// A node is put back to a moment at which it ran, and only its shards have written since.
+#include "cluster/replica/catalog_replica.hpp"
+#include "story.hpp"
+
+namespace braid::cluster::test {
+namespace {
+
+struct NodesWithShards : ThreeNodes {
+  void tell(Machine& from, Machine& to, const raft::Payload& payload) {
+    if (!from.node.running()) return;
+    Parcel parcel{1, {}};
+    parcel.messages.push_back({ShardId{0}, 1, 1, RaftFrame{Term{1}, payload}});
+    from.node.loop().post([carrier = from.actors.carrier, node = to.options.node, parcel] {
+      if (const auto replica = carrier.lock()) replica->send(node, parcel);
+    });
+  }
+  void acknowledge_for(std::int64_t ms, Machine& follower, Machine& leading) {
+    for (; ms > 0; ms -= 50, run_for(50)) tell(follower, leading, raft::AppendAccepted{});
+  }
+  static std::uint64_t syncs_of(Machine& machine) { return machine.node.disk().count(SimDisk::Operation::sync); }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(NodesWithShards, "a node that has forgotten only messages makes no majority with one that lags",
+                 "[nodes]") {
+  const bool has_led = GENERATE(false, true), is_witness_restarted = GENERATE(false, true);
+  Machine &forgetful = n1, &gone = n2, &witness = n3;
+  form();
+  run_for(5000);
+  const auto former = forgetful.status.replica;
+  const Files files = forgetful.copy_files();
+  has_led ? acknowledge_for(50, gone, forgetful) : acknowledge_for(50, forgetful, gone);
+  run_for(3000);
+  crash(gone);
+  put_files(forgetful, files);
+  if (is_witness_restarted) crash(witness);
+  start(forgetful);
+  start(witness);
+  require_says(forgetful, "it was put back from a copy");
+  run_for(5000);
+  CHECK(!run_until([&] { return leader(); }, 10'000));
+  form();
+  CHECK(forgetful.status.replica != former);
+}
+
+TEST_CASE_METHOD(NodesWithShards, "a power cut within the writing of a mark is not taken for a copy", "[nodes]") {
+  form();
+  const auto members = n1.status.members;
+  for (std::uint64_t writes = 1; writes <= 12; ++writes) {
+    run_for(3000);
+    n1.writes_left = writes;
+    for (int i = 0; i < 20 && n1.node.running(); ++i) acknowledge_for(1000, n1, n2);
+    REQUIRE(!n1.node.running());
+    form();
+  }
+  CHECK(n1.status.members == members);
+}
+
+TEST_CASE_METHOD(NodesWithShards, "marks are written once a second at most, and not for heartbeats", "[nodes]") {
+  form();
+  run_for(5000);
+  const std::uint64_t before = syncs_of(n1);
+  acknowledge_for(10'000, n1, n2);
+  run_for(5000);
+  const std::array rested{syncs_of(n1), syncs_of(n2), syncs_of(n3)};
+  CHECK(rested[0] > before);
+  CHECK(rested[0] <= before + 2 * 15);
+  for (int i = 0; i < 100; ++i, run_for(250)) {
+    tell(n2, n1, raft::Heartbeat{});
+    tell(n1, n2, raft::HeartbeatReply{});
+  }
+  CHECK(rested == std::array{syncs_of(n1), syncs_of(n2), syncs_of(n3)});
+}
+
+TEST_CASE_METHOD(NodesWithShards, "the catalog keeps its leader while nothing but a mark waits for slow disks",
+                 "[nodes]") {
+  const auto [head, other, third] = form();
+  const Term term = head->status.term;
+  for (auto& machine : machines) hang_disk(machine.node, true);
+  acknowledge_for(8000, *other, *head);
+  CHECK(head->leads());
+  heal();
+  require_whole();
+  CHECK(third->status.term == term);
+}
+
+}  // namespace braid::cluster::test
