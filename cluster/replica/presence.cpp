@@ -2,6 +2,9 @@
 //
 // A node checks a peer's sightings of itself before the two exchange a word of Raft, so one that was put back neither
 // votes nor counts with anybody who knows better.
+//
+// The journals have no part in that: they are read long after. So while shards write, the node advances its mark for
+// them. A peer hears of a mark only when it is on the disk, and so no crash can look like a copy.
 #include "cluster/replica/presence.hpp"
 
 #include "cluster/nodes/admission.hpp"
@@ -9,6 +12,16 @@
 #include "runtime/log.hpp"
 
 namespace braid::cluster {
+namespace {
+
+constexpr std::uint64_t ticks_between_marks = 10;
+
+bool accepts_entries(const ShardMessage& message) {
+  const auto* frame = std::get_if<RaftFrame>(&message.body);
+  return frame && std::holds_alternative<raft::AppendAccepted>(frame->payload);
+}
+
+}  // namespace
 
 Charter draft_charter(Loop& loop, const ReplicaOptions& options) {
   const std::uint64_t nonce = loop.random();
@@ -45,6 +58,7 @@ void Presence::tick() {
   for (const auto& [teller, address] : leader_by_hearsay_) wanted.insert(address);
   mesh_.tick(wanted);
   if (!own_.charter) return try_to_form();
+  save_mark();
   if (!lacks_witness()) return host_.tick(loop_.random());
   wait_for(
       "waiting for one of its seeds, since the cluster may have grown beyond what this data directory knows: start "
@@ -133,8 +147,10 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }
-  if (auto* parcel = std::get_if<Parcel>(&frame.body))
+  if (auto* parcel = std::get_if<Parcel>(&frame.body)) {
+    note_parcel(*parcel);
     return context_.options.receive(peer.replica.node, std::move(*parcel));
+  }
   if (auto* bundle = std::get_if<Bundle>(&frame.body))
     return context_.options.receive(peer.replica.node, std::move(*bundle));
   host_.hear(peer.replica, std::move(frame.body));
@@ -142,14 +158,34 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
 }
 
 void Presence::send(NodeId to, Cargo cargo) {
-  if (!ending_) std::visit([&](auto& body) { mesh_.send(to, std::move(body)); }, cargo);
+  if (ending_) return;
+  if (const auto* parcel = std::get_if<Parcel>(&cargo)) note_parcel(*parcel);
+  std::visit([&](auto& body) { mesh_.send(to, std::move(body)); }, cargo);
+}
+
+/// A follower says that it has entries, and its leader hears it: a commit may count on both from now on.
+void Presence::note_parcel(const Parcel& parcel) {
+  have_shards_written_ = have_shards_written_ || std::ranges::any_of(parcel.messages, accepts_entries);
+}
+
+/// Sightings alone advance no mark, or two nodes would keep each other writing.
+void Presence::save_mark() {
+  if (++ticks_since_mark_ < ticks_between_marks || !context_.log_worker.is_idle()) return;
+  if (!have_shards_written_ && !has_new_sightings_) return;
+  context_.log_worker.run_unawaited([files = context_.files, advances = have_shards_written_,
+                                     seen = context_.sightings] { return files->save_mark(advances, seen); },
+                                    [this](Mark mark) { context_.own.starts.back() = mark; });
+  ticks_since_mark_ = 0;
+  have_shards_written_ = has_new_sightings_ = false;
 }
 
 void Presence::note_sighting(Sighting seen) {
   auto& all = context_.sightings;
   for (auto& [replica, mark] : all) {
     if (replica != seen.replica) continue;
-    if (std::tie(seen.mark.start, seen.mark.writes) > std::tie(mark.start, mark.writes)) mark = seen.mark;
+    if (std::tie(seen.mark.start, seen.mark.writes) <= std::tie(mark.start, mark.writes)) return;
+    mark = seen.mark;
+    has_new_sightings_ = true;
     return;
   }
   if (all.size() >= max_sightings) {
@@ -158,6 +194,7 @@ void Presence::note_sighting(Sighting seen) {
     all.erase(gone == all.end() ? all.begin() : gone);
   }
   all.push_back(seen);
+  has_new_sightings_ = true;
 }
 
 /// Who leads deletes for all, by its own clock. Which of two is right only a person can tell.

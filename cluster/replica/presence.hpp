@@ -47,6 +47,8 @@ class Presence final : Mesh::Handler {
 
   const raft::Membership& committed_members() const { return host_.replica().log().applied().members; }
   void note_sighting(Sighting seen);
+  void note_parcel(const Parcel& parcel);
+  void save_mark();
   void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
   void try_to_form();
   bool lacks_witness() const;
@@ -62,8 +64,10 @@ class Presence final : Mesh::Handler {
   PeerIndexes in_force_;
   std::map<NodeId, std::string_view> other_clocks_;  ///< those that differ from the own, and which way
   std::uint64_t told_in_force_ = 0;
+  std::uint64_t ticks_since_mark_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;
+  bool have_shards_written_ = false, has_new_sightings_ = false;  ///< since `save_mark` has written last
   std::optional<Ending> ending_;
 };
 

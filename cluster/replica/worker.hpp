@@ -3,6 +3,7 @@
 // Blocking work off the loop, one job at a time and in order.
 #pragma once
 
+#include <cassert>
 #include <deque>
 #include <optional>
 
@@ -22,6 +23,7 @@ class Worker {
   template <class Work, class Done>
   void run(Work work, Done done) {
     if (!takes_jobs_) return;
+    is_awaited_ = true;
     auto result = std::make_shared<decltype(work())>(Unexpected{IoError{IoErrc::failed, 0, "out of memory"}});
     waiting_.push_back({[result, work = std::move(work)]() mutable { *result = work(); },
                         [result, done = std::move(done)]() mutable -> const IoError* {
@@ -30,6 +32,14 @@ class Worker {
                           return nullptr;
                         }});
     start_next_job();
+  }
+
+  /// The same on an idle worker, for a job that nobody waits for: it sees no ticks until another stands behind it.
+  template <class Work, class Done>
+  void run_unawaited(Work work, Done done) {
+    assert(is_idle());
+    run(std::move(work), std::move(done));
+    is_awaited_ = false;
   }
 
   /// Drops what waits, and takes nothing until `resume`. The job that runs ends as usual.
@@ -46,7 +56,7 @@ class Worker {
 
   bool is_idle() const { return !is_busy_; }
   /// Yields how many ticks the job that runs has seen. Ticks, since a process that was paused has no slow disk.
-  std::uint64_t count_tick() { return is_busy_ ? ++busy_ticks_ : 0; }
+  std::uint64_t count_tick() { return is_busy_ && is_awaited_ ? ++busy_ticks_ : 0; }
 
  private:
   struct Job {
@@ -60,7 +70,7 @@ class Worker {
   std::deque<Job> waiting_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::uint64_t busy_ticks_ = 0;
-  bool is_busy_ = false, takes_jobs_ = true;
+  bool is_busy_ = false, is_awaited_ = false, takes_jobs_ = true;
 };
 
 }  // namespace braid::cluster

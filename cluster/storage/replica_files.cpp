@@ -37,12 +37,16 @@ Outcome<IoError> forget_facts(CatalogFile& catalog) {
 
 }  // namespace
 
-IoResult<Mark> ReplicaFiles::save_vote(const raft::Vote& vote, std::vector<Sighting> sightings) {
-  record_.vote = vote;
+IoResult<Mark> ReplicaFiles::save_mark(bool advances, std::vector<Sighting> sightings) {
   record_.sightings = std::move(sightings);
-  ++record_.identity.starts.back().writes;
+  if (advances) ++record_.identity.starts.back().writes;
   if (auto saved = votes_.save(record_); !saved) return Unexpected{saved.error()};
   return record_.identity.starts.back();
+}
+
+IoResult<Mark> ReplicaFiles::save_vote(const raft::Vote& vote, std::vector<Sighting> sightings) {
+  record_.vote = vote;
+  return save_mark(true, std::move(sightings));
 }
 
 IoResult<Mark> ReplicaFiles::write_log(const Base* base, std::vector<raft::Entry> entries,
@@ -53,7 +57,7 @@ IoResult<Mark> ReplicaFiles::write_log(const Base* base, std::vector<raft::Entry
   const LogRecord record{++record_.log_record, std::move(entries)};
   if (done) done = base ? log_.rewrite(*base, record) : log_.append(record);
   if (!done) return Unexpected{done.error()};
-  return save_vote(record_.vote, std::move(sightings));
+  return save_mark(true, std::move(sightings));
 }
 
 /// Yields the refusal, if there is one; so does `take_charter`.

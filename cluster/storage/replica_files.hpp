@@ -42,7 +42,8 @@ class ReplicaFiles {
   /// Counts a start. All that it finds is written anew: after a kill or a failed sync, readable is not durable.
   IoResult<Recovered> recover(const StartOrder& order);
 
-  /// Both yield the mark that the directory has reached. Sightings are stored by the way.
+  /// All three yield the mark that the directory has reached. Sightings are stored by the way.
+  IoResult<Mark> save_mark(bool advances, std::vector<Sighting> sightings);
   IoResult<Mark> save_vote(const raft::Vote& vote, std::vector<Sighting> sightings);
   /// With a base, that and the entries replace the whole log.
   IoResult<Mark> write_log(const Base* base, std::vector<raft::Entry> entries, std::vector<Sighting> sightings);

@@ -135,10 +135,12 @@ HeldFileMap open_journal_files(const std::string& directory, const HeldFileMap& 
   return files;
 }
 
-/// Then they were all like that at one moment between the two readings.
+/// Then they were all like that at one moment between the two readings. But for the votes: they change each second
+/// while messages are written, and a restore drops them.
 bool are_the_same(const HeldFileMap& first, const HeldFileMap& second) {
   return std::equal(first.begin(), first.end(), second.begin(), second.end(), [](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.bytes == b.second.bytes && a.second.content == b.second.content;
+    return a.first == b.first &&
+           (a.first == "catalog.votes" || (a.second.bytes == b.second.bytes && a.second.content == b.second.content));
   });
 }
 
