@@ -164,6 +164,19 @@ class Failover(ShardsCase):
         resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
         self.assertEqual(self.records(self.serving(*self.whole(*nodes)), "kept"), [*values, "meanwhile"])
 
+    def test_a_leader_that_cannot_open_its_catalog_again_lets_its_clients_go(self):
+        one, *others = nodes = self.formed()
+        connection = amqp_channel(one).connection
+        (one.data / "catalog.log.new").mkdir()
+        resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (16_000, resource.RLIM_INFINITY))  # less than its votes
+        others[0].tries("topic", "create", "any")
+        self.serving(*others)
+        resource.prlimit(one.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+        eventually(lambda: not one.listens("kafka"), "it names itself the leader no more", pause_s=0.1)
+        self.assertRaises(AMQP_ENDS, eventually, connection.process_data_events)
+        (one.data / "catalog.log.new").rmdir()
+        self.whole(*nodes)
+
     def test_min_insync_replicas_metadata_health_and_metrics_know_who_is_missing(self):
         one, two, three = nodes = self.formed()
         one.braid("topic", "create", "all", "--config", "min.insync.replicas=3")
