@@ -9,6 +9,7 @@
 
 namespace braid::cluster {
 
+/// Who knows no voters is no member, and must not keep its clients as if the others could do no more for them.
 bool MemberStatus::reaches_majority() const {
   const auto& voters = replica.members.voters;
   const auto is_in_reach = [this](ReplicaId it) { return it == replica.replica || replica.peers.contains(it.node); };

@@ -5,7 +5,8 @@
 // who come an entrance without a data node. Its residents are not ended: their writes are refused, nobody new reaches
 // them, and those that work outside the cluster are stopped.
 //
-// A node whose disk hangs cannot start anew either. It does the same, but that it keeps nobody.
+// A node whose disk hangs cannot start anew either, nor one that is no member any more. It does the same, but that it
+// keeps nobody.
 #include "actors/core/connected_client.hpp"
 #include "actors/core/idle_connection.hpp"
 #include "actors/extensions/node_extensions.hpp"
@@ -21,6 +22,12 @@ namespace {
 
 constexpr std::int64_t kLookForMajorityMs = 100;
 constexpr std::size_t kStrandedAtOnce = 100;
+
+/// Its catalog cannot be opened, or it waits to be taken in as new: it knows no voters, and the others may be well.
+bool has_dropped_out(const cluster::MemberStatus& status) {
+  const cluster::Phase phase = status.replica.phase;
+  return status.lacks_majority && (phase == cluster::Phase::starting || phase == cluster::Phase::joining);
+}
 
 /// Those with ids up to `last`: what they leave behind has later ones.
 void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last) {
@@ -57,12 +64,13 @@ std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::strin
 /// that hangs it cannot, and the clients are better off at another node.
 void Node::await_new_start(Services& services) {
   const auto status = start_.link->status();
-  const bool keeps_clients = !status->waits_for_disk;
+  const bool keeps_clients = !status->waits_for_disk && !has_dropped_out(*status);
   if (!keeps_clients || (services.has_residents && !status->reaches_majority())) {
     log::warning("cluster", "{}",
                  keeps_clients
                      ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
-                     : "the disk does not answer: clients are let go");
+                 : status->waits_for_disk ? "the disk does not answer: clients are let go"
+                                          : "this node is no member for now: clients are let go");
     give_up_residents(services);
     for (const auto& each : services_)
       each->loop.post([this, &its = *each, keeps_clients] {  // not within the lane's report
