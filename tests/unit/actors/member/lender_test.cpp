@@ -27,7 +27,65 @@ Loans lent_to_three() {
   return next_loans({}, asked, all_of({1, 2, 3}), LeaderEpoch{5});
 }
 
+/// The data node's view of three that are in reach.
+struct ThreeKeepers {
+  static constexpr NodeId kFar{3};
+  const std::set<NodeId> all = all_of({1, 2, 3}).may_get;
+  cluster::ReplicaStatus catalog;
+  cluster::DataNode noted{{NodeId{1}, 100}, false, 7, all, all};
+  cluster::LaneStatus lanes{.own = cluster::Followers{all, all, all}, .borrowed = cluster::Followers{all, all, all}};
+  Lender lender;
+  Loans loans = lent_to_three();
+  std::int64_t now_ms = 0;
+
+  ThreeKeepers() {
+    catalog.leader = catalog.replica = noted.replica;
+    for (const NodeId node : all) catalog.roster.rows.push_back({{{node, 100}, {}, {}}});
+    catalog.peers[NodeId{2}] = catalog.peers[kFar] = 1;
+  }
+  /// Whether the far node borrows after that long.
+  bool borrows_after(std::int64_t ms) {
+    for (const std::int64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += 100)
+      loans = next_loans(loans, {}, lender.judge({catalog, noted, lanes}, all, loans, {}, now_ms), LeaderEpoch{6});
+    return loans.count_of(kFar) > 0;
+  }
+  void falls_behind_for_a_while(cluster::Followers& where) {
+    where.in_sync.erase(kFar);
+    noted.in_sync.erase(kFar);
+    REQUIRE(!borrows_after(2000));
+    noted.in_sync = where.in_sync = all;
+  }
+};
+
 }  // namespace
+
+TEST_CASE_METHOD(ThreeKeepers, "a node that is behind in what the data node has borrowed loses its loans", "[member]") {
+  REQUIRE(borrows_after(5000));
+  falls_behind_for_a_while(*lanes.borrowed);
+  CHECK(borrows_after(5000));
+}
+
+TEST_CASE_METHOD(ThreeKeepers, "a node that falls behind whenever it borrows waits longer each time", "[member]") {
+  REQUIRE(borrows_after(5000));
+  falls_behind_for_a_while(*lanes.own);
+  REQUIRE(borrows_after(5000));
+  for (const std::int64_t pause_ms : {30'000, 60'000, 120'000}) {
+    falls_behind_for_a_while(*lanes.own);
+    CHECK(!borrows_after(pause_ms));
+    REQUIRE(borrows_after(5000));
+  }
+  SECTION("but not when it has kept up for long") {
+    REQUIRE(borrows_after(600'000));
+    falls_behind_for_a_while(*lanes.own);
+  }
+  SECTION("nor when it has been away") {
+    falls_behind_for_a_while(*lanes.own);
+    catalog.peers.erase(kFar);
+    REQUIRE(!borrows_after(1000));
+    catalog.peers[kFar] = 1;
+  }
+  CHECK(borrows_after(5000));
+}
 
 TEST_CASE("each node borrows a third of the shards, of all loops", "[member]") {
   const Loans loans = lent_to_three();

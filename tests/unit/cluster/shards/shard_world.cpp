@@ -73,8 +73,8 @@ void ShardWorld::carry_in_order(Keeper& from, Keeper& receiver, Channel channel,
     receiver.node.loop().post(
         [&receiver, sender, frame] { receiver.lane->hear(sender, std::get<Parcel>(frame->body)); });
   };
-  const auto delay_ms =
-      receiver.hears_late_ms + static_cast<std::int64_t>(world.random() % (world.random() % 200 == 0 ? 300 : 3));
+  const auto delay_ms = receiver.hears_late_ms + (channel == Channel::bulk ? receiver.has_entries_late_ms : 0) +
+                        static_cast<std::int64_t>(world.random() % (world.random() % 200 == 0 ? 300 : 3));
   wire_.loop().post([this, delay_ms, arrive] { wire_.loop().after(delay_ms, arrive); });
 }
 

@@ -23,7 +23,8 @@ struct Keeper {
   LaneStatus status{};
   std::uint64_t life = 0;
   std::set<NodeId> deaf_to{};
-  std::int64_t hears_late_ms = 0;  ///< as behind a narrow link
+  std::int64_t hears_late_ms = 0;        ///< as behind a narrow link
+  std::int64_t has_entries_late_ms = 0;  ///< on top of that, while heartbeats overtake them
   bool hears_catalog = true;
   std::int64_t ended_at_us = 0;
 
