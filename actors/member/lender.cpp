@@ -10,6 +10,7 @@ using cluster::Loan;
 using cluster::Loans;
 
 constexpr std::int64_t kBehindForMs = 1000, kSettledAfterMs = 3000;
+constexpr std::int64_t kShortestPauseMs = 30'000, kLongestPauseMs = 600'000;
 
 std::optional<NodeId> preferred_for(std::size_t shard, const Fitness& fitness) {
   const auto wish = fitness.preferred.find(ShardId(static_cast<std::uint32_t>(shard)));
@@ -109,6 +110,15 @@ std::optional<cluster::Followers> followers_of_loans(const Loans& loans,
   return all;
 }
 
+/// Once may be chance.
+void Lender::note_fall(NodeId node, std::int64_t now_ms) {
+  const auto last = pauses_.find(node);
+  const bool is_relapse = last != pauses_.end() && now_ms - last->second.until_ms < kLongestPauseMs;
+  const std::int64_t length_ms =
+      is_relapse ? std::clamp(2 * last->second.length_ms, kShortestPauseMs, kLongestPauseMs) : 0;
+  pauses_[node] = {length_ms, now_ms + length_ms};
+}
+
 Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans,
                       const cluster::Guests& in_sync, std::int64_t now_ms) {
   const cluster::DataNode& noted = now.noted;
@@ -120,31 +130,42 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     due_index_ = std::exchange(next_due_index_, now.catalog.catalog.applied_index);
     next_due_ms_ = now_ms + kBehindForMs;
   }
-  const auto could_borrow = [&](NodeId node) {
-    // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
+  const auto is_there = [&](NodeId node) {
+    return lends && willing.contains(node) && is_in_reach(now, node) && is_welcome_to_lead(now, node);
+  };
+  // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
+  const auto has_catalog = [&](NodeId node) {
     const auto peer = now.catalog.peers.find(node);
-    return lends && willing.contains(node) && is_in_reach(now, node) && is_welcome_to_lead(now, node) &&
-           (peer == now.catalog.peers.end() || peer->second >= due_index_);
+    return peer == now.catalog.peers.end() || peer->second >= due_index_;
   };
   for (const NodeId node : noted.copies) {
-    // By the data node's own shards: a borrower that others cannot hear would else speak against all of them.
-    if (!now.lanes || !now.lanes->own || now.lanes->own->in_sync.contains(node))
-      behind_since_ms_.erase(node);
-    else
+    // By the shards that the data node leads: a borrower that others cannot hear would else speak against all of them.
+    const auto misses = [&](const std::optional<cluster::Followers>& led) {
+      return led && !led->in_sync.contains(node);
+    };
+    if (now.lanes && (misses(now.lanes->own) || misses(now.lanes->borrowed)))
       behind_since_ms_.try_emplace(node, now_ms);
+    else
+      behind_since_ms_.erase(node);
     const auto behind = behind_since_ms_.find(node);
-    if (!could_borrow(node) || !keepers.contains(node) ||
-        (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs))
-      continue;
-    fitness.may_keep.insert(node);
-    if (noted.in_sync.contains(node)) fitness.may_get.insert(node);
+    if (!is_there(node) || !keepers.contains(node)) {
+      pauses_.erase(node);  // it was not slow, but on its way out
+    } else if (!has_catalog(node) || (behind != behind_since_ms_.end() && now_ms - behind->second >= kBehindForMs)) {
+      if (keeping_.contains(node) && loans.count_of(node) > 0) note_fall(node, now_ms);
+    } else {
+      fitness.may_keep.insert(node);
+      const auto pause = pauses_.find(node);
+      if (noted.in_sync.contains(node) && (pause == pauses_.end() || now_ms >= pause->second.until_ms))
+        fitness.may_get.insert(node);
+    }
   }
+  keeping_ = fitness.may_keep;
   std::set<NodeId> possible_guests, fit_guests;
   if (now.catalog.roster.version() >= cluster::version_of_guests && now.wishes.replicas.empty())
     for (const NodeId node : now.catalog.roster.with_role(&cluster::Traits::is_journal)) {
       if (keepers.contains(node) || noted.copies.contains(node) || !is_welcome_to_lead(now, node)) continue;
       possible_guests.insert(node);
-      if (could_borrow(node)) fit_guests.insert(node);
+      if (is_there(node) && has_catalog(node)) fit_guests.insert(node);
     }
   fitness.guests = guest_book_.judge(loans, in_sync, possible_guests, fit_guests, now_ms);
   fitness.guests.keepers = keepers.size();

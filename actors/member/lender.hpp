@@ -47,12 +47,20 @@ class Lender {
                 const cluster::Guests& in_sync, std::int64_t now_ms);
 
  private:
+  /// Of a node that has fallen behind while it borrowed. If leading is what its links or its disk are too slow for, it
+  /// catches up as soon as it has lost its shards, and would get them back only to fall behind again.
+  struct Pause {
+    std::int64_t length_ms = 0, until_ms = 0;
+  };
+  void note_fall(NodeId node, std::int64_t now_ms);
+
   GuestBook guest_book_;
+  std::map<NodeId, Pause> pauses_;
   std::map<NodeId, std::int64_t> behind_since_ms_;
   /// Of the catalog: what all should have by now, and what they should have from `next_due_ms_` on.
   std::uint64_t due_index_ = 0, next_due_index_ = 0;
   std::int64_t next_due_ms_ = 0;
-  std::set<NodeId> fit_;
+  std::set<NodeId> keeping_, fit_;  ///< `may_keep` and `may_get`, as they were last
   std::int64_t fit_since_ms_ = 0;
 };
 

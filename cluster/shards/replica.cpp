@@ -187,7 +187,10 @@ void ShardReplica::tick() {
   ++ticks_of_loan_;
   const bool hurries = is_wanted() && (!is_lent() || ticks_of_loan_ < fresh_loan_ticks);
   if (hurries && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
-  if (raft_->leadership()) count_silence();
+  if (raft_->leadership()) {
+    count_silence();
+    count_lags();
+  }
   if (mark_.is_copying) tick_copying();
 }
 
@@ -208,6 +211,7 @@ void ShardReplica::end_turn() {
     raft::Output output = raft_->take_output();
     if (output.term_ended) {
       incarnations_.clear();
+      lags_.clear();
       offers_.clear();
       led_term_.reset();
       lane_.term_ended(shard());

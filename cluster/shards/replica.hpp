@@ -11,6 +11,7 @@
 
 #include "cluster/raft/replica.hpp"
 #include "cluster/shards/copy.hpp"
+#include "cluster/shards/lag.hpp"
 #include "cluster/shards/order.hpp"
 #include "cluster/shards/records.hpp"
 #include "persistence/journal/shard_log.hpp"
@@ -180,6 +181,7 @@ class ShardReplica final : public Quorum {
   void note_arrival(raft::ReplicaId follower, std::uint64_t number);
   void end_offer(raft::ReplicaId follower);
   void count_silence();
+  void count_lags();
 
   void look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame);
   void hear_offer(raft::ReplicaId from, const CopyOffer& offer);
@@ -227,6 +229,7 @@ class ShardReplica final : public Quorum {
   std::uint32_t ticks_as_leader_ = 0;
   std::map<NodeId, std::uint64_t> incarnations_;  ///< as the nodes have said in this term
   std::map<raft::ReplicaId, Offer> offers_;
+  std::map<raft::ReplicaId, FollowerLag> lags_;
   std::uint64_t sent_for_copies_ = 0;
   bool is_steering_due_ = false;
 

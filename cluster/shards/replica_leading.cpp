@@ -205,6 +205,16 @@ void ShardReplica::count_silence() {
   if (!offers_.empty()) lane_.offers_changed();
 }
 
+void ShardReplica::count_lags() {
+  const RaftIndex commit = raft_->log().commit();
+  for (const auto& [follower, progress] : raft_->leadership()->followers()) {
+    if (progress.match() >= commit)
+      lags_.erase(follower);
+    else
+      lags_.try_emplace(follower, commit).first->second.count_tick(progress.match(), commit);
+  }
+}
+
 bool ShardReplica::lacks_copy() const {
   return mark_.incarnation != 0 && (mark_.is_copying || mark_.members.voters.empty());
 }
@@ -229,6 +239,7 @@ bool ShardReplica::has_caught_up(raft::ReplicaId member) const {
   const raft::Leadership& leadership = *raft_->leadership();
   const auto progress = leadership.followers().find(member);
   if (progress == leadership.followers().end()) return member == id();
+  if (const auto lag = lags_.find(member); lag != lags_.end() && lag->second.is_too_long()) return false;
   return progress->second.is_alive(answers_soon) && !offers_.contains(member) &&
          progress->second.match() >= std::max(leadership.first_index(), raft_->log().base().index);
 }
