@@ -382,6 +382,30 @@ TEST_CASE("dead letters go on while the disk is low, but leave the last half of 
   CHECK(world.wait([&] { return dead->messages.size() == 2; }));
 }
 
+TEST_CASE("dead letters that were held back for want of memory go on as soon as the others do") {
+  Settings settings;
+  settings.limits.memory_budget_bytes = 64u << 20;
+  AmqpWorld world(1, settings);
+  constexpr std::uint32_t letters = 70'000;
+  declare_fan(world, "dead", 2);
+  REQUIRE(world.queue("full", [](amqp::TableWriter& t) {
+    t.put("x-max-length", 0).put("x-overflow", "reject-publish");
+  }) == "ok");
+  REQUIRE(world.bind("full", "dead", "") == "ok");
+  declare_fan(world, "brief", 1, [](amqp::TableWriter& t) {
+    t.put("x-queue-type", "quorum").put("x-overflow", "reject-publish").put("x-dead-letter-strategy", "at-least-once");
+    t.put("x-message-ttl", 1).put("x-dead-letter-exchange", "dead");
+  });
+  for (std::uint32_t sent = 0; sent < letters; sent += 1000) world.publish("brief", "", {.body = "x", .copies = 1000});
+  world.world.run_for(120'000);  // in one line with the others, those that are remembered would be last by now
+  REQUIRE(world.passive("dead0").messages < letters);
+
+  REQUIRE(world.unbind("full", "dead", "") == "ok");
+  REQUIRE(world.wait([&] { return deaths_counted(world) == letters; }, 30'000));
+  CHECK(world.passive("dead0").messages == letters);
+  CHECK(world.passive("dead1").messages == letters);
+}
+
 TEST_CASE("however many dead letters wait for a full queue, its neighbour gets each once") {
   Settings settings;
   settings.limits.memory_budget_bytes = 64u << 20;

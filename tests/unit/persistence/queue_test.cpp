@@ -503,6 +503,22 @@ TEST_CASE("many dead letters that nobody takes cost little, and go out at once w
   CHECK(world.queue->first(0) == Offset(10000));
 }
 
+TEST_CASE("a few dead letters that nobody takes do not slow the others down") {
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.dead_letter = rule.keep_dead_letters = true; }));
+  for (int i = 0; i < 100; ++i) world.publish_numbers(i * 100, i * 100 + 100);
+  world.consume(1, {});
+  world.pump();
+  for (int i = 0; i < 10000; ++i) world.dead_refused.insert(std::to_string(i));
+  while (!world.held[1].empty()) world.settle(1, world.held[1].front(), Settlement::reject);
+  world.pump();
+  REQUIRE(world.buried.empty());
+  world.dead_refused.clear();
+  for (int i = 0; i < 10000; i += 10) world.dead_refused.insert(std::to_string(i));
+  world.now = *world.wake_at;
+  world.pump();
+  CHECK(world.buried.size() == 9000);
+}
+
 TEST_CASE("a purge takes what is ready and leaves what is held") {
   QueueHarness world;
   world.publish_numbers(0, 10);
