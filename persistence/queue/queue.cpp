@@ -217,7 +217,7 @@ std::uint64_t Queue::purge() {
 }
 
 bool Queue::idle() const {
-  if (!by_key_.empty() || !ended_gets_.empty() || !dead_.empty() || !dead_sent_.empty() || !dead_refused_.empty() ||
+  if (!by_key_.empty() || !ended_gets_.empty() || !dead_.empty() || !dead_sent_.empty() || has_dead_to_try_again() ||
       head_expires_)
     return false;
   return std::all_of(levels_.begin(), levels_.end(), [](const auto& level) {
@@ -346,7 +346,7 @@ void Queue::dead_done(std::uint64_t token, bool done, std::span<const std::uint3
   const DeadRange range = sent->second;
   dead_sent_.erase(sent);
   if (!done) {
-    append(dead_refused_, range);
+    append(dead_put_off_, range);
   } else {
     std::uint32_t next = 0;
     for (const std::uint32_t place : kept) {
@@ -356,22 +356,21 @@ void Queue::dead_done(std::uint64_t token, bool done, std::span<const std::uint3
       next = place + 1;
     }
     if (next < range.count) bury(range.part(next, range.count - next));
+    if (kept.size() < range.count) try_dead_again(std::uint64_t{2} * (range.count - kept.size()));
   }
-  if (done && kept.empty())
-    try_dead_again(std::uint64_t{2} * range.count);
-  else if (!dead_retry_at_)
-    dead_retry_at_ = Timestamp(now_.value + kDeadRetryMs);
+  if ((!done || !kept.empty()) && !dead_retry_at_) dead_retry_at_ = Timestamp(now_.value + kDeadRetryMs);
 }
 
 void Queue::try_dead_again(std::uint64_t messages) {
-  while (messages > 0 && !dead_refused_.empty()) {
-    DeadRange& range = dead_refused_.front();
-    const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(range.count, messages));
-    append(dead_, range.part(0, count));
-    messages -= count;
-    range = range.part(count, range.count - count);
-    if (range.count == 0) dead_refused_.pop_front();
-  }
+  for (std::list<DeadRange>* const line : {&dead_refused_, &dead_put_off_})
+    for (std::uint64_t left = messages; left > 0 && !line->empty();) {
+      DeadRange& range = line->front();
+      const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(range.count, left));
+      append(dead_, range.part(0, count));
+      left -= count;
+      range = range.part(count, range.count - count);
+      if (range.count == 0) line->pop_front();
+    }
 }
 
 // -- the durable form -------------------------------------------------------------------------------------------------
@@ -471,8 +470,8 @@ bool Queue::is_plain() const {
 }
 
 std::uint64_t Queue::memory_bytes() const {
-  std::uint64_t bytes =
-      sizeof *this + holders_.size() * sizeof(Consumer) + (dead_.size() + dead_refused_.size()) * sizeof(DeadRange);
+  std::uint64_t bytes = sizeof *this + holders_.size() * sizeof(Consumer) +
+                        (dead_.size() + dead_refused_.size() + dead_put_off_.size()) * sizeof(DeadRange);
   for (const auto& level : levels_) {
     if (!level) continue;
     bytes += sizeof(Level) - sizeof(QueueCursor) + level->cursor.memory_bytes();

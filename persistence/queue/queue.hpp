@@ -301,8 +301,9 @@ class Queue {
   void add_dead(Level& level, Offset offset, DeadReason reason);
   static void append(std::list<DeadRange>& to, const DeadRange& range);
   void bury(const DeadRange& range);
-  /// So many of those that nobody took go behind the others.
+  /// So many of those that nobody took go behind the others, and as many of those that were put off.
   void try_dead_again(std::uint64_t messages);
+  bool has_dead_to_try_again() const { return !dead_refused_.empty() || !dead_put_off_.empty(); }
   void requeue(Consumer& consumer, Level& level, Offset offset, bool counted);
 
   Consumer& consumer_for(const ConsumerKey& key);
@@ -342,6 +343,8 @@ class Queue {
   std::list<DeadRange> dead_;                     ///< to be handed out
   std::map<std::uint64_t, DeadRange> dead_sent_;  ///< by token
   std::list<DeadRange> dead_refused_;             ///< nobody took them: to be tried again
+  /// Nobody was asked. They have their own line, since they may wait for just the others to arrive.
+  std::list<DeadRange> dead_put_off_;
   std::optional<Timestamp> dead_retry_at_;
   std::uint64_t next_token_ = 1;
   std::uint64_t kept_dead_ = 0, kept_dead_bytes_ = 0;  ///< by lasting holders

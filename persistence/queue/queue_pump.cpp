@@ -332,7 +332,7 @@ void Queue::route_dead(QueueOutput& out) {
     try_dead_again(kDeadRetries);
   }
   send_dead(out);
-  if (!dead_refused_.empty() && dead_.empty() && dead_sent_.empty() && !dead_retry_at_)
+  if (has_dead_to_try_again() && dead_.empty() && dead_sent_.empty() && !dead_retry_at_)
     dead_retry_at_ = Timestamp(now_.value + kDeadRetryMs);
   if (dead_retry_at_ && (!out.wake_at || *dead_retry_at_ < *out.wake_at)) out.wake_at = dead_retry_at_;
 }

@@ -39,6 +39,7 @@ struct Routing {
   DeadReason reason = DeadReason::rejected;
   std::uint64_t deaths = 0;     ///< counted when they will not be tried again
   std::vector<Letter> letters;  ///< all of them, or none when what nobody takes is gone
+  std::size_t held_back = 0;    ///< of these: no queue was asked
 };
 
 class DeadLetterRouter : public Pinned<QueueListener::base> {
@@ -153,6 +154,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       // There is no room to remember who takes it. Queues whose letters all arrive are not held up.
       letter.kept = true;
       targets.clear();
+      if (++routing.held_back == routing.letters.size()) routing.done = false;
     }
   }
 
