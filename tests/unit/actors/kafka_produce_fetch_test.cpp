@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Produce, Fetch and ListOffsets against real partitions of a simulated node.
+#include "actors/node/node.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
 
@@ -434,6 +435,30 @@ TEST_CASE("a reader that goes away leaves nothing parked, and others are woken a
   gone.close();
   world.world().run_for(1000);
   produce(writer, produce_to("t", 0, make_batch({"v"})));
+  CHECK(stays.wait(waiting, 1000));
+}
+
+TEST_CASE("readers that are gone before they hear that they are parked do not pile up at a quiet partition") {
+  KafkaWorld world;
+  world.create_topic("t");
+  const FetchRequest request = fetch_from("t", {{0, 0}}, 600000);
+  auto& stays = world.client();
+  const auto waiting = stays.send(request, 12);
+  world.world().run_for(1000);
+  const MemoryBudget& budget = world.node().services(0).budget;
+  const std::uint64_t before = budget.used_bytes();
+  std::string with_mistake;
+  const auto frame = encode_request(request, 12, 1, Text("gone"));
+  REQUIRE(frame);
+  for (const Bytes& chunk : *frame) with_mistake += chunk.view();
+  with_mistake += std::string(8, '\0');
+  for (int i = 0; i < 200; ++i) {  // each counts half a kilobyte at least
+    auto& gone = world.client();
+    gone.write(with_mistake);
+    REQUIRE(gone.wait_closed());
+  }
+  CHECK(world.world().run_until([&] { return budget.used_bytes() < before + 30'000; }, 1000));
+  produce(world.client(), produce_to("t", 0, make_batch({"v"})));
   CHECK(stays.wait(waiting, 1000));
 }
 
