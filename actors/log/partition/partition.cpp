@@ -455,6 +455,7 @@ void Partition::rest() {
 void Partition::watch_idleness() {
   uses_at_last_look_ = uses_;
   idle_timer_ = after(guest_of_ ? kGuestIdleMs : services_.settings.storage.idle_partition_timeout_ms, [this] {
+    forget_ended_readers();
     const bool idle = uses_ == uses_at_last_look_ && pending_.empty() && (parked_.empty() || guest_of_) &&
                       reading_ == 0 && storing_.empty() && retaining_.empty() && staged_.empty();
     if (idle)

@@ -156,6 +156,7 @@ class Partition : public Pinned<PartitionActor::base> {
   /// For readers that are parked at a replica: nothing tells it of commits.
   void follow_leader();
   void wake_readers();
+  void forget_ended_readers();
   caf::result<OffsetFound> find(const FindOffset& request);
   /// Reads the batch at `base` and answers with its first record at or behind `at`, or with the one that has the
   /// largest timestamp when `at` is kMaxTimestamp.
@@ -194,6 +195,7 @@ class Partition : public Pinned<PartitionActor::base> {
   std::uint64_t appends_ = 0;                               ///< given to the journal so far
   std::vector<Promise<PartitionsDrained>> drained_;         ///< want to know when nothing is pending
   std::unordered_map<std::uint64_t, ParkedReader> parked_;  ///< by the target's actor id
+  std::size_t parked_before_next_look_ = 0;                 ///< with more, those that have ended are looked for
   std::uint64_t uses_ = 0;  ///< messages handled; tells whether somebody came since the last look
   std::uint64_t uses_at_last_look_ = 0;
   Timer idle_timer_, following_timer_;

@@ -114,7 +114,17 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
 void Partition::park(const ReadBatches& request) {
   parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from,
                                                            request.committed_only, loop().now_ms()});
+  if (parked_.size() > parked_before_next_look_) forget_ended_readers();
   if (services_.is_led_elsewhere(placement_.shard)) follow_leader();
+}
+
+/// One that ends before it has heard that it is parked sends no Unpark. Its handle keeps it, and all that it is counted
+/// as, until the next record comes, which may be never.
+void Partition::forget_ended_readers() {
+  std::erase_if(parked_, [](const auto& it) {
+    return caf::actor_cast<caf::abstract_actor*>(it.second.target)->getf(caf::abstract_actor::is_cleaned_up_flag);
+  });
+  parked_before_next_look_ = 2 * parked_.size();
 }
 
 void Partition::follow_leader() {
