@@ -455,6 +455,13 @@ class Ending(ConsumerTest):
         self.assertEqual(got, list(range(1000)))
         self.assertTrue(all(done), done)
 
+    def test_a_consumer_that_was_slow_and_says_nothing_gets_the_rest(self):
+        queue = self.queue(self.using)
+        self.publish(*[bytes(15 << 20)] * 3, queue=queue)  # two fill over a quarter of a send buffer, and not all
+        consumer = Consumer(self.channel(self.connect(heartbeat=0)), queue, auto_ack=True)
+        eventually(lambda: self.counts(self.using, queue)[0] < 2, "two are on their way")
+        eventually(lambda: pump(consumer.channel.connection) or len(consumer.messages) == 3, "all three")
+
     def test_an_idle_unacknowledged_message_stays_its_consumers(self):
         self.publish(b"x")
         message = self.get(self.using, self.own, auto_ack=False)

@@ -105,6 +105,28 @@ TEST_CASE("a bucket lets a window pass and then exactly its rate, also from seve
   CHECK(shared.wait_us(start_us) == 4'000'000);
 }
 
+TEST_CASE("a consumer that is still taking a large answer when its pause ends is listened to again") {
+  KafkaWorld world([](Settings& settings) {
+    settings.limits.max_send_buffer_bytes = 1 << 20;
+    settings.kafka_protocol.quota_window_ms = 0;
+  });
+  world.create_topic("t");
+  auto& client = world.client();
+  for (int i = 0; i < 10; ++i)  // more than half of the buffer, and less than all
+    client.call<ProduceResponse>(produce_to("t", 0, make_batch({std::string(100'000, 'x')})), 7);
+  REQUIRE(alter(client, {{"client-id", "test-client"}}, {{"consumer_byte_rate", 2'000'000}}).error_code ==
+          ErrorCode::none);
+  client.pause(true);
+  const std::int32_t fetch = client.send(fetch_from("t", {{0, 0}}), 11);
+  world.world().run_for(5000);
+  client.pause(false);
+  REQUIRE(client.wait(fetch));
+  const auto answer = client.read<FetchResponse>(fetch, 11);
+  REQUIRE(answer.throttle_time_ms > 0);
+  REQUIRE(values_of(answer.responses.at(0).partitions.at(0)).size() == 10);
+  CHECK(client.wait(client.send(fetch_from("t", {{0, 9}}), 11)));
+}
+
 TEST_CASE("a bucket that nobody holds keeps a window of its debt, until its rate changes") {
   QuotaBuckets buckets(1000);
   const std::int64_t now_us = 50'000'000;
