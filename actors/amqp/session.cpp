@@ -40,8 +40,9 @@ Session::behavior_type Session::make_behavior() {
   services_.sessions.add(id(), {DrainTarget(SessionActor(this)), this, loop().wall_clock().value});
   ++services_.metrics.connections;
   ++services_.metrics.connections_accepted;
-  const std::uint64_t high = services_.settings.limits.max_send_buffer_bytes;
-  stream().set_marks(high / 4, high);
+  // Past it consumers get no credit, and nothing but the stream may tell when that is over.
+  const std::uint64_t mark = services_.settings.limits.max_send_buffer_bytes / 4;
+  stream().set_marks(mark, mark);
   last_received_ms_ = last_sent_ms_ = loop().now_ms();
   watch_handshake();
   return {

@@ -65,8 +65,9 @@ Session::behavior_type Session::make_behavior() {
   ++services_.metrics.connections;
   ++services_.metrics.connections_accepted;
   ++services_.metrics.kafka_connections;
-  const std::uint64_t high = services_.settings.limits.max_send_buffer_bytes;
-  stream().set_marks(high / 2, high);
+  // Past it no pause in reading ends, whatever it was for, and nothing but the stream may tell when that is over.
+  const std::uint64_t mark = services_.settings.limits.max_send_buffer_bytes / 2;
+  stream().set_marks(mark, mark);
   enter_unnamed();
   last_active_ms_ = loop().now_ms();
   watch();

@@ -16,7 +16,7 @@ constexpr std::size_t kPumpedAtOnce = 2500;
 }  // namespace
 
 bool Session::may_send() const {
-  return const_cast<Session*>(this)->stream().unsent_bytes() < services_.settings.limits.max_send_buffer_bytes &&
+  return const_cast<Session*>(this)->stream().unsent_bytes() <= services_.settings.limits.max_send_buffer_bytes &&
          !access_.is_over_quota(Direction::consume);
 }
 
