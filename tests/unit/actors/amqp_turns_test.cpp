@@ -88,4 +88,20 @@ TEST_CASE("a message for very many queues, and the end of their virtual host, ho
   CHECK(many.ready() == 0);
 }
 
+TEST_CASE("thousands of queues and their bindings come back at a start without holding up anybody") {
+  constexpr std::size_t queues = 8000, bindings = 2 * queues;
+  AmqpWorld world;
+  define_all<amqp::QueueDefined>(world, queues,
+                                 [&](std::size_t i) { return world.queue_request("q" + std::to_string(i), {}); });
+  define_all<amqp::Defined>(world, bindings, [&](std::size_t i) {
+    return amqp::DefineBinding{"/", false, "amq.topic", "q" + std::to_string(i % queues), "k." + std::to_string(i)};
+  });
+  watch_turns(world.machine);
+  world.restart();
+  world.world.run_for(1000);
+  check_turns(world.machine);
+  for (std::size_t i = 0; i < bindings; ++i)
+    REQUIRE(world.route("amq.topic", "k." + std::to_string(i)) == std::vector{"q" + std::to_string(i % queues)});
+}
+
 }  // namespace braid::test
