@@ -265,15 +265,16 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
 
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {
   listeners_[static_cast<std::size_t>(request.owner)] = request.listener;
-  QueuesDescribed reply;
+  DescribeQueues its;
   for (const auto& [id, row] : rows_) {
     if (row->queue.owner != request.owner) continue;
-    reply.queues.push_back(describe(*row));
+    its.queues.push_back(id);
     if (!row->active) continue;
     row->active->queue.dead_letters_taken(true);
     schedule_pump(*row);
   }
-  promise.deliver(std::move(reply));
+  if (its.queues.empty()) return promise.deliver(QueuesDescribed{});  // none would mean all
+  describe(its, std::move(promise));
 }
 
 // -- in use and at rest -----------------------------------------------------------------------------------------------

@@ -245,7 +245,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void adopt_shards();
   void load(Shard& shard);
   void loaded(Shard& shard, Errc error);
+  /// Makes rows of what was read, some in a turn.
   void start();
+  void part_started();
   /// A log that the state does not speak of is of a queue that was deleted, or has lost its name.
   void adopt_log(PartitionId partition);
   /// Queues with something in them look at their heads once, in case they expire.
@@ -275,7 +277,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   QueueServices& services_;
   std::map<ShardId, Shard> shards_;
-  RequestGate gate_;  ///< open when the state has been read
+  std::size_t starts_missing_ = 1;  ///< start() itself, and the corrections that it has put
+  RequestGate gate_;                ///< open when the state has been read
 
   std::unordered_map<QueueId, std::unique_ptr<Row>> rows_;
   std::unordered_map<std::string_view, Row*> by_name_;  ///< keys lie in the rows

@@ -19,7 +19,7 @@ namespace {
 /// a batch of its own, and each batch its price, so those of many shards come less often.
 constexpr std::int64_t kFlushMs = 10, kMostFlushMs = 100;
 constexpr std::int64_t kHostRetryMs = 1000;
-constexpr std::size_t kWakeSlice = 200;
+constexpr std::size_t kWakeSlice = 200, kStartSlice = 500;
 /// Of queues that have changed, in one turn.
 constexpr std::size_t kFlushSlice = 1000;
 /// Numbers of queues that a slice of a snapshot looks at; most of them may have gone.
@@ -120,18 +120,14 @@ void QueueHostActor::loaded(Shard& shard, Errc error) {
 }
 
 void QueueHostActor::start() {
-  auto left = std::make_shared<std::size_t>(1);
-  const auto one_less = [this, left] {
-    if (--*left > 0) return;
-    gate_.open(this);
-    services_.health->has_read("queues");
-    wake_some();
-  };
+  std::size_t left = portion(kStartSlice);
   for (auto& [shard_id, shard] : shards_) {
     std::vector<StateChange> corrections;
     std::vector<QueueId> plain;
-    for (auto& [number, read] : std::exchange(shard.read, {})) {
-      const QueueId id(number);
+    for (; left > 0 && !shard.read.empty(); --left) {
+      auto taken = shard.read.extract(shard.read.begin());
+      Shard::Read& read = taken.mapped();
+      const QueueId id(taken.key());
       if (is_session_queue(id)) {
         shard.next_session = std::max(shard.next_session, session_queue_number(id) + 1);
         if (read.priorities.empty()) continue;
@@ -171,19 +167,27 @@ void QueueHostActor::start() {
     }
     for (const QueueId id : plain) forget_row(id);
     if (corrections.empty()) continue;
-    ++*left;
-    put(shard, std::move(corrections), [this, shard_id = shard_id, one_less](Errc error) {
+    ++starts_missing_;
+    put(shard, std::move(corrections), [this, shard_id = shard_id](Errc error) {
       // Queues whose state speaks of what the log has not must not be written to before it is put right.
-      if (error == Errc::none) return one_less();
+      if (error == Errc::none) return part_started();
       log::error("queues", "the state of the queues of shard {} cannot be written: {}", shard_id.value,
                  to_string(error));
       quit(caf::make_error(caf::exit_reason::unhandled_exception));
     });
   }
+  if (left == 0) return loop().post(guard([this] { start(); }));
   for (const Journal* journal : services_.journals)
     for (const PartitionId partition : journal->partitions())
       if (is_queue_partition(partition)) adopt_log(partition);
-  one_less();
+  part_started();
+}
+
+void QueueHostActor::part_started() {
+  if (--starts_missing_ > 0) return;
+  gate_.open(this);
+  services_.health->has_read("queues");
+  wake_some();
 }
 
 void QueueHostActor::adopt_log(PartitionId partition) {

@@ -59,11 +59,16 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   // definitions_start.cpp
   void find_queues();
   void found(const QueuesDescribed& described);
+  /// Calls `each` with these indexes, some in a turn, and then `finished`.
+  void in_parts(std::size_t from, std::size_t end, const std::function<void(std::size_t)>& each,
+                const std::function<void()>& finished);
   void restore();
-  /// Brings back what the catalog has: bindings, or everything else. What was refused is to be forgotten there.
-  void restore_stored(bool bindings);
-  void restore_queues();
+  /// Brings back one that the catalog has. If it is refused it is to be forgotten there.
+  void restore_stored(std::size_t index);
+  void restore_queue(std::size_t index);
   void restore_policies();
+  void restore_rules(std::size_t index);
+  void restore_bindings();
   void finish_restore();
   void start_bridge();
   void bridge_declared(const QueueDeclared& declared, std::uint32_t host);
@@ -195,7 +200,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   TopicBridge bridge_;
   std::map<std::string, std::uint32_t> topic_filters_;  ///< bindings of amq.topic by filter
   SetTopicFilters next_filters_;
-  std::vector<Definition> stored_;  ///< until it has been restored
+  std::vector<Definition> stored_;                            ///< until it has been restored
+  std::size_t first_binding_ = 0, restored_definitions_ = 0;  ///< of these
   std::vector<QueueDescription> found_;
   std::map<std::string, std::size_t> declaring_;  ///< by virtual host: queues that hosts were asked to make
   std::set<std::string> own_topics_;              ///< that declarations of streams have made

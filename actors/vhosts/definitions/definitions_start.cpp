@@ -2,14 +2,20 @@
 //
 // What was there before: virtual hosts and exchanges from the catalog, queues from their hosts, which policies apply to
 // them, then what connects them. Requests wait until all of it is in force on every loop.
+#include <algorithm>
 #include <unordered_set>
 
 #include "actors/queues/delays.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
+
+namespace {
+constexpr std::size_t kRestoredAtOnce = 400;
+}  // namespace
 
 /// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host that has
 /// ended takes the node with it, and nothing is restored: the bindings of its queues would be dropped as left over.
@@ -28,67 +34,78 @@ void DefinitionsKeeper::found(const QueuesDescribed& described) {
   if (--answers_missing_ == 0) restore();
 }
 
+/// Each part is a batch, so other loops and the bridge get no more at once either.
+void DefinitionsKeeper::in_parts(std::size_t from, std::size_t end, const std::function<void(std::size_t)>& each,
+                                 const std::function<void()>& finished) {
+  for (std::size_t left = portion(kRestoredAtOnce); left > 0 && from < end; --left) each(from++);
+  if (from == end) return finished();
+  when_everywhere([=, this](bool) { loop().post(guard([=, this] { in_parts(from, end, each, finished); })); });
+}
+
 void DefinitionsKeeper::restore() {
-  restore_stored(false);
-  restore_queues();
-  restore_policies();
+  const auto bindings = std::ranges::stable_partition(
+      stored_, [](const Definition& each) { return each.kind != DefinitionKind::amqp_binding; });
+  first_binding_ = stored_.size() - bindings.size();
+  in_parts(0, first_binding_, std::bind_front(&DefinitionsKeeper::restore_stored, this), [this] {
+    in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_queue, this),
+             [this] { restore_policies(); });
+  });
 }
 
-void DefinitionsKeeper::restore_stored(bool bindings) {
-  for (const auto& each : stored_) {
-    if ((each.kind == DefinitionKind::amqp_binding) != bindings) continue;
-    auto change = load(each);
-    const DefinitionChange copy = change.value_or(DefinitionChange{});
-    const Refusal refused = change ? apply(std::move(*change)) : TopologyError{};
-    if (!refused) {
-      if (const auto* binding = std::get_if<DefineBinding>(&copy.what)) count_binding(*binding, true);
-      continue;
-    }
-    // A binding of a queue that is not there any more; anything else would be damage that the catalog cannot see.
-    if (!bindings) log::error("amqp", "a stored definition was refused: {}", refused->text);
-    next_.edits.push_back({each.kind, each.key, std::nullopt});
+void DefinitionsKeeper::restore_stored(std::size_t index) {
+  const Definition& each = stored_[index];
+  auto change = load(each);
+  const DefinitionChange copy = change.value_or(DefinitionChange{});
+  const Refusal refused = change ? apply(std::move(*change)) : TopologyError{};
+  if (!refused) {
+    if (const auto* binding = std::get_if<DefineBinding>(&copy.what)) count_binding(*binding, true);
+    ++restored_definitions_;
+    return;
   }
+  // A binding of a queue that is not there any more; anything else would be damage that the catalog cannot see.
+  if (index < first_binding_) log::error("amqp", "a stored definition was refused: {}", refused->text);
+  next_.edits.push_back({each.kind, each.key, std::nullopt});
 }
 
-void DefinitionsKeeper::restore_queues() {
-  const std::string bridge_name = host_name(default_vhost, bridge_queue);
-  for (const auto& queue : found_) {
-    if (queue.name == bridge_name) continue;
-    const auto name = parse_host_name(queue.name);
-    const auto definition = QueueDefinition::decode(queue.definition);
-    const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
-    const auto rules = view && definition ? check_queue(*definition, queue.name, false)
-                                          : Result<QueueRules, TopologyError>(Unexpected{TopologyError{}});
-    const auto loop_index = static_cast<std::uint32_t>(queue_loop(services_, queue.name));
-    if (!rules) {
-      log::warning("amqp", "a queue that belongs to no virtual host is deleted");
-      ask(
-          this, services_.queues[loop_index], DeleteQueue{queue.queue}, [](const QueueEmptied&) {},
-          [](const caf::error&) {});
-      continue;
-    }
-    QueuePlace place{queue.queue,
-                     loop_index,
-                     rules->settings.max_priority,
-                     rules->type,
-                     definition->durable,
-                     definition->auto_delete,
-                     rules->settings.single_active_consumer,
-                     connection_number(queue.exclusive_to),
-                     consumer_timeout_ms_of(*definition),
-                     nullptr,
-                     dead_letter_target(*definition, {}).has_value()};
-    apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
-    if (place.type == QueueType::stream)
-      send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});
-    if (definition->owns_topic) own_topics_.insert(stream_topic(name->vhost, name->queue));
+void DefinitionsKeeper::restore_queue(std::size_t index) {
+  const QueueDescription& queue = found_[index];
+  if (queue.name == host_name(default_vhost, bridge_queue)) return;
+  const auto name = parse_host_name(queue.name);
+  const auto definition = QueueDefinition::decode(queue.definition);
+  const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+  const auto rules = view && definition ? check_queue(*definition, queue.name, false)
+                                        : Result<QueueRules, TopologyError>(Unexpected{TopologyError{}});
+  const auto loop_index = static_cast<std::uint32_t>(queue_loop(services_, queue.name));
+  if (!rules) {
+    log::warning("amqp", "a queue that belongs to no virtual host is deleted");
+    ask(
+        this, services_.queues[loop_index], DeleteQueue{queue.queue}, [](const QueueEmptied&) {},
+        [](const caf::error&) {});
+    return;
   }
+  QueuePlace place{queue.queue,
+                   loop_index,
+                   rules->settings.max_priority,
+                   rules->type,
+                   definition->durable,
+                   definition->auto_delete,
+                   rules->settings.single_active_consumer,
+                   connection_number(queue.exclusive_to),
+                   consumer_timeout_ms_of(*definition),
+                   nullptr,
+                   dead_letter_target(*definition, {}).has_value()};
+  apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
+  if (place.type == QueueType::stream)
+    send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});
+  if (definition->owns_topic) own_topics_.insert(stream_topic(name->vhost, name->queue));
 }
 
 void DefinitionsKeeper::restore_policies() {
   const auto missing = std::make_shared<std::size_t>(1);
   const auto one_less = [this, missing] {
-    if (--*missing == 0) finish_restore();
+    if (--*missing > 0) return;
+    in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_rules, this),
+             [this] { restore_bindings(); });
   };
   services_.amqp.for_each([&](const VhostView& view) {
     if (view.policies(false).empty() && view.policies(true).empty()) return;
@@ -98,16 +115,23 @@ void DefinitionsKeeper::restore_policies() {
   one_less();
 }
 
+/// A policy may have been stored and the process ended before its queues had the new rules.
+void DefinitionsKeeper::restore_rules(std::size_t index) {
+  const QueueDescription& queue = found_[index];
+  if (const auto wanted = wanted_settings(queue); wanted && *wanted != queue.settings)
+    ask(
+        this, services_.queues[queue_loop(services_, queue.name)], ChangeQueue{queue.queue, *wanted},
+        [](const QueueChanged&) {}, [](const caf::error&) {});
+}
+
+void DefinitionsKeeper::restore_bindings() {
+  in_parts(first_binding_, stored_.size(), std::bind_front(&DefinitionsKeeper::restore_stored, this),
+           [this] { finish_restore(); });
+}
+
 void DefinitionsKeeper::finish_restore() {
-  // A policy may have been stored and the process ended before its queues had the new rules.
-  for (const auto& queue : found_)
-    if (const auto wanted = wanted_settings(queue); wanted && *wanted != queue.settings)
-      ask(
-          this, services_.queues[queue_loop(services_, queue.name)], ChangeQueue{queue.queue, *wanted},
-          [](const QueueChanged&) {}, [](const caf::error&) {});
-  restore_stored(true);
   if (!stored_.empty() || !found_.empty())
-    log::info("amqp", "{} definitions and {} queues restored", stored_.size() - next_.edits.size(), found_.size());
+    log::info("amqp", "{} definitions and {} queues restored", restored_definitions_, found_.size());
   stored_ = std::vector<Definition>();
   found_ = std::vector<QueueDescription>();
   services_.amqp.for_each([this](VhostView& view) { watch(view); });
