@@ -181,6 +181,23 @@ faults: [{at: 8s, do: crash, node: leader}]
         self.assertEqual([ms for ms in connected if 3100 < ms < 7000], [])
         self.assertTrue(min(connected) < 3000 and max(connected) > 7000)
 
+    def test_a_data_node_that_is_cut_off_one_way_acknowledges_nothing_that_its_successor_would_keep(self):
+        for kind in ("mute", "deafen"):
+            with self.subTest(kind):
+                self.simulate(CHAOS.with_stem("cut_off_and_asked").read_text().replace("isolate", kind), "--seeds=1..4")
+
+    def test_the_loss_of_one_follower_does_not_hold_up_the_data_nodes_clients(self):
+        """Neither when its lanes rest, as they do here, nor when the catalog has to elect."""
+        scenario = """
+shards: 4
+duration: 14s
+clients: [{name: pump, protocol: mqtt, publish: plant/pump, every: 50ms, node: 1}]
+"""
+        for kind, node, seed in itertools.product(("kill", "pause"), (2, 3), (1, 2, 3)):
+            events = self.events(scenario + f"faults: [{{at: 8s, do: {kind}, node: {node}, for: 5s}}]", f"--seed={seed}")
+            times = [event["ms"] for event in events if event["event"] == "acknowledged" and 5000 < event["ms"] < 13000]
+            self.assertLess(max(b - a for a, b in itertools.pairwise([5000, *times, 13000])), 200, (kind, node, seed))
+
     def test_all_clients_go_on_while_the_fault_of_one_node_lasts(self):
         """The verdict asks for that only behind the healing. A node that is cut off keeps its clients on purpose."""
         kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain")
