@@ -200,7 +200,7 @@ class Node {
   std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
   std::vector<AdminPort> admin_ports_, relayed_admin_ports_;           ///< by loop
   std::deque<relay::Relay> relays_;                                    ///< by loop
-  std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop; none in a simulation
+  std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS

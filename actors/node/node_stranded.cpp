@@ -85,12 +85,11 @@ void Node::await_new_start(Services& services) {
 
 void Node::open_read_leases() {
   for (const auto& each : services_) {
-    auto* const network = dynamic_cast<HoldingNetwork*>(&each->loop.network());
-    if (!network) return;
+    auto& network = dynamic_cast<HoldingNetwork&>(each->loop.network());
     // A lane has heard of a successor before the catalog's answer comes.
     const auto is_deposed = [this, &its = *each] { return its.has_residents && has_lost_term_; };
     read_leases_.push_back(
-        std::make_unique<ReadLease>(each->loop, *network, *start_.link, *each->read_barrier, is_deposed));
+        std::make_unique<ReadLease>(each->loop, network, *start_.link, *each->read_barrier, is_deposed));
   }
   review_read_leases();
 }

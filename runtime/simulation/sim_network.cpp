@@ -170,6 +170,22 @@ void SimSwitch::forget(const SimLoop& loop) {
         if (&connection->loop(end) == &loop) connection->lose(end);
 }
 
+void SimNetwork::read_until(std::int64_t ms) {
+  read_until_ms_ = ms;
+  if (holds_back()) return;
+  for (auto& work : std::exchange(held_, {})) loop_.post(std::move(work));
+}
+
+bool SimNetwork::holds_back() const {
+  return loop_.now_ms() >= read_until_ms_;
+}
+
+void SimNetwork::kill() {
+  switch_.forget(loop_);
+  read_until_ms_ = INT64_MAX;
+  held_.clear();
+}
+
 void SimListener::take(std::unique_ptr<Stream> stream) {
   if (paused_) {
     waiting_.push_back(std::move(stream));

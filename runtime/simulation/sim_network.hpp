@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/holding_network.hpp"
 #include "runtime/simulation/sim_core.hpp"
 #include "runtime/stream.hpp"
 
@@ -82,7 +83,7 @@ class SimSwitch {
 };
 
 /// The switch as one loop sees it.
-class SimNetwork final : public Network {
+class SimNetwork final : public HoldingNetwork {
  public:
   SimNetwork(SimLoop& loop, SimSwitch& world) : loop_(loop), switch_(world) {}
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
@@ -92,12 +93,18 @@ class SimNetwork final : public Network {
   void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override {
     switch_.connect(loop_, host, port, timeout_ms, std::move(connected));
   }
+  void read_until(std::int64_t ms) override;
+  bool holds_back() const;
+  /// Is posted when it holds back no more.
+  void when_read_on(std::function<void()> work) { held_.push_back(std::move(work)); }
   SimSwitch& network_switch() { return switch_; }
-  void kill() { switch_.forget(loop_); }
+  void kill();
 
  private:
   SimLoop& loop_;
   SimSwitch& switch_;
+  std::int64_t read_until_ms_ = INT64_MAX;
+  std::vector<std::function<void()>> held_;
 };
 
 class SimListener final : public Listener {

@@ -122,10 +122,22 @@ void SimConnection::arrive(int end, std::uint64_t number, Bytes piece) {
   deliver(end);
 }
 
+bool SimConnection::hold_back(int end) {
+  auto& network = static_cast<SimNetwork&>(ends_[end].loop->network());
+  if (!network.holds_back()) return false;
+  if (!std::exchange(ends_[end].is_held, true))
+    network.when_read_on([self = shared_from_this(), end] {
+      self->ends_[end].is_held = false;
+      self->deliver(end, true);
+    });
+  return true;
+}
+
 void SimConnection::deliver(int end, bool again) {
   End& self = ends_[end];
   if (self.finished) return;
   if (!self.closing && (!self.started || self.paused)) return;
+  if (!self.closing && (!self.arrived.empty() || (again && !self.received.empty())) && hold_back(end)) return;
   std::size_t taken = 0;
   for (; !self.arrived.empty(); self.arrived.pop_front()) {
     const Bytes& piece = self.arrived.front();

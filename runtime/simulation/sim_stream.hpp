@@ -53,7 +53,7 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
     std::uint64_t next_arrival = 0;
     std::deque<Bytes> arrived;
     ReceiveBuffer received;
-    bool end_arrived = false, started = false, paused = false;
+    bool end_arrived = false, started = false, paused = false, is_held = false;
     bool finished = false;  ///< nothing is told to this end any more
     std::uint64_t written_bytes = 0;
     std::unique_ptr<Backlog> backlog;
@@ -69,6 +69,8 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
   void arrive(int end, std::uint64_t number, Bytes piece);
   /// `again`: offers what the handler left in the buffer even when nothing new has arrived.
   void deliver(int end, bool again = false);
+  /// True if its loop takes no bytes now; they are delivered when it does.
+  bool hold_back(int end);
   void close(int end, std::int64_t deadline_ms);
   void abort(int end);
   void drop(int end);
