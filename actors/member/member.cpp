@@ -27,6 +27,8 @@ constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs =
 constexpr std::int64_t kNoMajorityAfterMs = 5000;
 /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
+/// Behind its last pulse, unless it is dead: the 400 ms until the next, and its lease (actors/node/read_lease.hpp).
+constexpr std::int64_t kLeaseOverAfterMs = 2000;
 constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr int kRoundsToMakeWay = 10;
 
@@ -216,10 +218,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return dues_.owed_for_loans();
   }
 
+  /// That its connections have broken here it may not know. Only a port that refuses says that nobody is there.
+  bool misses_data_node() const {
+    if (loop().now_ms() < data_node_missed_at_ms_) return false;
+    const auto pulsed_at_ms = replica_ ? replica_->pulsed_at_ms(noted_->replica.node) : std::nullopt;
+    if (!pulsed_at_ms || loop().now_ms() >= *pulsed_at_ms + kLeaseOverAfterMs) return true;
+    const cluster::NodeCard* card = status_.roster.card_of(noted_->replica.node);
+    const auto why = card ? status_.unreached.find(card->address) : status_.unreached.end();
+    return why != status_.unreached.end() && why->second.ends_with("connection refused");
+  }
+
   Situation situation() {
-    return {
-        status_,    *noted_,         lanes(), options_.duty == Duty::data, loop().now_ms() >= data_node_missed_at_ms_,
-        makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
+    return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses_data_node(),
+            makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
   }
 
   Bytes owed_appointment() {

@@ -27,6 +27,9 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void send(NodeId to, Cargo cargo) {
     if (presence_) presence_->send(to, std::move(cargo));
   }
+  std::optional<std::int64_t> pulsed_at_ms(NodeId peer) const {
+    return presence_ ? presence_->pulsed_at_ms(peer) : std::nullopt;
+  }
   /// Before it is closed, so that nobody has to miss a leader first. True while it is passing the lead on.
   bool make_way() {
     wake();

@@ -144,6 +144,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
+    if (mesh_.reaches(peer.replica)) pulsed_at_ms_[peer.replica.node] = loop_.now_ms();
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }
