@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "cluster/may_be_replaced.hpp"
 #include "cluster/shards/lane.hpp"
 
 namespace braid::cluster {
@@ -216,6 +217,8 @@ void MemberLink::show(MemberStatus status) {
   auto shown = std::make_shared<const MemberStatus>(std::move(status));
   const std::lock_guard lock(mutex_);
   status_.swap(shown);
+  if (lanes_.empty() || !may_be_replaced(*status_) || (shown && may_be_replaced(*shown))) return;
+  lanes_.front()->loop().post([lane = lanes_.front()] { lane->options().warned(); });
 }
 
 void MemberLink::carry(CatalogUpdate update, std::function<void()> seen) {

@@ -125,15 +125,31 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     std::set<NodeId> with_copies;
     for (const cluster::Borrower& each : known.borrowers)
       if (each.has_copies) with_copies.insert(each.node);
-    return {status_,          options_.place.address, shown,       awaited(),
-            lacks_data,       known.brokers,          wishes_,     in_force_.cluster.replicas,
-            lacks_majority(), reached_at_ms_,         known.loans, state_.shards,
-            waits_for_disk(), known.guests_in_sync,   with_copies};
+    return {status_,
+            options_.place.address,
+            shown,
+            awaited(),
+            lacks_data,
+            known.brokers,
+            wishes_,
+            in_force_.cluster.replicas,
+            lacks_majority(),
+            reached_at_ms_,
+            known.loans,
+            state_.shards,
+            waits_for_disk() || lacks_catalog(),
+            known.guests_in_sync,
+            with_copies};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
   bool waits_for_disk() const {
     return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
+  }
+
+  /// Only a member starts anew. Until then its residents would answer by what they know, or its lease hold all back.
+  bool lacks_catalog() const {
+    return options_.duty == Duty::data && status_.phase != cluster::Phase::member && !ending().empty();
   }
 
   std::string awaited() const {

@@ -110,6 +110,7 @@ class Node {
     Settings settings;
     RouteTable routes{settings.routes};
     cluster::Facts facts{};
+    bool strands_sessions = false;  ///< it has given its residents up, and not all sessions know of it yet
   };
 
   bool has_data() const { return start_.duty == cluster::Duty::data; }
@@ -177,6 +178,8 @@ class Node {
   void open_read_leases();
   /// Has each loop look, soon. From any thread.
   void review_read_leases();
+  /// As `LaneOptions::followed`, on that lane's loop.
+  void renew_read_leases(std::size_t loop, std::int64_t followed_at_ms);
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor);
 
@@ -212,6 +215,7 @@ class Node {
   std::string first_password_;
   bool first_start_ = false;
   std::atomic<bool> has_lost_term_ = false;
+  std::atomic<std::int64_t> followed_at_ms_ = INT64_MIN;  ///< so long as it has served in no cluster
   std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
   std::function<void()> has_secrets_ = [] {};

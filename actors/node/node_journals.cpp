@@ -177,6 +177,8 @@ void Node::open_lanes() {
       }
       start_.link->report(own.lane, std::move(status));
     };
+    options.followed = std::bind_front(&Node::renew_read_leases, this, services->loop.index().value);
+    options.warned = [this] { review_read_leases(); };
     options.serves = has_data();
     if (!all.empty()) options.copies_paid_until_us = all.front()->options().copies_paid_until_us;
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));

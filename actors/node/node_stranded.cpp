@@ -30,16 +30,16 @@ bool has_dropped_out(const cluster::MemberStatus& status) {
 }
 
 /// Those with ids up to `last`: what they leave behind has later ones.
-void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last) {
+void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last, const std::function<void()>& done) {
   const auto& all = services.sessions.all();
   for (std::size_t i = 0; i < portion(kStrandedAtOnce); ++i) {
     const auto next = all.lower_bound(from);  // anew each time, since the one before may have left the registry
-    if (next == all.end() || next->first > last) return;
+    if (next == all.end() || next->first > last) return services.loop.post(done);
     from = next->first + 1;
     if (const SessionRegistry::Entry entry = next->second; !entry.client || !entry.client->strand())
       tell_from_outside(entry.session, DrainSession{});
   }
-  services.loop.post([&services, from, last] { strand_sessions(services, from, last); });
+  services.loop.post([&services, from, last, done] { strand_sessions(services, from, last, done); });
 }
 
 }  // namespace
@@ -76,8 +76,12 @@ void Node::await_new_start(Services& services) {
       each->loop.post([this, &its = *each, keeps_clients] {  // not within the lane's report
         give_up_residents(its);
         if (extensions_) extensions_->stop(its.loop.index().value);
-        if (!keeps_clients) return its.sessions.end_all();
-        if (const auto& all = its.sessions.all(); !all.empty()) strand_sessions(its, 0, all.rbegin()->first);
+        // What the lease has held back is not for a session that would still answer it.
+        const auto read_on = [&view = views_[its.loop.index().value]] { view.strands_sessions = false; };
+        if (const auto& all = its.sessions.all(); keeps_clients && !all.empty())
+          return strand_sessions(its, 0, all.rbegin()->first, read_on);
+        its.sessions.end_all();
+        its.loop.post(read_on);
       });
   }
   if (keeps_clients) services.loop.after(kLookForMajorityMs, [this, &services] { await_new_start(services); });
@@ -86,10 +90,17 @@ void Node::await_new_start(Services& services) {
 void Node::open_read_leases() {
   for (const auto& each : services_) {
     auto& network = dynamic_cast<HoldingNetwork&>(each->loop.network());
+    const auto promises = [&its = *each, &view = views_[each->loop.index().value]] {
+      return its.has_residents || view.strands_sessions;
+    };
     // A lane has heard of a successor before the catalog's answer comes.
-    const auto is_deposed = [this, &its = *each] { return its.has_residents && has_lost_term_; };
-    read_leases_.push_back(
-        std::make_unique<ReadLease>(each->loop, network, *start_.link, *each->read_barrier, is_deposed));
+    const auto is_deposed = [this, promises] { return promises() && has_lost_term_; };
+    const auto followed_at_ms = [this, promises] {
+      const std::int64_t at_ms = followed_at_ms_;
+      return promises() && at_ms != INT64_MIN ? std::optional(at_ms) : std::nullopt;
+    };
+    read_leases_.push_back(std::make_unique<ReadLease>(each->loop, network, *start_.link, *each->read_barrier,
+                                                       is_deposed, followed_at_ms));
   }
   review_read_leases();
 }
@@ -98,8 +109,17 @@ void Node::review_read_leases() {
   for (std::size_t i = 0; i < read_leases_.size(); ++i) loops_[i]->post([this, i] { read_leases_[i]->look(); });
 }
 
+/// The other loops are not woken for it: each looks before its lease ends.
+void Node::renew_read_leases(std::size_t loop, std::int64_t followed_at_ms) {
+  for (auto before = followed_at_ms_.load();
+       !followed_at_ms_.compare_exchange_weak(before, std::max(before, followed_at_ms));) {
+  }
+  loops_[loop]->post([this, loop] { read_leases_[loop]->look(); });
+}
+
 void Node::give_up_residents(Services& services) {
   if (!std::exchange(services.has_residents, false)) return;
+  views_[services.loop.index().value].strands_sessions = true;
   services.duty = cluster::Duty::catalog;
   services.data_elsewhere = views_[services.loop.index().value].facts.kafka().value_or(cluster::KafkaEndpoints{});
   services.clients_may_come.clear();

@@ -1,14 +1,18 @@
 // Braid, Apache-2.0.
 #include "actors/node/read_lease.hpp"
 
+#include <algorithm>
+
+#include "cluster/may_be_replaced.hpp"
+#include "cluster/shards/replica.hpp"
 #include "runtime/rounds.hpp"
 
 namespace braid {
 namespace {
 
-/// A silent data node is missed after 1.6 s at the soonest (cluster/rpc/link.hpp, actors/member/member.cpp).
+/// A data node that lives is missed after 1.6 s at the soonest (actors/member/member.cpp).
 constexpr std::int64_t kReadLeaseMs = 1500;
-static_assert(kReadLeaseMs > kRoundEveryMs);
+static_assert(kReadLeaseMs > kRoundEveryMs && kReadLeaseMs > cluster::rest_tick_ms);
 /// Without a majority it has found out by then what it leads no more, and its clients and probes are owed an answer.
 constexpr std::int64_t kLongestDoubtMs = 4000, kLookInDoubtMs = 20;
 
@@ -16,20 +20,30 @@ constexpr std::int64_t kLongestDoubtMs = 4000, kLookInDoubtMs = 20;
 
 void ReadLease::look() {
   const std::int64_t now_ms = loop_.now_ms();
-  if (now_ms >= until_ms_) {
+  const auto status = link_.status();
+  const bool is_in_cluster = status != nullptr;
+  const auto followed_at_ms = is_in_cluster ? followed_at_ms_() : std::nullopt;
+  const bool has_served = std::exchange(serves_, followed_at_ms.has_value());
+  const bool was_warned = std::exchange(is_warned_, serves_ && cluster::may_be_replaced(*status));
+  if (now_ms >= late_at_ms_ || (is_warned_ && !was_warned)) {
     looks_left_ = std::make_shared<int>(static_cast<int>(kLongestDoubtMs / kLookInDoubtMs));
     barrier_.wait([left = looks_left_](const cluster::MemberAnswer&) { *left = 0; });
   }
-  const auto status = link_.status();
-  const bool is_in_cluster = status != nullptr;
+  if (has_served && !serves_) *looks_left_ = 0;  // it promises nothing any more
+  late_at_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
   // Only a member starts anew. Where the catalog's disk has failed that may be hours away, and probes are to tell why.
   const bool starts_anew = is_in_cluster && status->replica.phase == cluster::Phase::member && is_deposed_();
   const bool holds = starts_anew || (is_in_cluster && *looks_left_ > 0);
-  if (*looks_left_ > 0) --*looks_left_;
-  until_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
-  network_.read_until(holds ? 0 : until_ms_);
+  const std::int64_t until_ms = holds     ? 0
+                                : serves_ ? std::min(*followed_at_ms + kReadLeaseMs, late_at_ms_)
+                                          : late_at_ms_;
+  network_.read_until(until_ms);
+  const std::int64_t before_end_ms = std::max(until_ms - now_ms - kLookInDoubtMs, kLookInDoubtMs);
   loop_.cancel(next_look_);
-  next_look_ = loop_.after(holds ? kLookInDoubtMs : until_next_round(loop_, kRoundEveryMs), [this] { look(); });
+  next_look_ = loop_.after(std::min(before_end_ms, until_next_round(loop_, kRoundEveryMs)), [this] {
+    if (*looks_left_ > 0) --*looks_left_;
+    look();
+  });
 }
 
 }  // namespace braid

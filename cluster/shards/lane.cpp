@@ -104,6 +104,7 @@ void Lane::follow(const LaneOrder& order) {
   }
   status_changed();
   if (!is_first) return;
+  if (serves_) options_.followed(loop_.now_ms());
   tick_after(lane_tick_ms);
   read_suspects();
 }
@@ -186,6 +187,13 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
     ShardReplica& replica = *by_shard_[message.shard.value];
     is_wasteful&& append_in(message) ? replica.hear(from, with_own_entries(message)) : replica.hear(from, message);
   }
+  count_followers();
+}
+
+void Lane::count_followers() {
+  const auto is_followed = [](const auto& replica) { return !replica->is_lent() && replica->is_followed(); };
+  if (asked_at_ms_ && serves_ && std::ranges::any_of(replicas_, is_followed))
+    options_.followed(*std::exchange(asked_at_ms_, std::nullopt));
 }
 
 bool Lane::serve() {
@@ -195,6 +203,7 @@ bool Lane::serve() {
   if (!serves_) end("a term ended before the residents began");
   for (const auto& replica : replicas_)
     if (serves_ && !replica->is_lent()) replica->begin_tenure();
+  if (serves_) options_.followed(loop_.now_ms());  // its member has just asked a majority
   return serves_;
 }
 
@@ -350,6 +359,8 @@ void Lane::tick() {
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
+  if (serves_ && !asked_at_ms_) asked_at_ms_ = loop_.now_ms();
+  count_followers();  // a sole voter has none to wait for
   age_history();
   repair();
   ask_to_leave();

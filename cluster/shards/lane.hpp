@@ -32,6 +32,13 @@ struct LaneOptions {
   CommonVersion version{};                ///< for residents: what they write, another node may have to read
   std::function<bool()> is_disk_low = [] { return false; };
 
+  // For the node's lease (actors/node/read_lease.hpp).
+
+  /// While it serves, about once a tick: a majority of a shard at home has followed it since that time.
+  std::function<void(std::int64_t)> followed = [](std::int64_t) {};
+  /// On one lane of the node, by its link: `may_be_replaced` has become true.
+  std::function<void()> warned = [] {};
+
   // For loans.
 
   /// Read index: answers later, with true when the lane has followed all loans that were made before the call.
@@ -139,6 +146,7 @@ class Lane {
   void tick_after(std::int64_t delay_ms);
   /// Something happens that ticks may have to see through: the lane does not rest, or no longer.
   void stir();
+  void count_followers();
   void age_history();
   bool has_outdated_history() const { return !history_.empty() && history_.front().at_ms < outdated_before_ms_; }
   /// Returns its bytes.
@@ -180,6 +188,8 @@ class Lane {
   std::int64_t history_needed_at_ms_ = 0, outdated_before_ms_ = INT64_MIN;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;
+  /// Of the oldest heartbeats that no majority has answered: an answer does not say to which it is.
+  std::optional<std::int64_t> asked_at_ms_;
   std::size_t next_to_leave_ = 0;
   TimerId next_tick_;
   std::uint64_t copied_bytes_ = 0;

@@ -202,6 +202,12 @@ bool ShardReplica::is_in_touch() const {
                              [](const auto& follower) { return follower.second.is_alive({.election_ticks = 1}); });
 }
 
+bool ShardReplica::is_followed() const {
+  return leads() && raft_->log().members().has_majority([this](raft::ReplicaId voter) {
+    return voter == id() || raft_->leadership()->followers().at(voter).is_alive({.election_ticks = 1});
+  });
+}
+
 // -- outputs ----------------------------------------------------------------------------------------------------------
 
 void ShardReplica::end_turn() {

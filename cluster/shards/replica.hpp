@@ -38,6 +38,8 @@ class ShardReplica final : public Quorum {
   void tick();
   /// No heartbeat is overdue, nor any answer to one.
   bool is_in_touch() const;
+  /// It leads, and a majority has answered since the last tick.
+  bool is_followed() const;
   std::optional<raft::ReplicaId> contradicted_by() const { return raft_ ? raft_->contradicted_by() : std::nullopt; }
   void end_turn();
   void forget_through(RaftIndex index);
