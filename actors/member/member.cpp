@@ -27,8 +27,6 @@ constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs =
 constexpr std::int64_t kNoMajorityAfterMs = 5000;
 /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
 constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
-/// Behind its last pulse, unless it is dead: the 400 ms until the next, and its lease (actors/node/read_lease.hpp).
-constexpr std::int64_t kLeaseOverAfterMs = 2000;
 constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr int kRoundsToMakeWay = 10;
 
@@ -125,31 +123,20 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     std::set<NodeId> with_copies;
     for (const cluster::Borrower& each : known.borrowers)
       if (each.has_copies) with_copies.insert(each.node);
-    return {status_,
-            options_.place.address,
-            shown,
-            awaited(),
-            lacks_data,
-            known.brokers,
-            wishes_,
-            in_force_.cluster.replicas,
-            lacks_majority(),
-            reached_at_ms_,
-            known.loans,
-            state_.shards,
-            waits_for_disk() || lacks_catalog(),
-            known.guests_in_sync,
-            with_copies};
+    return {status_,          options_.place.address, shown,       awaited(),
+            lacks_data,       known.brokers,          wishes_,     in_force_.cluster.replicas,
+            lacks_majority(), reached_at_ms_,         known.loans, state_.shards,
+            cannot_start(),   known.guests_in_sync,   with_copies};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
   bool waits_for_disk() const {
     return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
   }
-
   /// Only a member starts anew. Until then its residents would answer by what they know, or its lease hold all back.
-  bool lacks_catalog() const {
-    return options_.duty == Duty::data && status_.phase != cluster::Phase::member && !ending().empty();
+  bool cannot_start() const {
+    return waits_for_disk() ||
+           (options_.duty == Duty::data && status_.phase != cluster::Phase::member && !ending().empty());
   }
 
   std::string awaited() const {
@@ -234,18 +221,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return dues_.owed_for_loans();
   }
 
-  /// That its connections have broken here it may not know. Only a port that refuses says that nobody is there.
-  bool misses_data_node() const {
-    if (loop().now_ms() < data_node_missed_at_ms_) return false;
-    const auto pulsed_at_ms = replica_ ? replica_->pulsed_at_ms(noted_->replica.node) : std::nullopt;
-    if (!pulsed_at_ms || loop().now_ms() >= *pulsed_at_ms + kLeaseOverAfterMs) return true;
-    const cluster::NodeCard* card = status_.roster.card_of(noted_->replica.node);
-    const auto why = card ? status_.unreached.find(card->address) : status_.unreached.end();
-    return why != status_.unreached.end() && why->second.ends_with("connection refused");
-  }
-
   Situation situation() {
-    return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses_data_node(),
+    const NodeId node = noted_->replica.node;
+    const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && replica_ &&
+                        is_lease_over(status_, node, replica_->pulsed_at_ms(node), loop().now_ms());
+    return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses,
             makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
   }
 

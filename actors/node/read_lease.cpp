@@ -10,7 +10,7 @@
 namespace braid {
 namespace {
 
-/// A data node that lives is missed after 1.6 s at the soonest (actors/member/member.cpp).
+/// A data node that lives is missed after 1.6 s at the soonest (`is_lease_over` in actors/member/appointment.hpp).
 constexpr std::int64_t kReadLeaseMs = 1500;
 static_assert(kReadLeaseMs > kRoundEveryMs && kReadLeaseMs > cluster::rest_tick_ms);
 /// Without a majority it has found out by then what it leads no more, and its clients and probes are owed an answer.

@@ -9,6 +9,7 @@
 #include "actors/member/directions.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
+#include "cluster/may_be_replaced.hpp"
 #include "cluster/member_link.hpp"
 #include "persistence/catalog/commands.hpp"
 #include "persistence/catalog/store.hpp"
@@ -226,6 +227,37 @@ TEST_CASE("a data node whose term is over reads on while its catalog keeps it fr
   REQUIRE(!reads());
   show(cluster::Phase::starting);  // as when its disk refuses
   CHECK(world.run_until(reads, 60'000));
+}
+
+TEST_CASE("a data node's lease is waited out unless its port refuses", "[member]") {
+  auto catalog = catalog_of(2, nodes_of({1, 2, 3}), nodes_of({3}));
+  catalog.roster.rows.front().card.address = "n1:1";
+  catalog.unreached["n1:1"] = "cannot connect to n1:1: no answer in time";
+  CHECK(!is_lease_over(catalog, NodeId{1}, 1000, 2500));
+  CHECK(is_lease_over(catalog, NodeId{1}, 1000, 3000));
+  catalog.unreached["n1:1"] = "cannot connect to n1:1: connection refused";
+  CHECK(is_lease_over(catalog, NodeId{1}, 1000, 1500));
+}
+
+TEST_CASE("a data node tells an election in the catalog from a leader that has lost it", "[member]") {
+  cluster::MemberStatus status;
+  status.data = first_of_three;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2}));
+  status.replica.phase = cluster::Phase::member;
+  status.replica.members.voters = {replica_of(1), replica_of(2), replica_of(3)};
+  status.replica.catalog.applied_index = 1;
+  status.replica.leader.reset();
+  CHECK(!cluster::may_be_replaced(status));
+  status.replica.peers[NodeId{2}] = 2;
+  CHECK(cluster::may_be_replaced(status));
+  status.replica.leader = replica_of(3);  // out of reach
+  CHECK(cluster::may_be_replaced(status));
+  status.replica.leader = replica_of(2);
+  CHECK(!cluster::may_be_replaced(status));
+  status.replica.peers.clear();
+  CHECK(cluster::may_be_replaced(status));
+  status.data->copies = nodes_of({1});
+  CHECK(!cluster::may_be_replaced(status));
 }
 
 TEST_CASE("no client is sent to a data node that says that it does not serve", "[member]") {
