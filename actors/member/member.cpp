@@ -135,8 +135,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
   /// Only a member starts anew. Until then its residents would answer by what they know, or its lease hold all back.
   bool cannot_start() const {
-    return waits_for_disk() ||
-           (options_.duty == Duty::data && status_.phase != cluster::Phase::member && !ending().empty());
+    if (status_.phase == cluster::Phase::member || status_.phase == cluster::Phase::stopped) return waits_for_disk();
+    const auto told = options_.link->lanes();
+    return waits_for_disk() || (options_.duty == Duty::data && told && !told->ending.empty());
   }
 
   std::string awaited() const {
@@ -222,9 +223,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   Situation situation() {
-    const NodeId node = noted_->replica.node;
     const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && replica_ &&
-                        is_lease_over(status_, node, replica_->pulsed_at_ms(node), loop().now_ms());
+                        is_lease_over(status_, *data_node(), replica_->pulsed_at_ms(*data_node()), loop().now_ms());
     return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses,
             makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
   }
