@@ -144,6 +144,28 @@ class Confirms(PublishTest):
         self.assertEqual((got.headers, got.message_id, body), ({"a": 1}, "m", b"back"))
         self.assertEqual(raw.method(spec.Basic.Ack).delivery_tag, 1)
 
+    def test_the_confirm_that_follows_a_return_is_of_that_message_alone(self):
+        """A return has no number, and lapin takes it for that of whatever is confirmed next."""
+        queue = self.queue(self.using, durable=True)
+        self.addCleanup(self.using.queue_delete, queue)
+        raw = Raw(self).open()
+        raw.call(spec.Confirm.Select(), spec.Confirm.SelectOk)
+        keys = [queue, queue, unique("nowhere"), queue, queue]
+        raw.send(*(raw.publish(key, b"x", properties=BasicProperties(delivery_mode=2), mandatory=True) for key in keys))
+        waiting, returns = {1, 2, 3, 4, 5}, 0
+        while waiting:
+            method = raw.receive().method
+            if isinstance(method, spec.Basic.Return):
+                returns += 1
+                raw.content()
+                method = raw.method(spec.Basic.Ack)
+                self.assertEqual((method.delivery_tag, method.multiple), (3, False))
+            self.assertIsInstance(method, spec.Basic.Ack)
+            self.assertIn(method.delivery_tag, waiting)
+            waiting -= set(range(1 if method.multiple else method.delivery_tag, method.delivery_tag + 1))
+        self.assertEqual(returns, 1)
+        raw.call(spec.Basic.Qos(), spec.Basic.QosOk)  # no confirm comes twice
+
     def test_pika_tells_what_could_not_be_routed(self):
         with self.assertRaises(pika.exceptions.UnroutableError) as unroutable:
             self.publisher().basic_publish("", unique("nowhere"), b"x", mandatory=True)
