@@ -18,6 +18,11 @@ class CompletionWindow {
     states_.push_back(State::open);
     return next() - 1;
   }
+  /// The next number, for what needs no place in the order: it never comes out.
+  std::uint64_t skip() {
+    states_.push_back(State::skipped);
+    return next() - 1;
+  }
   /// The number that open() will give.
   std::uint64_t next() const { return first_ + (states_.size() - head_); }
   /// Everything before this number is finished and was taken.
@@ -43,13 +48,13 @@ class CompletionWindow {
       std::uint32_t count = 0;
       while (head_ < end && states_[head_] == state) ++head_, ++count;
       first_ += count;
-      each(first_ - 1, count, state == State::good);
+      if (state != State::skipped) each(first_ - 1, count, state == State::good);
     }
     compact();
   }
 
  private:
-  enum class State : std::uint8_t { open, good, bad };
+  enum class State : std::uint8_t { open, good, bad, skipped };
   static constexpr std::size_t compact_from = 256;
   void compact() {
     if (head_ == states_.size()) {

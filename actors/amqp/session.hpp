@@ -267,6 +267,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Reach reach(std::string_view routing_key);
   void find_subscribers(Channel& channel);
   void confirm_at_once(Channel& channel);
+  void return_and_confirm(Channel& channel, std::string_view properties);
   bool check_publish(Channel& channel, const BasicProperties& properties, MethodId method);
   void write_return(FrameWriter& to, Channel& channel, const BasicPublish& method, ReplyCode code,
                     std::string_view properties);

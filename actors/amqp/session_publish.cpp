@@ -102,10 +102,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     }
   }
 
-  if (channel.publish.exchange.empty() && publish_reply(channel, header)) {
-    confirm_at_once(channel);
-    return channel.content.reset();
-  }
+  if (channel.publish.exchange.empty() && publish_reply(channel, header)) return channel.content.reset();
   const Routed routed = vhost_->topology().route(*exchange, {channel.publish.routing_key, properties});
   const PublishWays* ways = access_.publish(channel.publish.routing_key, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
@@ -121,21 +118,19 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     unroutable = asked == Reach::nobody;
   }
   if (unroutable) {
-    if (channel.publish.mandatory) {
-      if (channel.transaction) {
-        FrameWriter frames;
-        write_return(frames, channel, channel.publish, ReplyCode::no_route, message.publish.properties);
-        for (Bytes& chunk : frames.finish()) {
-          channel.transaction->returned_bytes += chunk.size();
-          channel.transaction->returns.push_back(std::move(chunk));
-        }
-      } else {
-        write_return(out(), channel, channel.publish, ReplyCode::no_route, message.publish.properties);
+    if (!channel.publish.mandatory) {
+      ++services_.metrics.amqp_unroutable;
+      confirm_at_once(channel);
+    } else if (channel.transaction) {
+      FrameWriter frames;
+      write_return(frames, channel, channel.publish, ReplyCode::no_route, message.publish.properties);
+      for (Bytes& chunk : frames.finish()) {
+        channel.transaction->returned_bytes += chunk.size();
+        channel.transaction->returns.push_back(std::move(chunk));
       }
     } else {
-      ++services_.metrics.amqp_unroutable;
+      return_and_confirm(channel, message.publish.properties);
     }
-    confirm_at_once(channel);
     return channel.content.reset();
   }
   const std::uint64_t number = channel.confirming ? channel.confirms.open() : 0;
@@ -166,6 +161,16 @@ void Session::confirm_at_once(Channel& channel) {
   note_confirms(channel);
 }
 
+/// A return has no number, and lapin takes it for that of whatever is confirmed next. So its confirm follows it, alone
+/// and ahead of those that wait for their queues, unless a hook may be holding it.
+void Session::return_and_confirm(Channel& channel, std::string_view properties) {
+  write_return(out(), channel, channel.publish, ReplyCode::no_route, properties);
+  if (!channel.confirming) return;
+  if (channel.gates && !channel.gates->held.empty()) return confirm_at_once(channel);
+  write(channel.number, BasicAck{{channel.confirms.skip()}, false});
+  note_confirms(channel);
+}
+
 /// What this loop knows of it.
 Session::Reach Session::reach(std::string_view routing_key) {
   const auto name = to_topic_name(routing_key);
@@ -174,7 +179,7 @@ Session::Reach Session::reach(std::string_view routing_key) {
   return ways_->interest().loops(first_level(*name)).empty() ? Reach::nobody : Reach::unknown;
 }
 
-/// Asks the loops with subscribers near that name; the channel waits, so that its messages and confirms stay in order.
+/// Asks the loops with subscribers near that name; the channel waits, so that its messages stay in order.
 void Session::find_subscribers(Channel& channel) {
   struct Found {
     std::size_t missing;

@@ -63,13 +63,14 @@ bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
   for (const auto piece : pieces) body.raw(piece);
   reply.body = body.finish();
   if (!asker(system(), *address)) {
-    if (channel.publish.mandatory) write_return(out(), channel, channel.publish, ReplyCode::no_route, header.encoded);
+    channel.publish.mandatory ? return_and_confirm(channel, header.encoded) : confirm_at_once(channel);
     return true;
   }
   const auto same = [&](const auto& each) { return each.first == address->session; };
   auto to = std::find_if(replies_.begin(), replies_.end(), same);
   if (to == replies_.end()) to = replies_.insert(replies_.end(), {address->session, {}});
   to->second.replies.push_back(std::move(reply));
+  confirm_at_once(channel);
   return true;
 }
 
