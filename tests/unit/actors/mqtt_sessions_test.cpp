@@ -192,9 +192,12 @@ TEST_CASE("a QoS 2 publish is stored once however often it comes before its rele
   publisher.acknowledge(PacketType::pubrel, 7);
   REQUIRE(publisher.wait([&] { return publisher.acknowledged(PacketType::pubcomp, 7); }));
   CHECK(publisher.acks.back().reason == 0);
+  // As if that PUBCOMP had been lost: the message has arrived, and the client is not told otherwise.
+  publisher.drop();
+  publisher.connect(lasting("p"));
   publisher.acknowledge(PacketType::pubrel, 7);
   REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubcomp) == 2; }));
-  CHECK(publisher.acks.back().reason == 0x92);
+  CHECK(publisher.acks.back().reason == 0);
   publisher.publish("t", "next", 2, false, {}, 7);
   REQUIRE(subscriber.wait_received(2));
   world.run_for(1000);
