@@ -382,23 +382,18 @@ void Session::note_released() {
   if (lasting_->completed.empty() && lasting_->released.empty()) return;
   NoteIds request{access_.whole_id(), state_.number, {}, std::exchange(lasting_->released, {})};
   const std::vector<PacketId> completed = std::exchange(lasting_->completed, {});
-  std::vector<PacketId> unknown = request.released;
-  std::sort(unknown.begin(), unknown.end());
   request.released.insert(request.released.end(), completed.begin(), completed.end());
   lasting_->completing += completed.size();
   ++lasting_->answering;
   ask(
       this, access_.registry(), std::move(request),
-      [this, completed, unknown](const IdsNoted& reply) {
+      [this, completed](const IdsNoted& reply) {
         lasting_->completing -= completed.size();
         --lasting_->answering;
         if (phase_ != Phase::connected) return;
         if (!reply.stored) return end(ReasonCode::unspecified_error, "a PUBREL could not be stored");
         for (const PacketId id : completed)
-          encode_acknowledgement(out(), level_, PacketType::pubcomp, id,
-                                 std::binary_search(unknown.begin(), unknown.end(), id)
-                                     ? ReasonCode::packet_identifier_not_found
-                                     : ReasonCode::success);
+          encode_acknowledgement(out(), level_, PacketType::pubcomp, id, ReasonCode::success);
         flush();
         put_back_pressure();
       },

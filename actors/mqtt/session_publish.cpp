@@ -150,8 +150,8 @@ void Session::handle(const Pubrel& pubrel) {
                                     "a PUBREL for a publish that no PUBREC was sent for [MQTT-4.3.3-4]");
   const bool known = state_.unreleased.erase(pubrel.packet_id);
   // Not before that is stored: the client may use the identifier for another message then. One that is not known may
-  // have been released by the connection before, and not be stored yet.
-  if (lasting_ && !known) lasting_->released.push_back(pubrel.packet_id);
+  // have been released by the connection before, and not be stored yet. Nor is it called unknown: its message has
+  // arrived, and clients take that reason for a failure.
   if (lasting_) return lasting_->completed.push_back(pubrel.packet_id);
   encode_acknowledgement(out(), level_, PacketType::pubcomp, pubrel.packet_id,
                          known ? ReasonCode::success : ReasonCode::packet_identifier_not_found);
