@@ -11,6 +11,7 @@
 #include "actors/core/work_elsewhere.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "codecs/websocket/handshake.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 #include "runtime/take_over.hpp"
 
@@ -261,8 +262,8 @@ void HttpSession::end() {
 void HttpSession::late() {
   const std::int64_t allowed_ms = phase_ms_ + received_bytes_ / kLeastBytesPerMs;
   const std::int64_t left_ms = phase_began_ms_ + allowed_ms - loop().now_ms();
-  if (phase_ == Phase::reading && left_ms > 0) {
-    deadline_ = after(left_ms, [this] { late(); });
+  if (const auto more_ms = std::max(phase_ == Phase::reading ? left_ms : 0, catching_up_ms(loop())); more_ms > 0) {
+    deadline_ = after(more_ms, [this] { late(); });
     return;
   }
   if (phase_ == Phase::idle) return end();

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "actors/amqp/session.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -16,7 +17,7 @@ constexpr std::int64_t kShortageCheckMs = 100;
 }  // namespace
 
 void Session::watch_handshake() {
-  timer_ = after(services_.settings.limits.handshake_timeout_ms, [this] {
+  wait_for_peer(this, timer_, services_.settings.limits.handshake_timeout_ms, [this] {
     BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}}, "closed: no connection.open within limits.handshake_timeout");
     phase_ = Phase::ended;
     quit();
@@ -42,7 +43,7 @@ void Session::tick() {
   const std::int64_t now_ms = loop().now_ms(), interval_ms = heartbeat_s_ * std::int64_t{1000};
   if (interval_ms > 0) {
     // A socket that is not read because it brought too much is alive.
-    if (!paused_ && now_ms - last_received_ms_ > 2 * interval_ms) {
+    if (!paused_ && now_ms - last_received_ms_ > 2 * interval_ms && catching_up_ms(loop()) == 0) {
       BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}, {"client", client_name_}},
                         "closed: missed heartbeats from client, timeout: {}s", heartbeat_s_);
       phase_ = Phase::ended;
@@ -86,7 +87,7 @@ void Session::note_timeout(std::int64_t timeout_ms) {
 }
 
 void Session::check_consumer_timeouts() {
-  if (shortest_timeout_ms_ == 0) return;
+  if (shortest_timeout_ms_ == 0 || catching_up_ms(loop()) > 0) return;
   const std::int64_t now_ms = loop().now_ms();
   for (auto& [number, channel] : channels_) {
     // One that is busy may just be getting more; it is looked at the next time.

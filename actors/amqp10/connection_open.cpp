@@ -6,6 +6,7 @@
 
 #include "actors/amqp10/connection.hpp"
 #include "config/version.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp10 {
@@ -196,7 +197,7 @@ void Connection::write_open() {
 // -- time -------------------------------------------------------------------------------------------------------------
 
 void Connection::watch_handshake() {
-  timer_ = after(services_.settings.limits.handshake_timeout_ms, [this] {
+  wait_for_peer(this, timer_, services_.settings.limits.handshake_timeout_ms, [this] {
     BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}}, "closed: no open within limits.handshake_timeout");
     end();
   });
@@ -230,13 +231,13 @@ void Connection::tick() {
   const std::int64_t now_ms = loop().now_ms();
   // What `open` has said is half of the patience, 2.4.5.
   const std::int64_t patience_ms = settings().heartbeat_s * std::int64_t{2000};
-  if (patience_ms > 0 && !is_paused_ && now_ms - last_received_ms_ > patience_ms)
+  if (patience_ms > 0 && !is_paused_ && now_ms - last_received_ms_ > patience_ms && catching_up_ms(loop()) == 0)
     return fail({condition::resource_limit_exceeded, "no frame within the idle time-out"});
   if (vhost_->deleted())
     return fail({condition::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name())});
   if (peer_idle_ms_ != 0 && now_ms - last_sent_ms_ >= peer_idle_ms_ / 3)
     end_frame(out().bytes(), begin_frame(out().bytes(), FrameType::amqp, 0));
-  if (has_timeouts_)
+  if (has_timeouts_ && catching_up_ms(loop()) == 0)
     for (const auto& [channel, session] : sessions_) check_timeouts(*session);
   watch();
 }

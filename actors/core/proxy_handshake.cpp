@@ -3,6 +3,7 @@
 
 #include "codecs/proxy/header.hpp"
 #include "model/receive_buffer.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 #include "runtime/take_over.hpp"
 
@@ -17,10 +18,7 @@ class ProxyHandshake final : public StreamHandler, public std::enable_shared_fro
   virtual ~ProxyHandshake() = default;
 
   void await_header() {
-    deadline_ = services_.loop.after(services_.settings.limits.handshake_timeout_ms, [self = shared_from_this()] {
-      self->deadline_ = TimerId{};
-      self->refuse("no PROXY header within limits.handshake_timeout");
-    });
+    give_up_after(services_.settings.limits.handshake_timeout_ms);
     tcp_->start(*this);
   }
 
@@ -46,6 +44,14 @@ class ProxyHandshake final : public StreamHandler, public std::enable_shared_fro
     ++services_.metrics.proxy_headers_refused;
     BRAID_LOG_LIMITED(warning, "network", {{"peer", tcp_->peer().text()}}, "closed: {}", why);
     end();
+  }
+
+  void give_up_after(std::int64_t delay_ms) {
+    deadline_ = services_.loop.after(delay_ms, [self = shared_from_this()] {
+      if (const std::int64_t more_ms = catching_up_ms(self->services_.loop)) return self->give_up_after(more_ms);
+      self->deadline_ = TimerId{};
+      self->refuse("no PROXY header within limits.handshake_timeout");
+    });
   }
 
   void end() {

@@ -3,6 +3,7 @@
 
 #include "actors/core/connected_client.hpp"
 #include "actors/door/caller_view.hpp"
+#include "runtime/catching_up.hpp"
 
 namespace braid {
 namespace {
@@ -72,7 +73,8 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     ++services.metrics.connections;
     ++services.metrics.connections_accepted;
     stream().set_marks(limits().max_send_buffer_bytes / 8, limits().max_send_buffer_bytes / 2);
-    deadline_ = after(limits().handshake_timeout_ms, [this] { cut_off("no log-in within limits.handshake_timeout"); });
+    wait_for_peer(this, deadline_, limits().handshake_timeout_ms,
+                  [this] { cut_off("no log-in within limits.handshake_timeout"); });
     run([this] { accepted_(face_); });
   }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "model/portion.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 
@@ -338,7 +339,7 @@ void GroupActor::set_timer() {
   if (!due_ms) return timer_.cancel();
   if (timer_ && timer_due_ms_ <= *due_ms) return;
   timer_due_ms_ = *due_ms;
-  timer_ = after(std::max<std::int64_t>(*due_ms - loop().now_ms(), 0), [this] {
+  wait_for_peer(this, timer_, std::max<std::int64_t>(*due_ms - loop().now_ms(), 0), [this] {
     GroupAnswers answers;
     consumers_ ? consumers_->expire(loop().now_ms()) : group_.expire(loop().now_ms(), answers);
     settle(answers);

@@ -11,6 +11,7 @@
 #include "codecs/kafka/messages/api_versions.hpp"
 #include "config/address.hpp"
 #include "model/portion.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -412,6 +413,7 @@ void Session::tick() {
   for (int left = portion(expired_at_once); left > 0 && queue_.next_deadline_ms() <= now_ms; --left)
     queue_.take_expired(now_ms)();
   if (ended_) return;
+  if (catching_up_ms(loop()) > 0) last_active_ms_ = now_ms;  // who is not listened to is not silent
   const LimitSettings& limits = services_.settings.limits;
   if (is_outside() && now_ms - last_active_ms_ >= limits.handshake_timeout_ms)
     return disconnect("no request within limits.handshake_timeout");

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "codecs/protocol_guess.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -66,7 +67,7 @@ Session::behavior_type Session::make_behavior() {
   ++services_.metrics.connections_accepted;
   stream().set_marks(services_.settings.limits.max_send_buffer_bytes / 4,
                      services_.settings.limits.max_send_buffer_bytes);
-  timer_ = after(services_.settings.limits.handshake_timeout_ms, [this] {
+  wait_for_peer(this, timer_, services_.settings.limits.handshake_timeout_ms, [this] {
     BRAID_LOG_LIMITED(info, "mqtt", {{"peer", peer()}}, "closed: no CONNECT within limits.handshake_timeout");
     quit();
   });

@@ -6,6 +6,7 @@
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "codecs/protocol_guess.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
@@ -240,7 +241,8 @@ void Session::watch_keep_alive() {
   // One and a half times the keep alive without a packet [MQTT-3.1.2-22].
   const std::int64_t limit_ms = std::int64_t{keep_alive_s_} * 1500;
   const std::int64_t left_ms = last_received_ms_ + limit_ms - loop().now_ms();
-  if (left_ms <= 0 && !paused_) return end(ReasonCode::keep_alive_timeout, "nothing came for 1.5 times the keep alive");
+  if (left_ms <= 0 && !paused_ && catching_up_ms(loop()) == 0)
+    return end(ReasonCode::keep_alive_timeout, "nothing came for 1.5 times the keep alive");
   timer_ = after(std::max<std::int64_t>(left_ms, 100), [this] { watch_keep_alive(); });
 }
 

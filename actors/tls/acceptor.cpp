@@ -5,6 +5,7 @@
 #include "codecs/protocol_guess.hpp"
 #include "codecs/tls/records.hpp"
 #include "model/receive_buffer.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 #include "runtime/take_over.hpp"
 
@@ -32,14 +33,7 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
   virtual ~Handshake() { --acceptor_.metrics_.tls_handshaking; }
 
   void await_hello() {
-    deadline_ = acceptor_.loop_.after(acceptor_.timeout_ms_, [self = shared_from_this()] {
-      self->deadline_ = TimerId{};
-      // All timers of a turn are one handler, and a storm's deadlines come together.
-      self->acceptor_.loop_.post([self] {
-        self->refuse(self->dialling_ ? "no answer in time" : "it took longer than limits.handshake_timeout",
-                     &LoopMetrics::tls_handshakes_late);
-      });
-    });
+    give_up_after(acceptor_.timeout_ms_);
     tcp_->start(*this);
   }
 
@@ -120,6 +114,18 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
     }
     if (tcp_->unsent_bytes() != 0) tcp_->close_and_forget(kAlertMs);
     end();
+  }
+
+  void give_up_after(std::int64_t delay_ms) {
+    deadline_ = acceptor_.loop_.after(delay_ms, [self = shared_from_this()] {
+      if (const std::int64_t more_ms = catching_up_ms(self->acceptor_.loop_)) return self->give_up_after(more_ms);
+      self->deadline_ = TimerId{};
+      // All timers of a turn are one handler, and a storm's deadlines come together.
+      self->acceptor_.loop_.post([self] {
+        self->refuse(self->dialling_ ? "no answer in time" : "it took longer than limits.handshake_timeout",
+                     &LoopMetrics::tls_handshakes_late);
+      });
+    });
   }
 
   void end() {

@@ -7,6 +7,7 @@
 #include "actors/groups/coordinator_of.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -300,7 +301,7 @@ void TransactionCoordinatorActor::account(Entry& entry) {
   const TransactionRecord& record = transaction.record();
   const std::int64_t age_ms =
       std::clamp<std::int64_t>(services_.expiry_clock.now().value - record.started.value, 0, record.timeout_ms);
-  entry.timer = after(record.timeout_ms - age_ms, [this, &entry] {
+  wait_for_peer(this, entry.timer, record.timeout_ms - age_ms, [this, &entry] {
     BRAID_LOG_LIMITED(info, "transactions", {{"id", entry.id}}, "aborted: its producer has not ended it within {} ms",
                       entry.transaction.record().timeout_ms);
     ++services_.metrics.kafka_transactions_timed_out;

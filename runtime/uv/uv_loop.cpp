@@ -3,12 +3,14 @@
 // How the real loop turns, sleeps, is woken and ends.
 #include "runtime/uv/uv_loop.hpp"
 
+#include <algorithm>
 #include <caf/resumable.hpp>
 #include <cassert>
 #include <chrono>
 #include <exception>
 
 #include "persistence/compaction/key_hash.hpp"
+#include "runtime/catching_up.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/uv/uv_disk.hpp"
@@ -28,6 +30,9 @@ constexpr int kEndRounds = 16;
 /// What the turn's end sends to actors of the loop goes on before the sockets are looked at, which costs a system call:
 /// a message on its way from one connection through a queue to another takes one turn. Not for ever: sockets wait.
 constexpr int kTurnRounds = 3;
+/// A loop whose timers are so late has stood still. Then it needs so long to read all sockets, and for what was in them
+/// to reach the actors of other loops.
+constexpr std::int64_t kStoodStillMs = 250, kCatchUpMs = 1000;
 
 thread_local const UvLoop* current_loop = nullptr;
 
@@ -190,6 +195,11 @@ const LoopTimes* times_of(const Loop& loop) {
   return real ? &real->times() : nullptr;
 }
 
+std::int64_t catching_up_ms(Loop& loop) {
+  auto* const real = dynamic_cast<UvLoop*>(&loop);
+  return real ? real->catching_up_ms() : 0;
+}
+
 void UvLoop::run() {
   current_loop = this;
   watch_heap_of_this_thread();
@@ -206,8 +216,7 @@ std::int64_t UvLoop::polled_ms() const {
 void UvLoop::turn() {
   woke();
   take_remote();
-  if (const auto due = wheel_.next_due_ms(); due && *due <= polled_ms())
-    call([this] { wheel_.advance(monotonic_us() / 1000); }, "timer");
+  if (const auto due = wheel_.next_due_ms(); due && *due <= polled_ms()) fire_timers(*due);
   for (int round = 0; round < kTurnRounds && (round == 0 || !jobs_.empty()); ++round) {
     resume_jobs();
     end_turn();
@@ -223,6 +232,20 @@ void UvLoop::take_remote() {
     else
       call(taken->work, "posted function");
   }
+}
+
+void UvLoop::fire_timers(std::int64_t due_ms) {
+  firing_due_ms_ = due_ms;
+  call([this] { wheel_.advance(monotonic_us() / 1000); }, "timer");
+  catching_up_ms();  // for those of the next turns, which are on time
+  firing_due_ms_ = INT64_MAX;
+}
+
+/// Not by the time of the turn: the loop may stand still between two timers.
+std::int64_t UvLoop::catching_up_ms() {
+  const std::int64_t now = now_ms();
+  if (now - kStoodStillMs > firing_due_ms_ || network_->holds_back_at(now)) caught_up_ms_ = now + kCatchUpMs;
+  return std::max<std::int64_t>(caught_up_ms_ - now, 0);
 }
 
 void UvLoop::resume_jobs() {

@@ -69,6 +69,8 @@ class UvLoop final : public Loop {
   const LoopTimes& times() const { return clock_.times(); }
   /// Runs a function that is no actor's; what it throws ends in the log, not in libuv, which is C.
   void call(const std::function<void()>& work, const char* what);
+  /// See runtime/catching_up.hpp.
+  std::int64_t catching_up_ms();
   /// A block that reads of nobody's interest go to.
   static constexpr std::size_t kScratchBytes = 64 << 10;
   char* scratch();
@@ -79,6 +81,7 @@ class UvLoop final : public Loop {
   /// When the poller returned, by the clock of now_us; asking costs nothing.
   std::int64_t polled_ms() const;
   void take_remote();
+  void fire_timers(std::int64_t due_ms);
   void resume_jobs();
   void end_turn();
   void poll();
@@ -93,6 +96,8 @@ class UvLoop final : public Loop {
   uv_timer_t next_timer_{};
   std::int64_t armed_ms_ = -1;  ///< what next_timer_ is set to
   TimerWheel wheel_;
+  std::int64_t firing_due_ms_ = INT64_MAX;  ///< while timers fire: when the first of them should have
+  std::int64_t caught_up_ms_ = 0;
   std::deque<caf::resumable*> jobs_;
   std::vector<std::function<void()>> turn_end_, ending_;
   RemoteQueue remote_;

@@ -32,6 +32,7 @@ class UvNetwork final : public HoldingNetwork {
 
   /// Whether what `connection` has received must wait; then it is offered again in its time, unless it is forgotten.
   bool holds_back(UvConnection& connection);
+  bool holds_back_at(std::int64_t ms) const { return ms >= read_until_ms_; }
   void forget(UvConnection& connection) { held_.erase(&connection); }
   /// `connection` has something to send at the turn's end, or has lost its peer.
   void flush_later(UvConnection& connection);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -219,8 +220,8 @@ void ShareActor::changed(Shared& shared, std::span<const Holder> holders) {
   }
   if (const auto next_ms = queue.next_expiry_ms(); next_ms && (!shared.expiry || *next_ms < shared.expiry_ms)) {
     shared.expiry_ms = *next_ms;
-    shared.expiry = after(std::max<std::int64_t>(*next_ms - loop().now_ms(), 0),
-                          [this, &shared] { changed(shared, shared.queue->expire(loop().now_ms(), rules_)); });
+    wait_for_peer(this, shared.expiry, std::max<std::int64_t>(*next_ms - loop().now_ms(), 0),
+                  [this, &shared] { changed(shared, shared.queue->expire(loop().now_ms(), rules_)); });
   }
   count_memory(shared.bytes, kSharedBytes + queue.bytes());
   stir(shared.key);
