@@ -5,6 +5,7 @@
 
 #include <unistd.h>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <fstream>
 
@@ -91,6 +92,8 @@ LoadedSettings load_named_settings(Call& call) {
 void serve(Call& call) {
   const Settings settings = load_named_settings(call).settings;
   if (!call.has("check")) {
+    // Who sends it means "read your files again", which needs no signal. A passing broker ends with its terminal.
+    std::signal(SIGHUP, SIG_IGN);
     call.exit_code = run_broker(settings);
     return;
   }
