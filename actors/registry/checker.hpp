@@ -49,11 +49,15 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
     std::shared_ptr<Job> job;
     std::size_t bytes = 0;
   };
+  struct Fetcher {
+    std::function<void(const FoundRef&, bool is_current)> then;
+    int tries_left = 0;
+  };
   KnownRef known_of(std::string_view topic);
   void keep(const std::string& topic, const schemas::Wanted& wanted, const FoundRef& found);
   void forget_known();
   void fetch(const schemas::Wanted& wanted, std::function<void(const FoundRef&, bool is_current)> then);
-  void ask_registry(std::pair<std::uint64_t, schemas::Wanted> key, int tries);
+  void ask_registry(std::pair<std::uint64_t, schemas::Wanted> key);
   std::optional<schemas::Reading> read_here(const schemas::Question& question, const KnownRef& known);
   void go_on(const std::shared_ptr<Job>& job, std::optional<schemas::Reading> reading);
   void work_off_line();
@@ -95,8 +99,7 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
   std::uint64_t known_at_change_ = 0;
   std::size_t known_count_ = 0, known_bytes_ = 0;
   Timer forgetting_;
-  std::map<std::pair<std::uint64_t, schemas::Wanted>, std::vector<std::function<void(const FoundRef&, bool)>>>
-      fetching_;
+  std::map<std::pair<std::uint64_t, schemas::Wanted>, std::vector<Fetcher>> fetching_;
 
   std::int64_t turn_us_ = 0;
   std::size_t steps_of_turn_ = 0;

@@ -64,29 +64,36 @@ void SchemaChecker::forget_known() {
 void SchemaChecker::fetch(const schemas::Wanted& wanted, std::function<void(const FoundRef&, bool)> then) {
   const auto key = std::pair(changes_->load(), wanted);
   auto& waiting = fetching_[key];
-  waiting.push_back(std::move(then));
-  if (waiting.size() == 1) ask_registry(key, kMostTries);
+  waiting.push_back({std::move(then), kMostTries});
+  if (waiting.size() == 1) ask_registry(key);
 }
 
-void SchemaChecker::ask_registry(std::pair<std::uint64_t, schemas::Wanted> key, int tries) {
+void SchemaChecker::ask_registry(std::pair<std::uint64_t, schemas::Wanted> key) {
   const schemas::Wanted& wanted = key.second;
   const auto request = std::make_shared<schemas::Request>();
   request->handler = wanted.subject.empty() ? schemas::find_reader : schemas::find_subject;
   request->names = {wanted.subject.empty() ? std::to_string(wanted.id) : wanted.subject};
-  const auto answer = [this, key](const schemas::Reply& reply) {
+  const auto answer = [this, key](const schemas::Reply& reply, bool is_final) {
     FoundRef found = reply.found;
     if (!found)
       found = std::make_shared<schemas::Found>(
           schemas::Found{.problem = parse_json(reply.text).value_or({}).text("message")});
+    std::vector<Fetcher> served, going_on;
     const auto all = fetching_.extract(key);
-    for (const auto& each : all.mapped()) each(found, reply.status < 500 && key.first == changes_->load());
+    for (Fetcher& each : all.mapped())
+      (is_final || --each.tries_left == 0 ? served : going_on).push_back(std::move(each));
+    if (!going_on.empty()) {
+      fetching_[key] = std::move(going_on);
+      loop().after(kTryAgainMs, guard([this, key] { ask_registry(key); }));
+    }
+    for (const Fetcher& each : served) each.then(found, reply.status < 500 && key.first == changes_->load());
   };
-  const auto answered = [=, this](const RegistryAnswered& it) {
-    if (it.reply->status < 500 || tries == 1) return answer(*it.reply);
-    loop().after(kTryAgainMs, guard([=, this] { ask_registry(key, tries - 1); }));
-  };
-  ask(this, registry_, AskRegistry{request}, answered,
-      [answer](const caf::error&) { answer(schemas::error_reply(schemas::Code::store_failed, "The broker stops")); });
+  ask(
+      this, registry_, AskRegistry{request},
+      [answer](const RegistryAnswered& it) { answer(*it.reply, it.reply->status < 500); },
+      [answer](const caf::error&) {
+        answer(schemas::error_reply(schemas::Code::store_failed, "The broker stops"), true);
+      });
 }
 
 void SchemaChecker::learn(std::string topic, KnownRef has, schemas::Wanted wanted, std::function<void(KnownRef)> then) {
