@@ -4,6 +4,7 @@
 #include <set>
 
 #include "actors/amqp10/delivery_tag.hpp"
+#include "actors/amqp10/ledger.hpp"
 #include "codecs/amqp10/frames.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_disk.hpp"
@@ -113,6 +114,24 @@ TEST_CASE("a receiver that resumes is not told that its outcomes hold while thei
   receiver.attach(true, amqp10::Value::of(unsettled.view()));
   CHECK(receiver.hears(amqp10::Descriptor::close));
   CHECK_FALSE(receiver.hears(amqp10::Descriptor::attach));
+}
+
+TEST_CASE("what a sender has had stored is remembered for five minutes, whatever the time of day does") {
+  SimWorld world({.seed = 1});
+  SimNode& machine = world.add_node("broker");
+  MemoryBudget budget(1u << 30);
+  const auto ledgers = std::make_shared<amqp10::Ledgers>(budget);
+  const auto resumed = [&] { return amqp10::Ledger(ledgers, machine.loop(), "link", true); };
+  {
+    amqp10::Ledger ledger = resumed();
+    REQUIRE(ledger.begin_storing("tag"));
+    ledger.end_storing("tag", true);
+  }
+  machine.jump_clock(3'600'000);
+  CHECK(resumed().has_stored("tag"));
+  machine.jump_clock(-3'600'000);
+  world.run_for(amqp10::Ledgers::kept_ms + 1000);
+  CHECK_FALSE(resumed().has_stored("tag"));
 }
 
 }  // namespace braid::test
