@@ -32,7 +32,7 @@ void Ledgers::trim(std::int64_t now_ms) {
 Ledger::Ledger(std::shared_ptr<Ledgers> all, Loop& loop, std::string key, bool resumes)
     : all_(std::move(all)), loop_(loop), key_(std::move(key)) {
   const std::scoped_lock of_all(all_->mutex_);
-  all_->trim(loop_.wall_clock().value);
+  all_->trim(loop_.now_ms());
   Ledgers::Entry& entry = all_->entries_[key_];
   all_->unsuspend(entry);
   if (!resumes || !entry.book) entry.book = std::make_shared<Ledgers::Book>();
@@ -55,7 +55,7 @@ Ledger::~Ledger() {
     all_->entries_.erase(found);
     return;
   }
-  const std::int64_t now_ms = loop_.wall_clock().value;
+  const std::int64_t now_ms = loop_.now_ms();
   found->second.suspended =
       all_->suspended_.insert(all_->suspended_.end(), {&found->first, now_ms + Ledgers::kept_ms, bytes});
   all_->share_.set(all_->bytes_ += bytes);
