@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/door/door.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/log/services.hpp"
@@ -85,15 +86,13 @@ class Keeper : public Pinned<AccountKeeper::base> {
     batch_->before = door_.accounts();
     for (; !waiting_.empty() && batch_->changes.size() < kEditsAtOnce; waiting_.pop_front())
       batch_->changes.push_back(std::move(waiting_.front()));
-    loop().offload(
-        [batch = batch_, needed = door_.needs_login(), now = loop().wall_clock()] {
-          try {
-            batch->apply(needed, now);
-          } catch (const std::bad_alloc&) {
-            batch->after.reset();
-          }
-        },
-        guard([this] { store(); }));
+    work_elsewhere(
+        this, [batch = batch_, needed = door_.needs_login(), now = loop().wall_clock()] { batch->apply(needed, now); },
+        [this] { store(); },
+        [this] {
+          batch_->after.reset();
+          store();
+        });
   }
 
   void store() {

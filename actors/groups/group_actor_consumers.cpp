@@ -2,9 +2,9 @@
 //
 // A group's actor while the group is one of KIP-848, and how it becomes one and a classic one again. Whatever a member
 // is told is durable before: after a restart all go on with what they have.
-#include <new>
 #include <utility>
 
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/groups/group_actor.hpp"
 #include "runtime/log.hpp"
 
@@ -149,22 +149,21 @@ void GroupActor::assign_elsewhere(AssignmentInput input) {
   };
   const auto work = std::make_shared<Work>(Work{std::move(input)});
   is_assigning_ = true;
-  loop().offload(
+  // Without a result it is tried again at the next heartbeat.
+  const auto finish = [this, work] {
+    is_assigning_ = false;
+    if (!consumers_) return;
+    const bool has_failed = !work->result;
+    consumers_->finish_assignment(work->input, std::move(work->result));
+    if (!has_failed) settle_consumers();
+  };
+  work_elsewhere(
+      this,
       [work] {
-        try {
-          work->result = assign_partitions(work->input);
-        } catch (const std::bad_alloc&) {
-          // It is tried again at the next heartbeat.
-        }
+        work->result = assign_partitions(work->input);
         work->input.topics.clear();  // may be all that there are
       },
-      guard([this, work] {
-        is_assigning_ = false;
-        if (!consumers_) return;
-        const bool has_failed = !work->result;
-        consumers_->finish_assignment(work->input, std::move(work->result));
-        if (!has_failed) settle_consumers();
-      }));
+      finish, finish);
 }
 
 }  // namespace braid

@@ -7,7 +7,6 @@
 
 #include <functional>
 #include <memory>
-#include <new>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -88,46 +87,44 @@ void respond_with(Session& session, const Call& call, std::size_t things, Build 
     std::optional<std::invoke_result_t<Build&>> part;
   };
   const auto answer = std::make_shared<Answer>();
-  session.loop().offload(
+  const auto respond = [&session, call, answer] {
+    if (answer->part)
+      session.answer_part(call, *std::move(answer->part));
+    else
+      session.respond_frame(call, std::move(answer->frame));
+  };
+  // Without memory what `frame` begins with ends the connection, and nothing else.
+  work_elsewhere(
+      &session,
       [answer, call, build = std::move(build), pause_ms = session.muted_for_ms()]() mutable {
-        try {
-          auto response = build();
-          if constexpr (requires { response.throttle_time_ms; }) response.throttle_time_ms = pause_ms;
-          if (call.part == 0)
-            answer->frame = encode_response(response, call.version, call.correlation_id);
-          else
-            answer->part = std::move(response);
-        } catch (const std::bad_alloc&) {
-          // What `frame` begins with ends the connection, and nothing else.
-        }
-      },
-      session.guard([&session, call, answer] {
-        if (answer->part)
-          session.answer_part(call, *std::move(answer->part));
+        auto response = build();
+        if constexpr (requires { response.throttle_time_ms; }) response.throttle_time_ms = pause_ms;
+        if (call.part == 0)
+          answer->frame = encode_response(response, call.version, call.correlation_id);
         else
-          session.respond_frame(call, std::move(answer->frame));
-      }));
+          answer->part = std::move(response);
+      },
+      respond, respond);
 }
 
 /// Decodes a request elsewhere, and then begins it.
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void decode_elsewhere(Session& session, const Call& call, Bytes body) {
-  const auto request = std::make_shared<Result<Request, DecodeError>>(Unexpected{DecodeError{}});
+  const auto request = std::make_shared<Result<Request, DecodeError>>(
+      Unexpected{DecodeError{DecodeError::Code::too_much_memory, "request"}});
+  const auto begin = [&session, call, request] {
+    if (session.is_ended()) return;
+    if (!*request) return session.end_after_decode_error(call, request->error());
+    Work(session, call, *std::move(*request));
+    session.release_requests();
+  };
   session.hold_requests();
-  session.loop().offload(
+  work_elsewhere(
+      &session,
       [request, call, body = std::move(body)]() mutable {
-        try {
-          *request = decode_without_repeats<Request>(std::move(body), call.version);
-        } catch (const std::bad_alloc&) {
-          *request = Unexpected{DecodeError{DecodeError::Code::too_much_memory, "request"}};
-        }
+        *request = decode_without_repeats<Request>(std::move(body), call.version);
       },
-      session.guard([&session, call, request] {
-        if (session.is_ended()) return;
-        if (!*request) return session.end_after_decode_error(call, request->error());
-        Work(session, call, *std::move(*request));
-        session.release_requests();
-      }));
+      begin, begin);
 }
 
 }  // namespace braid::kafka

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Getting schemas from the registry, and reading payloads with them.
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/registry/checker.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -169,20 +170,18 @@ void SchemaChecker::work_off_line() {
   if (is_working_ || line_.empty()) return;
   is_working_ = true;
   const std::shared_ptr<Job> job = line_.pop().job;
-  const auto reading = std::make_shared<Reading>();
+  const auto reading =
+      std::make_shared<Reading>(Reading{Reading::Is::too_much, "there is no memory to read the value"});
   const auto read = [job, reading] {
-    try {
-      schemas::Work work = schemas::work_for(job->question);
-      *reading = schemas::read_payload(job->question, job->known ? *job->known : schemas::Known(), work);
-    } catch (const std::bad_alloc&) {
-      *reading = {Reading::Is::too_much, "there is no memory to read the value"};
-    }
+    schemas::Work work = schemas::work_for(job->question);
+    *reading = schemas::read_payload(job->question, job->known ? *job->known : schemas::Known(), work);
   };
-  loop().offload(read, guard([this, job, reading] {
-                   is_working_ = false;
-                   go_on(job, std::move(*reading));
-                   work_off_line();
-                 }));
+  const auto finish = [this, job, reading] {
+    is_working_ = false;
+    go_on(job, std::move(*reading));
+    work_off_line();
+  };
+  work_elsewhere(this, read, finish, finish);
 }
 
 }  // namespace braid

@@ -2,6 +2,7 @@
 //
 // GetTelemetrySubscriptions and PushTelemetry (KIP-714). What is wanted of a client follows from the subscriptions and
 // from who it is, each time anew: nothing is kept of one that only asks.
+#include "actors/core/work_elsewhere.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/metrics/client_telemetry.hpp"
@@ -25,20 +26,20 @@ template <class Response, class Work>
 void answer_elsewhere(Session& session, const Call& call, Work work) {
   const auto response = std::make_shared<Response>();
   session.hold_requests();
-  session.loop().offload(
+  const auto respond = [&session, call, response] {
+    if (session.is_ended()) return;
+    session.respond(call, *response);
+    session.release_requests();
+  };
+  work_elsewhere(
+      &session,
       [response, work = std::move(work), telemetry = session.access().telemetry(),
-       resources = session.access().resource_configs()] {
-        try {
-          work(*telemetry, *resources, *response);
-        } catch (const std::bad_alloc&) {
-          response->error_code = ErrorCode::unknown_server_error;
-        }
-      },
-      session.guard([&session, call, response] {
-        if (session.is_ended()) return;
-        session.respond(call, *response);
-        session.release_requests();
-      }));
+       resources = session.access().resource_configs()] { work(*telemetry, *resources, *response); },
+      respond,
+      [response, respond] {
+        response->error_code = ErrorCode::unknown_server_error;
+        respond();
+      });
 }
 
 }  // namespace

@@ -2,9 +2,9 @@
 #include "actors/log/partition/log_compaction.hpp"
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
+#include "actors/core/work_elsewhere.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
@@ -57,22 +57,18 @@ void LogCompaction::have_read(ReadResult result) {
   if (result.error != Errc::none) return end(false);
   const auto slice = std::make_shared<Slice>(Slice{.run = run_, .batches = std::move(result.batches)});
   slice->gathering = gathering_;
-  host_.loop().offload([slice] { slice->work(); }, host_.guard([this, slice] { have_worked(*slice); }));
+  work_elsewhere(
+      &host_, [slice] { slice->work(); }, [this, slice] { have_worked(*slice); }, [this] { end(false); });
 }
 
 void LogCompaction::Slice::work() {
-  try {
-    if (gathering)
-      more = run->gather(batches);
-    else
-      pieces = run->clean(batches);
-  } catch (const std::bad_alloc&) {
-    failed = true;
-  }
+  if (gathering)
+    more = run->gather(batches);
+  else
+    pieces = run->clean(batches);
 }
 
 void LogCompaction::have_worked(Slice& slice) {
-  if (slice.failed) return end(false);
   next_ = run_->read_to();
   if (gathering_ && !slice.more) {
     gathering_ = false;

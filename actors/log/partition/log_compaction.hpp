@@ -41,7 +41,6 @@ class LogCompaction {
     std::vector<Bytes> batches;
     bool gathering = false;
     bool more = false;  ///< when gathering
-    bool failed = false;
     std::vector<compaction::LogPiece> pieces = {};
 
     void work();
