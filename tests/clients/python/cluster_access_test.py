@@ -5,6 +5,9 @@
 import contextlib
 import http.client
 import json
+import os
+import resource
+import select
 import signal
 import socket
 import ssl
@@ -117,6 +120,17 @@ class Access(ClusterCase):
         for path in ("/api/v1/users", "/api/v1/queues"):
             self.assertEqual([self.send(node, "GET", path, Host="broker.example", **basic("admin")).getresponse().status
                               for node in nodes], [421, 200, 421], path)
+
+    def test_strangers_at_the_clusters_port_leave_descriptors_for_files(self):
+        one, *_ = self.formed(*self.secured)
+        in_use = lambda: len(os.listdir(f"/proc/{one.process.pid}/fd"))
+        limit = in_use() + 200
+        resource.prlimit(one.process.pid, resource.RLIMIT_NOFILE, (limit, limit))
+        for number in range(300):
+            last = self.enterContext(socket.create_connection((HOST, one.ports["cluster"]), PATIENCE_S, (f"127.0.1.{1 + number // 32}", 0)))
+        counts = [in_use()]
+        eventually(lambda: counts.append(in_use()) or select.select([last], [], [], 0)[0], "the last of them is sent away")
+        self.assertLess(max(counts), limit - 32)
 
     def test_strangers_who_say_nothing_take_no_nodes_place_at_the_clusters_port(self):
         one, *_ = self.formed(*self.secured)
