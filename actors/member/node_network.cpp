@@ -3,6 +3,7 @@
 
 #include "codecs/tls/authority.hpp"
 #include "runtime/log.hpp"
+#include "runtime/machine_facts.hpp"
 
 namespace braid::member {
 namespace {
@@ -95,7 +96,10 @@ Result<std::unique_ptr<Listener>, std::string> NodeNetwork::listen(const std::st
   };
   auto tcp = loop_.network().listen(bind, port, [this, established](std::unique_ptr<Stream> stream) {
     const std::string ip = stream->peer().ip;
-    ConnectionGate& gate = dialled_ips_.contains(ip) ? gate_of_nodes_ : gate_;
+    const bool is_known = dialled_ips_.contains(ip);
+    // As at the admin port: a new node gets in where clients have taken all they may, and half stays for files.
+    if (!is_known && !has_spare_descriptors(2)) return;
+    ConnectionGate& gate = is_known ? gate_of_nodes_ : gate_;
     if (gate.admit(ip) == ConnectionGate::Verdict::admitted)
       acceptor_.shake_hands(std::move(stream), Admission(gate, ip), established);
   });
