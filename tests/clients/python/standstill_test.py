@@ -26,7 +26,6 @@ class Standstill(ClusterCase):
         self.stand_still(*self.start(self.node(1, *IMPATIENT)))
 
     def test_so_does_one_that_reads_nothing_until_it_has_asked_a_majority(self):
-        """The others answer only when it has been running for a while."""
         self.stand_still(*self.formed("cluster.spread_leaders=false", *IMPATIENT))
 
     def test_a_hangup_ends_nothing(self):
@@ -79,7 +78,7 @@ class Standstill(ClusterCase):
         self.assertRaises(TimeoutError, encrypted.do_handshake)
         node.process.send_signal(signal.SIGCONT)
         if others:
-            encrypted.settimeout(0.2)
+            encrypted.settimeout(0.2)  # for as long as nobody answers its question
             with contextlib.suppress(OSError):
                 encrypted.do_handshake()
         for other in others:

@@ -11,6 +11,8 @@
 #include <csignal>
 #include <thread>
 
+#include "runtime/catching_up.hpp"
+#include "runtime/holding_network.hpp"
 #include "runtime/log.hpp"
 #include "runtime/remote_queue.hpp"
 #include "runtime/signals.hpp"
@@ -183,6 +185,31 @@ TEST_CASE("The queue between threads keeps order and drops what comes after its 
   CHECK_FALSE(push('e'));
   CHECK(queue.empty());
   CHECK(order == "abc");
+}
+
+TEST_CASE("A loop that holds reads back judges nobody's silence until it has been reading again") {
+  Inbox<bool> is_behind;
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  Loop& loop = runtime.loop(0);
+  auto& network = dynamic_cast<HoldingNetwork&>(loop.network());
+  const auto look = [&] {
+    runtime.run_on(0, [&] { loop.after(10, [&] { is_behind.put(catching_up_ms(loop) > 0); }); });
+    return is_behind.take().value();
+  };
+  runtime.run_on(0, [&] { network.read_until(0); });
+  CHECK(look());
+  runtime.run_on(0, [&] {
+    loop.after(0, [&] {
+      catching_up_ms(loop);
+      network.read_until(INT64_MAX);
+      is_behind.put(catching_up_ms(loop) > 0);
+    });
+  });
+  CHECK(is_behind.take().value());
+  int looks_left = 3000;
+  while (looks_left > 0 && look()) --looks_left;
+  CHECK(looks_left > 0);
 }
 
 TEST_CASE("The first signal is told, on the loop") {
