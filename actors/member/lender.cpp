@@ -2,6 +2,7 @@
 #include "actors/member/lender.hpp"
 
 #include "cluster/nodes/common_version.hpp"
+#include "runtime/log.hpp"
 
 namespace braid::member {
 namespace {
@@ -117,6 +118,9 @@ void Lender::note_fall(NodeId node, std::int64_t now_ms) {
   const std::int64_t length_ms =
       is_relapse ? std::clamp(2 * last->second.length_ms, kShortestPauseMs, kLongestPauseMs) : 0;
   pauses_[node] = {length_ms, now_ms + length_ms};
+  if (is_relapse)
+    log::warning("cluster", "node {} has fallen behind again, and borrows no shards for {} s", node.value,
+                 length_ms / 1000);
 }
 
 Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans,
