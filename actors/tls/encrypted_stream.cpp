@@ -199,6 +199,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
     if (tcp_->unsent_bytes() == 0) {
       seal(outbox_, *engine_);
       tcp_->write(engine_->take_output());
+      above_mark_ = above_mark_ || unsent_bytes() > high_mark_;  // records are longer than what they carry
       // That turn comes behind the socket's, and so finds out whether the peer keeps up.
       if (outbox_.bytes() != 0) request_turn();
     } else {
