@@ -132,10 +132,11 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
 
   /// Behind a feed: what the frames want to say, then what they brought.
   void deliver() {
-    if (auto output = frames_->take_output(); !output.empty()) tcp_->write(Bytes::copy(output));
-    // A peer that sends pings and does not read the pongs is not read either.
-    if (tcp_->unsent_bytes() > high_mark_) {
-      choked_ = true;
+    if (auto output = frames_->take_output(); !output.empty()) {
+      tcp_->write(Bytes::copy(output));
+      // A peer that sends pings and does not read the pongs is not read either. What the session has written is the
+      // session's to answer for: it would take a peer that is not read for one that is silent.
+      choked_ = choked_ || tcp_->unsent_bytes() > high_mark_;
       pause_or_resume();
     }
     offer();
