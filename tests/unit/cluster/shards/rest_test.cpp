@@ -50,6 +50,21 @@ TEST_CASE_METHOD(Resting, "an append ends the rest, so one that is lost is sent 
   }
 }
 
+TEST_CASE_METHOD(Resting, "the end of the rest does not put off the beat that renews the lease", "[shards]") {
+  const auto next_renewal_after_ms = [&] {
+    const std::int64_t before = shards.appointed().followed_at_ms;
+    REQUIRE(shards.run_until([&] { return shards.appointed().followed_at_ms != before; }));
+    return shards.appointed().followed_at_ms - before;
+  };
+  for (int round = 0; round < 3; ++round) {  // a parcel that is late keeps it from resting
+    next_renewal_after_ms();
+    shards.run_for(rest_tick_ms - 50);
+    append();
+    CHECK(next_renewal_after_ms() < rest_tick_ms + 100);
+    come_to_rest();
+  }
+}
+
 TEST_CASE_METHOD(Resting, "history goes after a minute, but not while a follower is away", "[shards]") {
   const auto have_history = [this] {
     return std::ranges::count_if(shards.keepers, [](const Keeper& it) { return it.lane->memory_bytes() > 0; });

@@ -27,6 +27,7 @@ struct Keeper {
   std::int64_t has_entries_late_ms = 0;  ///< on top of that, while heartbeats overtake them
   bool hears_catalog = true;
   std::int64_t ended_at_us = 0;
+  std::int64_t followed_at_ms = 0;  ///< what a lease would count from
 
   bool serves() const { return node.running() && lane->serves(); }
 };
