@@ -369,11 +369,13 @@ void Lane::tick() {
 }
 
 void Lane::tick_after(std::int64_t delay_ms) {
+  next_tick_at_ms_ = loop_.now_ms() + delay_ms;
   next_tick_ = loop_.after(delay_ms, [this] { tick(); });
 }
 
 void Lane::stir() {
   if (std::exchange(quiet_ticks_, 0) < ticks_until_rest || is_stopped_) return;
+  if (next_tick_at_ms_ <= loop_.now_ms() + lane_tick_ms) return;  // never later: the node's lease waits for it
   loop_.cancel(next_tick_);
   tick_after(lane_tick_ms);
 }

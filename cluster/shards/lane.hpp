@@ -192,6 +192,7 @@ class Lane {
   std::optional<std::int64_t> asked_at_ms_;
   std::size_t next_to_leave_ = 0;
   TimerId next_tick_;
+  std::int64_t next_tick_at_ms_ = 0;
   std::uint64_t copied_bytes_ = 0;
 };
 
