@@ -214,7 +214,7 @@ bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
   if (status->waits_for_disk) {
-    disconnect("this node's disk does not answer");
+    disconnect("this node has to start again, and cannot yet");
     return false;
   }
   if ((key == ApiKey::metadata || key == ApiKey::find_coordinator) && !status->reaches_majority() &&

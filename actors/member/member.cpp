@@ -133,11 +133,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool waits_for_disk() const {
     return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
   }
-  /// Only a member starts anew. Until then its residents would answer by what they know, or its lease hold all back.
+  /// It has to start anew, and its disk hangs; or it is no member, which may last for hours, and only a member starts.
   bool cannot_start() const {
     if (status_.phase == cluster::Phase::member || status_.phase == cluster::Phase::stopped) return waits_for_disk();
     const auto told = options_.link->lanes();
-    return waits_for_disk() || (options_.duty == Duty::data && told && !told->ending.empty());
+    return waits_for_disk() || (told && !told->ending.empty());
   }
 
   std::string awaited() const {

@@ -23,12 +23,6 @@ namespace {
 constexpr std::int64_t kLookForMajorityMs = 100;
 constexpr std::size_t kStrandedAtOnce = 100;
 
-/// Its catalog cannot be opened, or it waits to be taken in as new: it knows no voters, and the others may be well.
-bool has_dropped_out(const cluster::MemberStatus& status) {
-  const cluster::Phase phase = status.replica.phase;
-  return status.lacks_majority && (phase == cluster::Phase::starting || phase == cluster::Phase::joining);
-}
-
 /// Those with ids up to `last`: what they leave behind has later ones.
 void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last, const std::function<void()>& done) {
   const auto& all = services.sessions.all();
@@ -60,17 +54,17 @@ std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::strin
   return mqtt::make_understudy(services, open_access, *mqtt_extensions_[services.loop.index().value], *terms);
 }
 
-/// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment. With a disk
-/// that hangs it cannot, and the clients are better off at another node.
+/// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment. Where it
+/// cannot, the clients are better off at another node.
 void Node::await_new_start(Services& services) {
   const auto status = start_.link->status();
-  const bool keeps_clients = !status->waits_for_disk && !has_dropped_out(*status);
+  const bool keeps_clients = !status->waits_for_disk;
   if (!keeps_clients || (services.has_residents && !status->reaches_majority())) {
-    log::warning("cluster", "{}",
-                 keeps_clients
-                     ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
-                 : status->waits_for_disk ? "the disk does not answer: clients are let go"
-                                          : "this node is no member for now: clients are let go");
+    log::warning(
+        "cluster", "{}",
+        keeps_clients ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
+        : status->replica.phase == cluster::Phase::member ? "the disk does not answer: clients are let go"
+                                                          : "this node is no member for now: clients are let go");
     give_up_residents(services);
     for (const auto& each : services_)
       each->loop.post([this, &its = *each, keeps_clients] {  // not within the lane's report

@@ -31,9 +31,7 @@ void ReadLease::look() {
   }
   if (has_served && !serves_) *looks_left_ = 0;  // it promises nothing any more
   late_at_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
-  // Only a member starts anew. Where the catalog's disk has failed that may be hours away, and probes are to tell why.
-  const bool starts_anew = is_in_cluster && status->replica.phase == cluster::Phase::member && is_deposed_();
-  const bool holds = starts_anew || (is_in_cluster && *looks_left_ > 0);
+  const bool holds = is_in_cluster && (is_deposed_() || *looks_left_ > 0);
   const std::int64_t until_ms = holds     ? 0
                                 : serves_ ? std::min(*followed_at_ms + kReadLeaseMs, late_at_ms_)
                                           : late_at_ms_;

@@ -202,7 +202,7 @@ TEST_CASE("a node that serves is up, whatever it has to say of clocks", "[member
   }
 }
 
-TEST_CASE("a data node whose term is over reads on while its catalog keeps it from starting anew", "[member]") {
+TEST_CASE("a data node whose term is over reads nothing until it has given up its residents", "[member]") {
   struct Told final : HoldingNetwork {
     Result<std::unique_ptr<Listener>, std::string> listen(const std::string&, std::uint16_t, Accepted) override {
       return Unexpected{std::string("it has no ports")};
@@ -215,17 +215,13 @@ TEST_CASE("a data node whose term is over reads on while its catalog keeps it fr
   Loop& loop = world.add_node("one").loop();
   const auto link = std::make_shared<cluster::MemberLink>();
   cluster::ReadBarrier barrier(loop, *link);
-  ReadLease lease(loop, network, *link, barrier, [] { return true; });
-  const auto show = [&](cluster::Phase phase) {
-    cluster::MemberStatus status;
-    status.replica.phase = phase;
-    link->show(status);
-  };
+  bool has_residents = true;
+  ReadLease lease(loop, network, *link, barrier, [&] { return has_residents; });
   const auto reads = [&] { return network.until_ms > loop.now_ms(); };
-  show(cluster::Phase::member);
+  link->show(cluster::MemberStatus{});  // no member, as when its disk refuses
   world.on(loop, [&] { lease.look(); });
   REQUIRE(!reads());
-  show(cluster::Phase::starting);  // as when its disk refuses
+  has_residents = false;
   CHECK(world.run_until(reads, 60'000));
 }
 
