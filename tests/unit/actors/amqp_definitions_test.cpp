@@ -50,6 +50,20 @@ TEST_CASE("durable exchanges, queues and bindings are back after a power failure
   CHECK(world.route("orders", "a.b").empty());
 }
 
+TEST_CASE("the exchange that RabbitMQ's federation declares at its upstream is a fanout") {
+  AmqpWorld world;
+  const std::string link = "federation: orders -> downstream B";
+  CHECK(world.exchange("orders", "topic") == "ok");
+  CHECK(world.queue("link") == "ok");
+  REQUIRE(world.exchange(link, "x-federation-upstream", true, true) == "ok");
+  CHECK(world.bind("link", link, "") == "ok");
+  CHECK(world.said(world.define<amqp::Defined>(amqp::DefineBinding{"/", true, "orders", link, "a.#"}).refusal) == "ok");
+  world.restart();
+  CHECK(world.route("orders", "a.b") == Names{"link"});
+  CHECK(world.route("orders", "b.a").empty());
+  CHECK(world.exchange(link, "x-federation-upstream", true, true) == "ok");
+}
+
 TEST_CASE("a queue that is deleted takes its bindings along, also from what is stored") {
   AmqpWorld world;
   CHECK(world.queue("q") == "ok");
