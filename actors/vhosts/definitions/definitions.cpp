@@ -280,6 +280,9 @@ void DefinitionsKeeper::change(const Request& request, Promise<Defined> promise)
 void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> promise) {
   DefineExchange exchange = request;
   exchange.name = without_line_ends(request.name);
+  // A link of RabbitMQ's federation counts hops itself too, so a fanout serves it. It would declare one by itself, but
+  // only after the 503 with which RabbitMQ once refused an unknown type.
+  if (exchange.type == "x-federation-upstream") exchange.type = "fanout";
   exchange.arguments = request.arguments.compact();
   const auto view = services_.amqp.find(request.vhost);
   const bool is_new = view && !view->topology().find_exchange(exchange.name);
