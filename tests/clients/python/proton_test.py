@@ -36,6 +36,17 @@ class Messages(ProtonCase):
             self.assertEqual(message.inferred, original.inferred)
             self.assertEqual(message.annotations, {"x-own": [1, {"a": 2.5}], "x-exchange": "", "x-routing-key": queue})
 
+    def test_the_type_of_0_9_1_is_an_annotation_as_in_rabbitmq(self):
+        queue = self.queue()
+        self.fill(queue, [Message(body, annotations={symbol("x-basic-type"): "order"}) for body in ("plain", {"a": 1})])
+        came = [self.channel.basic_get(queue, auto_ack=True)[1] for _ in range(2)]
+        self.assertEqual([(each.type, each.headers or None) for each in came],
+                         [("order", None), ("amqp-1.0", {"x-basic-type": "order"})])
+        for given in (dict(type="order"), dict(type="order", headers={"x-basic-type": "other"}), dict(headers={"x-basic-type": "own"}), {}):
+            self.channel.basic_publish("", queue, b"old", pika.BasicProperties(**given))
+        self.assertEqual([message.annotations.get("x-basic-type") for message in drained(self.receiver(queue))],
+                         ["order", "order", "own", None])
+
     def test_each_outcome_does_what_it_says(self):
         dead = self.queue()
         queue = self.queue(dead_letter_exchange="", dead_letter_routing_key=dead)
