@@ -17,6 +17,8 @@ using amqp::PropertyFlag;
 
 /// RabbitMQ's word, in the property `type`, for a payload that is encoded sections.
 constexpr std::string_view kEncodedBody = "amqp-1.0";
+/// Where RabbitMQ puts the property `type`, for which 1.0 has no field.
+constexpr std::string_view kTypeAnnotation = "x-basic-type";
 
 std::string uuid_text(std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -212,17 +214,21 @@ Header header_of(const amqp::BasicProperties& properties) {
 
 /// Of a message that has an envelope, the fields are looked at for its deaths only.
 void write_annotations(Writer& to, const Outgoing& message, const Envelope* envelope,
-                       const std::vector<amqp::Field>& fields) {
+                       const std::vector<amqp::Field>& fields, std::string_view type) {
   const auto map = to.descriptor(Descriptor::message_annotations).open_map();
   for (Items items(envelope ? envelope->head.annotations : Value()); !items.empty();) {
     const Value key = items.next(), value = items.next();
     if (!is_said_by_broker(key.text()) && !(message.was_dead_lettered && tells_of_death(key.text())))
       to.encoded(key.encoded()).encoded(value.encoded());
   }
-  for (const amqp::Field& field : fields)
+  const bool says_type = !envelope && !type.empty();
+  if (says_type) to.symbol(kTypeAnnotation).text_or_binary(type);
+  for (const amqp::Field& field : fields) {
+    if (says_type && field.name == kTypeAnnotation) continue;
     if (envelope ? tells_of_death(field.name)
                  : field.name.starts_with("x-") && !is_said_by_broker(field.name) && is_utf8(field.name))
       write_field(to.symbol(field.name), field.value);
+  }
   to.symbol("x-exchange").text_or_binary(message.exchange).symbol("x-routing-key").text_or_binary(message.routing_key);
   if (message.stream_offset) to.symbol("x-stream-offset").integer(*message.stream_offset);
   to.close(map);
@@ -332,6 +338,10 @@ void PropertiesOfMessage::convert_headers(const Message& message) {
   }
   for (Items items(message.annotations); !items.empty();) {
     const Value key = items.next(), value = items.next();
+    if (key.text() == kTypeAnnotation && !properties_.has(PropertyFlag::type)) {
+      set_text(value.text(), properties_.type, PropertyFlag::type);
+      if (properties_.has(PropertyFlag::type)) continue;
+    }
     if (is_field_name(key) && key.text().starts_with("x-"))
       put_value(headers(), key.text() == "x-cc" ? "CC" : key.text(), value);
   }
@@ -375,7 +385,7 @@ Written write_before_payload(ByteWriter& out, const Outgoing& message) {
   const std::vector<amqp::Field> fields = first_of_each_name(properties.headers);
   Writer to(out);
   write_header(to, header);
-  write_annotations(to, message, has_envelope ? &envelope : nullptr, fields);
+  write_annotations(to, message, has_envelope ? &envelope : nullptr, fields, properties.type);
   has_envelope ? out.raw(envelope.head.bare_head) : write_bare_head(to, properties, fields);
   const std::size_t head_bytes = out.size() - begin;
   if (has_envelope) {
