@@ -47,6 +47,17 @@ class Messages(ProtonCase):
         self.assertEqual([message.annotations.get("x-basic-type") for message in drained(self.receiver(queue))],
                          ["order", "order", "own", None])
 
+    def test_a_body_that_is_no_bytes_survives_a_shovel_of_0_9_1(self):
+        source, target = self.queue(), self.queue()
+        self.fill(source, [Message({"a": [1, 2]}), Message([1, "2"], inferred=True)])
+        for _ in range(2):
+            _, properties, body = self.channel.basic_get(source, auto_ack=True)
+            self.channel.basic_publish("", target, body, properties)
+        no_sections = [b"text", body[:-1], body + b"!"]
+        for each in no_sections:
+            self.channel.basic_publish("", target, each, properties)
+        self.assertEqual(bodies(drained(self.receiver(target))), [{"a": [1, 2]}, [1, "2"], *no_sections])
+
     def test_each_outcome_does_what_it_says(self):
         dead = self.queue()
         queue = self.queue(dead_letter_exchange="", dead_letter_routing_key=dead)
