@@ -205,8 +205,8 @@ Written Connection::compose(Link& link, const MessageRun& run, const RecordView&
   record_reader_.read(record, run.amendment, stored);
   if (is_hooked) [[unlikely]]
     fate_ = hook_delivery(link, run, record, stored);
-  Outgoing message{stored.exchange,    stored.routing_key,   stored.properties, stored.envelope,
-                   stored.body.size(), stored.dead_lettered, !run.redelivered,  run.deliveries};
+  Outgoing message{stored.exchange, stored.routing_key,   stored.properties, stored.envelope,
+                   stored.body,     stored.dead_lettered, !run.redelivered,  run.deliveries};
   if (link.out.reads == Reads::stream) message.stream_offset = record.offset.value;
   scratch_.truncate(0);
   const Written written = write_before_payload(scratch_, message);

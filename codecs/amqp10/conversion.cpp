@@ -234,6 +234,14 @@ void write_annotations(Writer& to, const Outgoing& message, const Envelope* enve
   to.close(map);
 }
 
+/// A client of 0-9-1 may call anything encoded sections. Only one is looked for, so that this costs no walk.
+bool is_body_section(std::string_view payload) {
+  const Value section = Value::take(payload);
+  return payload.empty() &&
+         (section.descriptor() == Descriptor::value ||
+          (section.descriptor() == Descriptor::sequence && section.described().type() == Type::list));
+}
+
 void write_id(Writer& to, const amqp::BasicProperties& from, PropertyFlag flag, std::string_view id,
               std::string_view header) {
   const auto longer = from.has(flag) ? std::nullopt : from.headers.find(header);
@@ -372,7 +380,7 @@ amqp::TableWriter& PropertiesOfMessage::headers() {
 Written write_before_payload(ByteWriter& out, const Outgoing& message) {
   Envelope envelope;
   const bool has_envelope =
-      !message.envelope.empty() && decode_envelope(message.envelope, message.payload_bytes, envelope);
+      !message.envelope.empty() && decode_envelope(message.envelope, message.payload.size(), envelope);
   amqp::BasicProperties properties;
   if ((!has_envelope || message.was_dead_lettered) &&
       decode_properties(message.properties, amqp::stored_limits, properties))
@@ -383,16 +391,18 @@ Written write_before_payload(ByteWriter& out, const Outgoing& message) {
   header.delivery_count = message.delivery_count;
   const std::size_t begin = out.size();
   const std::vector<amqp::Field> fields = first_of_each_name(properties.headers);
+  const bool is_section = properties.type == kEncodedBody && is_body_section(message.payload);
   Writer to(out);
   write_header(to, header);
-  write_annotations(to, message, has_envelope ? &envelope : nullptr, fields, properties.type);
+  write_annotations(to, message, has_envelope ? &envelope : nullptr, fields,
+                    is_section ? std::string_view() : properties.type);
   has_envelope ? out.raw(envelope.head.bare_head) : write_bare_head(to, properties, fields);
   const std::size_t head_bytes = out.size() - begin;
   if (has_envelope) {
     out.raw(envelope.before_payload);
     return {head_bytes, envelope.footer};
   }
-  to.descriptor(Descriptor::data).binary_head(message.payload_bytes);
+  if (!is_section) to.descriptor(Descriptor::data).binary_head(message.payload.size());
   return {head_bytes};
 }
 

@@ -50,7 +50,7 @@ struct Outgoing {
   std::string_view exchange, routing_key;
   std::string_view properties;  ///< of AMQP 0-9-1, encoded
   std::string_view envelope;    ///< empty: it came by another protocol
-  std::size_t payload_bytes = 0;
+  std::string_view payload = {};
   bool was_dead_lettered = false, first_acquirer = false;
   std::uint32_t delivery_count = 0;
   std::optional<std::int64_t> stream_offset = {};

@@ -55,12 +55,11 @@ void as_message(std::string_view encoded, Message& message) {
   require(!decode_properties(converter.encoded(), {}, properties));
   ByteWriter envelope, out;
   encode_envelope(envelope, message);
-  const Written written =
-      write_before_payload(out, {"", "", converter.encoded(), envelope.view(), message.payload.size()});
+  const Written written = write_before_payload(out, {"", "", converter.encoded(), envelope.view(), message.payload});
   out.raw(message.payload);
   out.raw(written.footer);
   require(out.view().ends_with(std::string(message.bare_head).append(message.body).append(message.footer)));
-  as_outgoing({"", "", converter.encoded(), {}, 0});
+  as_outgoing({"", "", converter.encoded(), {}, message.payload});
 }
 
 void as_frame(const Frame& frame) {
