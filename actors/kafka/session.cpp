@@ -120,6 +120,9 @@ void Session::received(ReceiveBuffer& buffer) {
     reading_frames_ = false;
     flush();
   }
+  // What is left is offered again only behind a pause, and the reason for one may be newer than the last flush: others
+  // have used up the memory, or a fetch has begun to work in slices.
+  if (more && !ended_ && !std::exchange(paused_, true)) stream().pause_reading();
 }
 
 /// Starts the requests in the buffer, one at least; true when it stopped because there are too many at work.
