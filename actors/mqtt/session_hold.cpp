@@ -35,10 +35,13 @@ bool Session::holds_enough() const {
 
 void Session::wait_for_room() {
   held_->timer = after(aliased_bytes_ >= kAliasedBytesPerTurn ? kNextPortionMs : kLookForRoomMs, [this] {
-    if (services_.disk_space->low() || subscribing_ != 0 || awaits_hook_) return wait_for_room();
     // Back pressure on the socket does not reach what has been read.
-    if (publishing_bytes() - held_->packets.size() > services_.settings.limits.max_inflight_bytes)
-      return wait_for_room();
+    const bool is_full = publishing_bytes() - held_->packets.size() > services_.settings.limits.max_inflight_bytes;
+    if (services_.disk_space->low() || subscribing_ != 0 || awaits_hook_ || is_full) {
+      wait_for_room();
+      // They count as on their way, but nothing finishes that would end a pause for memory.
+      return put_back_pressure();
+    }
     const std::string packets = std::move(held_->packets);
     held_.reset();
     in_read_ = true;
