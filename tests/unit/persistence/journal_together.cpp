@@ -103,3 +103,37 @@ TEST_CASE("Of many readers hardly any waits for the disk again with what it has 
   CHECK(with_some == 100);
   CHECK(with_all < 50);
 }
+
+TEST_CASE("Of many readers of many small batches only some are at the disk, and what is in memory passes them") {
+  constexpr std::uint64_t kReaders = 100;
+  JournalFixture fixture(1, {.tail_cache_bytes = 1u << 16});
+  fixture.open();
+  for (std::int64_t i = 0; i < 15'000; ++i) {
+    fixture.submit(kFirst, plain_batch(i), 1, [](Errc) {});
+    if (i % 100 == 99) fixture.loop.run();
+  }
+  REQUIRE(fixture.append(kSecond, plain_batch(7)) == Errc::none);
+  REQUIRE_FALSE(fixture.read(kFirst, 0).batches.empty());
+
+  const std::uint64_t reads_before = fixture.journal->statistics().disk_reads;
+  std::uint64_t served = 0;
+  for (std::uint64_t i = 0; i < kReaders; ++i)
+    fixture.journal->read({kFirst, Offset(0), Offset(INT64_MAX)}, [&](const ReadResult& result) {
+      if (!result.batches.empty() && result.batches.front() == plain_batch(0)) ++served;
+    });
+  CHECK(fixture.journal->statistics().disk_reads - reads_before < kReaders);
+  std::size_t newest = 0;
+  fixture.journal->read({kSecond, Offset(0), Offset(INT64_MAX)},
+                        [&](const ReadResult& result) { newest = result.batches.size(); });
+  CHECK(newest == 1);
+
+  SECTION("all have their turn") {
+    fixture.loop.run();
+    CHECK(served == kReaders);
+  }
+  SECTION("those who wait go with the journal") {
+    fixture.journal.reset();
+    fixture.loop.run();
+    CHECK(served == 0);
+  }
+}
