@@ -12,6 +12,7 @@
 #include "model/crc32c.hpp"
 #include "model/portion.hpp"
 #include "persistence/journal/log_index.hpp"
+#include "persistence/journal/read_line.hpp"
 #include "persistence/journal/shared_blocks.hpp"
 
 namespace braid::journal {
@@ -114,7 +115,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         lost = &entry;
         break;
       }
-      if (!fits(entry.length, planned)) {
+      if (!fits(entry.length, planned) || (!extents.empty() && wanted.size() >= ReadLine::kPlanBatches)) {
         full = true;
         break;
       }
@@ -122,6 +123,11 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
           entry,
           store_.tail.find(file_id, entry.position + kEntryHeaderBytes + entry.sharing.prefix_bytes(), entry.length),
           0};
+      if (piece.bytes.empty() && extents.empty() && !may_plan()) {
+        if (result_.batches.empty() && wanted.empty()) return wait_in_line(), false;
+        full = true;  // nobody waits there with what it has
+        break;
+      }
       if (piece.bytes.empty() && !plan(entry, extents)) {
         full = true;
         break;
@@ -149,6 +155,29 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     }
     fetch(file_id, std::move(wanted), std::move(extents), end);
     return false;
+  }
+
+  bool may_plan() const {
+    const auto line = store_.line.lock();
+    return line_ || !line || !line->is_full();
+  }
+
+  void wait_in_line() {
+    blocks_ = SharedBlocks::of(store_);  // it is one of the crowd
+    ReadLine::of(store_)->wait([self = shared_from_this()](std::shared_ptr<ReadLine> line) {
+      self->line_ = std::move(line);
+      self->counted_ = ReadLine::kPlanBatches;
+      self->step();
+    });
+  }
+
+  void count_plan(std::size_t batches) {
+    if (!line_) line_ = ReadLine::of(store_);
+    line_->recount(store_, std::exchange(counted_, batches), batches);
+  }
+
+  void leave_line() {
+    if (line_) std::exchange(line_, nullptr)->recount(store_, std::exchange(counted_, 0), 0);
   }
 
   bool plan(const IndexEntry& entry, std::vector<Extent>& extents) const {
@@ -182,6 +211,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   void fetch(std::uint32_t file_id, std::vector<Wanted> wanted, std::vector<Extent> extents, Offset segment_end) {
     const FileInfo& file = *store_.files.find(file_id);
     if (!file.handle) return finish_at(wanted.front().entry.base_offset, Errc::damaged, segment_end);
+    count_plan(wanted.size());
     wanted_ = std::move(wanted);
     extents_ = std::move(extents);
     seed_ = file.seed;
@@ -212,10 +242,13 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   }
 
   void fetched() {
-    for (Wanted& piece : wanted_) {
+    leave_line();
+    std::vector<Wanted> wanted = std::exchange(wanted_, {});
+    const std::vector<Extent> extents = std::exchange(extents_, {});
+    for (Wanted& piece : wanted) {
       Bytes bytes = std::move(piece.bytes);
       if (bytes.empty()) {
-        const Extent& extent = extents_[piece.extent];
+        const Extent& extent = extents[piece.extent];
         const Offset behind(piece.entry.last_offset().value + 1);
         // What could be read must not be taken for damaged with its neighbours.
         if (!extent.result && !std::exchange(one_by_one_, true)) return step();
@@ -281,6 +314,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     if (result_.error == Errc::damaged) {
       store_.damages.add(store_.partitions, {request_.partition, next_, Offset(behind.value - 1)});
     }
+    leave_line();
     std::exchange(done_, nullptr)(std::move(result_));
   }
 
@@ -293,6 +327,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   std::vector<Extent> extents_;
   std::uint32_t seed_ = 0;
   std::size_t open_ = 0;
+  std::shared_ptr<ReadLine> line_;        ///< while it has a plan, or the turn to make one
+  std::size_t counted_ = 0;               ///< there
   std::shared_ptr<SharedBlocks> blocks_;  ///< from the first read of the disk on
   bool in_blocks_ = false;                ///< what is small comes in blocks, which others read as well
   bool one_by_one_ = false;               ///< each batch with a read of its own

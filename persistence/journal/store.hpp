@@ -18,6 +18,7 @@
 
 namespace braid::journal {
 
+class ReadLine;
 class SharedBlocks;
 
 struct Store {
@@ -36,6 +37,7 @@ struct Store {
   TailCache tail;
   SectionCache sections;
   std::weak_ptr<SharedBlocks> blocks;  ///< of those who read now
+  std::weak_ptr<ReadLine> line;        ///< likewise
   DamageList damages;
   Journal::Statistics statistics;
   std::uint64_t cuts = 0;  ///< of logs, by Raft
