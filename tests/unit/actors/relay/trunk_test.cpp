@@ -4,7 +4,9 @@
 #include "actors/relay/trunk.hpp"
 
 #include <catch2/catch.hpp>
+#include <deque>
 
+#include "runtime/holding_network.hpp"
 #include "runtime/simulation/sim_world.hpp"
 #include "support/seed.hpp"
 
@@ -123,6 +125,42 @@ TEST_CASE("who has paused and writes to a relayed connection that has ended is t
   world.on(loop, [&] { far->write(2); });
   world.run_for(10'000);
   CHECK(far->end == (is_orderly ? CloseReason::Kind::peer_closed : CloseReason::Kind::failed));
+  CHECK(far->is_well);
+  world.on(loop, [&] {
+    near.reset();
+    far.reset();
+  });
+}
+
+TEST_CASE("while a loop holds reads back a relayed connection's bytes wait, and its end behind them", "[relay]") {
+  const std::size_t bytes = GENERATE(as<std::size_t>(), 100, 3 * Strand::window_bytes);
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("both").loop();
+  auto& network = dynamic_cast<HoldingNetwork&>(loop.network());
+  std::optional<Talker> near, far;
+  std::shared_ptr<Trunk> entrance, exit;
+  const auto send = [&](cluster::Bundle bundle) {
+    loop.post([&, bundle] { (bundle.is_from_entrance ? exit : entrance)->hear(bundle); });
+  };
+  world.on(loop, [&] {
+    network.read_until(0);
+    entrance = std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, send);
+    exit = std::make_shared<Trunk>(loop, cluster::Bundle{}, send, [&](const std::string&, auto stream) {
+      far.emplace(world, loop, std::move(stream));
+    });
+    near.emplace(world, loop, entrance->open({"mqtt", {"10.0.0.1", 1}, {}})).write(bytes);
+    near->stream->close(600'000);
+  });
+  world.run_for(5000);
+  REQUIRE(far.has_value());
+  CHECK(far->read == 0);
+  CHECK_FALSE(far->end.has_value());
+  CHECK(bytes - near->stream->unsent_bytes() <= Strand::window_bytes);
+
+  world.on(loop, [&] { network.read_until(INT64_MAX); });
+  CHECK(world.run_until([&] { return far->end.has_value(); }, 60'000));
+  CHECK(far->end == CloseReason::Kind::peer_closed);
+  CHECK(far->read == bytes);
   CHECK(far->is_well);
   world.on(loop, [&] {
     near.reset();
