@@ -3,6 +3,7 @@
 
 #include <cerrno>
 
+#include "runtime/holding_network.hpp"
 #include "runtime/take_over.hpp"
 
 namespace braid::relay {
@@ -144,9 +145,27 @@ void Strand::fill_received() {
   owed_bytes_ += size;
 }
 
+/// Not while the loop reads no socket: a data node must not answer late, whichever way its clients have come.
+bool Strand::may_offer() {
+  if (!is_read()) return false;
+  auto& network = static_cast<HoldingNetwork&>(loop_.network());
+  if (!network.holds_back()) return true;
+  if (!std::exchange(is_held_, true))
+    network.when_read_on([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->is_held_ = false;
+      self->request_turn();
+    });
+  return false;
+}
+
 void Strand::take_turn() {
-  if (is_read() && std::exchange(offers_again_, false) && !received_.empty()) handler_->on_read(received_);
-  while (is_read() && arrived_.bytes() > 0) {
+  if (offers_again_ && may_offer()) {
+    offers_again_ = false;
+    if (!received_.empty()) handler_->on_read(received_);
+  }
+  while (arrived_.bytes() > 0 && may_offer()) {
     fill_received();
     handler_->on_read(received_);
   }
@@ -156,15 +175,15 @@ void Strand::take_turn() {
     if (handler_) handler_->on_drained();
   }
   count_kept();
-  // Who has paused has not seen all that stood before the end: it waits, as it would in a socket.
-  if (reason_ && handler_ && (own_end_ != End::none || (is_read() && !offers_again_)))
+  // Who has paused, or is held back, has not seen all that stood before the end: it waits, as it would in a socket.
+  if (reason_ && handler_ && (own_end_ != End::none || (is_read() && !offers_again_ && !is_held_)))
     std::exchange(handler_, nullptr)->on_closed(*reason_);
 }
 
 void Strand::count_kept() {
   // What has to wait should pin no more than it shows.
   if (credit_bytes_ == 0) outbox_.compact();
-  if (!is_read()) arrived_.compact();
+  if (!is_read() || is_held_) arrived_.compact();
   if (backlog_)
     backlog_->update(outbox_.bytes(), arrived_.bytes() + (received_.empty() ? 0 : received_.memory_bytes()));
 }

@@ -43,6 +43,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
   void leave_trunk(CloseReason reason);
   void wake();
   void request_turn();
+  bool may_offer();
   void take_turn();
   void fill_received();
   void count_kept();
@@ -64,6 +65,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
   TimerId deadline_;
   bool opens_;
   bool is_paused_ = false, offers_again_ = false, is_above_mark_ = false, is_awake_ = false, has_turn_ = false;
+  bool is_held_ = false;  ///< it gets a turn when its loop reads again
 };
 
 }  // namespace braid::relay

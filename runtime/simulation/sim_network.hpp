@@ -94,9 +94,8 @@ class SimNetwork final : public HoldingNetwork {
     switch_.connect(loop_, host, port, timeout_ms, std::move(connected));
   }
   void read_until(std::int64_t ms) override;
-  bool holds_back() const;
-  /// Is posted when it holds back no more.
-  void when_read_on(std::function<void()> work) { held_.push_back(std::move(work)); }
+  bool holds_back() const override;
+  void when_read_on(std::function<void()> work) override { held_.push_back(std::move(work)); }
   SimSwitch& network_switch() { return switch_; }
   void kill();
 

@@ -268,13 +268,18 @@ void UvNetwork::connect(const std::string& host, std::uint16_t port, std::int64_
 
 void UvNetwork::read_until(std::int64_t ms) {
   read_until_ms_ = ms;
-  if (held_.empty() || loop_.now_ms() >= ms) return;
+  if ((held_.empty() && held_others_.empty()) || loop_.now_ms() >= ms) return;
   for (UvConnection* const each : std::exchange(held_, {})) each->read_on();
+  for (auto& work : std::exchange(held_others_, {})) loop_.post(std::move(work));
 }
 
 /// Not by the time of the turn: the loop may have stood still since that began.
+bool UvNetwork::holds_back() const {
+  return read_until_ms_ != INT64_MAX && coarse_now_us() / 1000 >= read_until_ms_;
+}
+
 bool UvNetwork::holds_back(UvConnection& connection) {
-  if (read_until_ms_ == INT64_MAX || coarse_now_us() / 1000 < read_until_ms_) return false;
+  if (!holds_back()) return false;
   held_.insert(&connection);
   return true;
 }

@@ -29,6 +29,8 @@ class UvNetwork final : public HoldingNetwork {
   Result<std::array<std::unique_ptr<Stream>, 2>, std::string> open_pair() override;
   void connect(const std::string& host, std::uint16_t port, std::int64_t timeout_ms, Connected connected) override;
   void read_until(std::int64_t ms) override;
+  bool holds_back() const override;
+  void when_read_on(std::function<void()> work) override { held_others_.push_back(std::move(work)); }
 
   /// Whether what `connection` has received must wait; then it is offered again in its time, unless it is forgotten.
   bool holds_back(UvConnection& connection);
@@ -48,6 +50,7 @@ class UvNetwork final : public HoldingNetwork {
   std::vector<UvConnection*> lost_;  ///< more than end in one turn
   std::int64_t read_until_ms_ = INT64_MAX;
   std::unordered_set<UvConnection*> held_;
+  std::vector<std::function<void()>> held_others_;
 };
 
 /// "ip:port" of a socket's end; empty when the system does not tell.

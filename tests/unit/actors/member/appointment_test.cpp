@@ -209,6 +209,8 @@ TEST_CASE("a data node whose term is over reads nothing until it has given up it
     }
     void connect(const std::string&, std::uint16_t, std::int64_t, Connected) override {}
     void read_until(std::int64_t ms) override { until_ms = ms; }
+    bool holds_back() const override { return false; }
+    void when_read_on(std::function<void()>) override {}
     std::int64_t until_ms = INT64_MAX;
   } network;
   SimWorld world({.seed = 1});
