@@ -116,10 +116,11 @@ TEST_CASE("Of many readers of many small batches only some are at the disk, and 
   REQUIRE_FALSE(fixture.read(kFirst, 0).batches.empty());
 
   const std::uint64_t reads_before = fixture.journal->statistics().disk_reads;
-  std::uint64_t served = 0;
+  std::uint64_t served = 0, overtaken = 0;
   for (std::uint64_t i = 0; i < kReaders; ++i)
     fixture.journal->read({kFirst, Offset(0), Offset(INT64_MAX)}, [&](const ReadResult& result) {
       if (!result.batches.empty() && result.batches.front() == plain_batch(0)) ++served;
+      if (result.error == Errc::offset_out_of_range) ++overtaken;
     });
   CHECK(fixture.journal->statistics().disk_reads - reads_before < kReaders);
   std::size_t newest = 0;
@@ -130,6 +131,12 @@ TEST_CASE("Of many readers of many small batches only some are at the disk, and 
   SECTION("all have their turn") {
     fixture.loop.run();
     CHECK(served == kReaders);
+  }
+  SECTION("who is overtaken by the log's start is told so, and does not go on behind it") {
+    REQUIRE(fixture.set_log_start(kFirst, 15'000) == Errc::none);
+    fixture.loop.run();
+    CHECK(overtaken > 0);
+    CHECK(served + overtaken == kReaders);
   }
   SECTION("those who wait go with the journal") {
     fixture.journal.reset();
