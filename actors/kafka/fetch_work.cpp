@@ -321,6 +321,7 @@ void FetchWork::go_on() {
 /// with what is left now. The first of them yields a batch of whatever size if nothing has come at all; or if none
 /// before it has anything and its own limit is too small, for then those behind it could keep it waiting for ever.
 bool FetchWork::offer_left_over() {
+  if (given_up_ && bytes_ > 0) return false;
   bool started = false, is_first = true;
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     const Source& source = sources_[i];
@@ -374,6 +375,14 @@ void FetchWork::hurry() {
 
 void FetchWork::give_up() {
   given_up_ = true;
+  if (reads_ == 0 || answered_) return hurry();
+  // No answer goes out before the reads are back, and the disk may have a long line. So what is there goes, for the
+  // next fetch to ask for again; but not that behind which a partition is read on.
+  for (Source& source : sources_)
+    if (source.counted == 0)
+      for (const Bytes& batches : std::exchange(source.batches, {}))
+        bytes_ -= static_cast<std::int64_t>(batches.size());
+  session_.count_fetch(this);
   hurry();
 }
 
