@@ -36,8 +36,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   void start() {
     const std::uint32_t number = store_.partitions.find(request_.partition);
     if (number == PartitionTable::kNone) return finish(Errc::unknown_partition);
-    const Row& row = store_.partitions[number];
-    if (next_ < row.log_start || next_ > row.end) return finish(Errc::offset_out_of_range);
+    if (next_ > store_.partitions[number].end) return finish(Errc::offset_out_of_range);
     step();
   }
 
@@ -58,6 +57,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       const std::uint32_t number = store_.partitions.find(request_.partition);
       if (number == PartitionTable::kNone) return finish(Errc::unknown_partition);
       const Row& row = store_.partitions[number];
+      // What lay between may be in an object store by now: it must not pass for a gap.
+      if (next_ < row.log_start) return finish(Errc::offset_out_of_range);
       if (next_ >= std::min(request_.limit, row.end)) return finish(Errc::none);
       const std::size_t at = row.segment_at(next_);
       if (at == row.segments.size()) return finish(Errc::none);
