@@ -113,6 +113,8 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     }
     const std::size_t most = mqtt_ ? services.settings.mqtt_protocol.max_packet_bytes : security::kLoginFrameBytes;
     if (taken == 0 && buffer.size() > most) return cut_off("a frame is too large");
+    // What is left is offered again only behind a pause, and others may have freed the memory by the next look.
+    if (taken != 0 && buffer.size() != 0 && !is_closed_ && !std::exchange(is_paused_, true)) stream().pause_reading();
     reconsider_flow();
   }
   void drained() override { reconsider_flow(); }
