@@ -115,7 +115,9 @@ class Forming(ClusterCase):
             node.launch()
         for node in others:
             node.says("waiting for a majority")
-        eventually(lambda: one.tells("cluster", "status")["state"] == "no majority")
+        # It says "no majority" only until it starts anew, and for most of that time its lease lets it answer nobody.
+        eventually(lambda: one.tells("cluster", "status")["state"] == "waiting")
+        self.assertIsNone(one.tells("cluster", "status")["leader"])
         self.assertIn("in use by another process", one.on_data("cluster", "recover", "--force").stderr)
         self.assertEqual(one.stop(), 0)
         self.assertIn("are lost", one.on_data("cluster", "recover").stderr)

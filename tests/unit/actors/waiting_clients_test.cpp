@@ -79,10 +79,10 @@ TEST_CASE("an MQTT client whose publish waits for the disk is listened to again 
   world.run_for(2000);
   BudgetShare others(services.budget);
   others.set(services.budget.limit_bytes() + 1);
-  REQUIRE(client.subscribe("down/2") == 1);  // behind it the socket rests
+  client.publish("up", "y");  // behind it the socket rests, at the latest
   world.run_for(2000);
   others.set(0);
-  CHECK(client.subscribe("down/3") == 1);
+  CHECK(client.subscribe("down/2") == 1);
   CHECK_FALSE(client.acknowledged(mqtt::PacketType::puback, held));
 }
 

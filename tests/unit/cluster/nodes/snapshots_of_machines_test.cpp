@@ -78,6 +78,7 @@ TEST_CASE_METHOD(NodesWithShards, "marks are written once a second at most, and 
 TEST_CASE_METHOD(NodesWithShards, "the catalog keeps its leader while nothing but a mark waits for slow disks",
                  "[nodes]") {
   const auto [head, other, third] = form();
+  run_for(5000);  // until nothing of the forming is left to write
   const Term term = head->status.term;
   for (auto& machine : machines) hang_disk(machine.node, true);
   acknowledge_for(8000, *other, *head);
