@@ -28,6 +28,29 @@ struct ShareWorld : KafkaWorld {
 
 }  // namespace
 
+TEST_CASE("what a share fetch has gathered counts, and without room for more it leaves the rest to the next one") {
+  constexpr std::int32_t partitions = 8;
+  ShareWorld world(partitions);
+  ShareMember member(world, "m");
+  member.fetch();  // the group learns where it begins
+  world.world().run_for(2000);
+  for (std::int32_t p = 0; p < partitions; ++p) {
+    const auto request = produce_to("t", p, make_batch({std::string(100'000, 'x')}));
+    REQUIRE(produce_one(*world.admin, request).error_code == ErrorCode::none);
+  }
+  world.world().run_for(2000);
+  MemoryBudget& budget = world.node().services(0).budget;
+  BudgetShare others(budget);
+  others.set(budget.limit_bytes() / 4 - 250'000);
+  member.fetch();
+  CHECK(member.held.size() == 3);
+  others.set(0);
+  member.fetch();
+  CHECK(member.held.size() == 5);
+  others.set(budget.limit_bytes() / 4 - 50'000);
+  CHECK(world.world().run_until([&] { return budget.has_room_for(0); }, 10'000));  // none of it is counted still
+}
+
 TEST_CASE("a share session has its epochs, and verdicts are taken all or none") {
   ShareWorld world;
   world.add(0, 10);
