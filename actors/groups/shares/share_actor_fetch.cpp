@@ -25,6 +25,8 @@ void ShareActor::go_on(Session& session) {
   const ExchangeRef fetch = session.fetch;
   fetch->is_at_work = true;
   for (std::size_t looks = 0; !fetch->wanted.is_met() && !session.line.empty(); ++looks) {
+    // Nobody can ask for what it has gathered until it is answered, and each of a crowd may gather for long.
+    if (fetch->wanted.has_some && !services_.budget.has_room_for(0)) break;
     if (looks == kLooksAtOnce)
       return loop().post(guard([this, number = session.number, fetch] {
         if (Session* still = find(number); still && still->fetch == fetch) go_on(*still);
@@ -130,6 +132,10 @@ void ShareActor::have_read(Shared& shared, Offset from, const BatchesRead& read,
     fetch.wanted.records = 0;  // what it has does not fit behind the others: the next fetch begins with it
     return session->line.push_front(shared.key);
   }
+  std::size_t bytes = 0;
+  for (const Bytes& batch : got.batches) bytes += batch.size();
+  fetch.bytes += bytes;
+  gathered_.set(gathered_.bytes() + bytes);
   RecordsShared::Partition& place = fetch.answer.partitions[shared.key];
   got.verdicts_error = place.verdicts_error;
   place = std::move(got);
