@@ -427,6 +427,20 @@ class Diagnosis(CommandCase):
         self.ends_well(demo)
         self.assertEqual((list(self.here.glob("braid-dev-*")), "has stopped:" in demo.said()), ([], False))
 
+    def test_a_passing_broker_whose_terminal_is_closed_stops_in_order_and_leaves_nothing(self):
+        held = launch.Ports()
+        for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), held.numbers):
+            self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
+        for command, ready in (("dev", "; ready"), ("demo", "Ctrl-C")):
+            process = self.begin(f"env --default-signal=HUP TMPDIR={self.here} braid {command} --set node.loops=1")
+            process.says(ready)
+            self.assertTrue(list(self.here.glob("braid-dev-*")))
+            process.send_signal(signal.SIGHUP)
+            eventually(lambda: "stopping" in process.said() or process.poll() is not None)
+            process.send_signal(signal.SIGHUP)  # one is the shell's, one the kernel's
+            self.ends_well(process)
+            self.assertFalse(list(self.here.glob("braid-dev-*")))
+
     def test_the_steps_of_a_message_are_shown_as_they_are_taken(self):
         self.start()
         self.sh("braid topic create sensors && braid queue create q && braid binding create amq.topic q -k '#'")
