@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <unistd.h>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -67,6 +68,12 @@ void explain_of_extension(Call& call) {
   call.show(explained, [&] { print_members(call.out, explained, {"setting", "says", "value", "changes"}); });
 }
 
+/// A terminal that is closed may say so twice, by its shell and by the kernel, and a second SIGTERM ends at once.
+void stop_at_hangup(int) {
+  static std::atomic_flag has_come;
+  if (!has_come.test_and_set()) ::kill(::getpid(), SIGTERM);
+}
+
 }  // namespace
 
 LoadedSettings load_named_settings(Call& call) {
@@ -106,6 +113,7 @@ void run_passing_broker(Call& call, Settings settings, const std::function<void(
   settings.storage.path = (temporary.empty() ? "/tmp" : temporary) + "/braid-dev-XXXXXX";
   if (!::mkdtemp(settings.storage.path.data()))
     fail("cannot make '" + settings.storage.path + "': " + std::strerror(errno));
+  if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN) std::signal(SIGHUP, stop_at_hangup);  // but not under nohup
   beside(settings);
   call.exit_code = run_broker(settings);
   remove_path(settings.storage.path);
