@@ -54,7 +54,8 @@ braid_client_suite("java frameworks" KIND java SETTINGS storage.retention_check_
 # Python: each client with its tests; kafka-python in Debian's version and in the current one.
 function(braid_python_suite name)
   cmake_parse_arguments(SUITE "" "PACKAGES" "MODULES;SETTINGS;ENVIRONMENT" ${ARGN})
-  braid_client_suite("python ${name}" KIND python SETTINGS ${SUITE_SETTINGS} ENVIRONMENT ${SUITE_ENVIRONMENT}
+  # What is left over is `TLS`.
+  braid_client_suite("python ${name}" ${SUITE_UNPARSED_ARGUMENTS} KIND python SETTINGS ${SUITE_SETTINGS} ENVIRONMENT ${SUITE_ENVIRONMENT}
     "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/python:${SUITE_PACKAGES}" PYTHONDONTWRITEBYTECODE=1
     COMMAND ${python} -m unittest -v ${SUITE_MODULES})
   list(TRANSFORM SUITE_MODULES REPLACE "\\..*" "")
@@ -100,6 +101,8 @@ braid_python_suite("amqp crash" MODULES amqp_crash_test)
 braid_python_suite("amqp churn" MODULES amqp_churn_test)
 braid_python_suite("crowded partitions" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES crowded_partitions_test
   SETTINGS limits.memory_budget_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
+braid_python_suite(backlogs TLS PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages MODULES backlog_test
+  SETTINGS limits.max_send_buffer_bytes=256KiB amqp.delivery_window_bytes=32KiB)
 braid_python_suite(flood MODULES greedy_clients_test.Flood greedy_clients_test.Inflating
   SETTINGS node.loops=1 limits.max_inflight_bytes=16MiB ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 # Everybody asks for too much at once. `./dev test long greedy` asks for more, and once more in a budget for the largest.
