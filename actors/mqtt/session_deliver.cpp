@@ -245,15 +245,16 @@ void Session::advance_retained() {
           Delivery delivery{publication, std::min(current.qos, publication->qos), true, {}, 0};
           if (current.subscription_identifier != 0)
             delivery.subscription_identifiers.push_back(current.subscription_identifier);
-          deliver(delivery);
+          // Those of QoS 0 have no queue to wait in, and were asked for when there was room.
+          delivery.qos == 0 ? write_publish(delivery) : deliver(delivery);
         }
         if (found.more)
           current.position = found.position;
         else
           state_.retained.pop_front();
         work_on_queue();
+        flush();  // first, or this lot would not count as unsent
         advance_retained();
-        flush();
         put_back_pressure();
       },
       [this](caf::error) {

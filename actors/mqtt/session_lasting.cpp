@@ -289,7 +289,7 @@ void Session::store_retained(const RetainedFound& found) {
     if (current.subscription_identifier != 0)
       delivery.subscription_identifiers.push_back(current.subscription_identifier);
     if (delivery.qos == 0) {
-      deliver(delivery);
+      write_publish(delivery);
       continue;
     }
     ++stored;
@@ -309,6 +309,7 @@ void Session::store_retained(const RetainedFound& found) {
   };
   if (stored == 0) {
     sent();
+    flush();  // first, or this lot would not count as unsent
     advance_retained();
   } else {
     const auto answered = [this, sent, before, more = found.more,
