@@ -150,7 +150,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
   Timer write_again_, idle_;
   std::size_t bytes_ = 0;
   KeptMemory memory_;
-  BudgetShare gathered_;  ///< records in answers that wait for the disk
+  BudgetShare gathered_;  ///< records of fetches that are not answered yet
 };
 
 }  // namespace braid
