@@ -48,14 +48,19 @@ void Session::consume_stream(Channel& channel, const BasicConsume& method, const
   consumer->loop = stream_loop;
   consumer->timeout_ms = settings().consumer_timeout_ms;
   note_timeout(consumer->timeout_ms);
-  consumer->stream = access_.read_stream(
-      name, {nullptr, begin, QueueConsumer(SessionActor(this)), consumer->number, channel.prefetch});
-  if (!consumer->stream) return fail(channel, access_.refusal(), id_of_method);
-  if (!method.nowait) write(channel.number, BasicConsumeOk{consumer->tag});
+  const std::uint64_t number = consumer->number;
+  const StreamReader reader = access_.read_stream(name, {nullptr, begin, QueueConsumer(SessionActor(this)), number, 0});
+  if (!reader) return fail(channel, access_.refusal(), id_of_method);
+  consumer->stream = reader;
   access_.announce_subscription(name);
-  channel.consumers.emplace(consumer->tag, consumer->number);
-  consumers_.emplace(consumer->number, std::move(consumer));
+  channel.consumers.emplace(consumer->tag, number);
+  consumers_.emplace(number, std::move(consumer));
   ++services_.metrics.amqp_consumers;
+  await<StreamBegun>(channel, reader, AwaitStream{},
+                     [this, reader, number, nowait = method.nowait](Channel& there, const StreamBegun&) {
+                       started(there, number, {}, nowait);
+                       send(reader, GrantCredit{QueueId(0), id(), number, there.prefetch, 0});
+                     });
 }
 
 }  // namespace braid::amqp

@@ -219,7 +219,8 @@ void Connection::consume_stream(const std::string& queue) {
   link.out.stream = access_.read_stream(queue, {nullptr, *begin, as_consumer(), link.number, 0});
   if (!link.out.stream) return refuse_attach(error_of(access_.refusal()));
   attaching_->terminus.copies = true;
-  accept_attach(Link::Kind::messages);
+  await<amqp::StreamBegun>(link.out.stream, amqp::AwaitStream{},
+                           [this](const amqp::StreamBegun&) { accept_attach(Link::Kind::messages); });
 }
 
 // -- the answer -------------------------------------------------------------------------------------------------------

@@ -44,12 +44,20 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       sources_.push_back({placement.id, Offset{-1}, consumer_.begin.from});
     for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
     return {
+        [this](const AwaitStream&) -> caf::result<StreamBegun> {
+          if (finding_ == 0) return StreamBegun{};
+          begun_ = Promise<StreamBegun>(this);
+          return begun_.later();
+        },
         [this](const GrantCredit& grant) {
           credit_ += grant.messages;
           is_draining_ |= grant.drain;
           pump();
         },
-        [this](const StopStream&) { quit(); },
+        [this](const StopStream&) {
+          begun_.deliver({});
+          quit();
+        },
         [this](const Wake& wake) {
           if (wake.token >= sources_.size()) return;
           sources_[wake.token].parked = false;
@@ -80,20 +88,26 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
                         : source.from == From::timestamp ? consumer_.begin.value
                                                          : kLatestTimestamp;
     source.reading = true;
+    ++finding_;
     services_.partitions.request(this, source.partition, request, [this, index](const OffsetFound& found) {
-      Source& of = sources_[index];
-      of.reading = false;
-      if (found.error != Errc::none) return retry(index);
-      if (found.offset.value < 0) {  // nothing is as late as the timestamp: what comes next will be
-        of.from = From::next;
-        return begin(index);
-      }
-      // The last batch holds the last record.
-      const bool last = of.from == From::last;
-      const std::int64_t at = std::min(found.offset, found.last_stable).value;
-      of.next = Offset(last ? std::max<std::int64_t>(at - 1, 0) : at);
-      pump();
+      begin_at(index, found);
+      if (--finding_ == 0) begun_.deliver({});
     });
+  }
+
+  void begin_at(std::size_t index, const OffsetFound& found) {
+    using From = StreamOffset::From;
+    Source& source = sources_[index];
+    source.reading = false;
+    if (found.error != Errc::none) return retry(index);
+    if (found.offset.value < 0) {  // nothing is as late as the timestamp: what comes next will be
+      source.from = From::next;
+      return begin(index);
+    }
+    // The last batch holds the last record.
+    const std::int64_t at = std::min(found.offset, found.last_stable).value;
+    source.next = Offset(source.from == From::last ? std::max<std::int64_t>(at - 1, 0) : at);
+    pump();
   }
 
   void retry(std::size_t index) {
@@ -260,6 +274,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::uint32_t credit_;
   bool is_draining_ = false;
   std::vector<Source> sources_;
+  std::size_t finding_ = 0;  ///< questions where to begin that are not answered
+  Promise<StreamBegun> begun_;
   std::vector<Timer> retries_;
   KeptMemory kept_;
 };

@@ -33,14 +33,20 @@ struct StreamConsumer {
   std::uint64_t consumer = 0;
   std::uint32_t credit = 0;  ///< messages, to begin with
 };
+/// Answered when it has asked each partition where to begin. Only then may the client hear that it consumes: `next`
+/// would else lie behind what is published upon that answer.
+struct AwaitStream {};
+struct StreamBegun {};
 /// The session's consumer is no more.
 struct StopStream {};
 
 /// GrantCredit: messages that it may send, and whether to give back credit that finds none.
-using StreamReader = Interface<Takes<GrantCredit>, Takes<StopStream>, Takes<Wake>>;
+using StreamReader = Interface<Answers<AwaitStream, StreamBegun>, Takes<GrantCredit>, Takes<StopStream>, Takes<Wake>>;
 
 StreamReader spawn_stream_reader(LogServices& services, StreamConsumer consumer);
 
 }  // namespace braid::amqp
 
+BRAID_MESSAGE(braid::amqp::AwaitStream)
+BRAID_MESSAGE(braid::amqp::StreamBegun)
 BRAID_MESSAGE(braid::amqp::StopStream)

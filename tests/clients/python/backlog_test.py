@@ -16,7 +16,6 @@ import unittest
 import uuid
 
 from pika import frame, spec
-from proton import Described, symbol
 
 import amqp10_wire as wire
 import greedy_clients as greedy
@@ -26,7 +25,6 @@ from broker import HOST, eventually, http, unique
 from greedy_clients import method, packet, text
 
 PATIENCE_S = 40
-OFFSET = symbol("rabbitmq:stream-offset-spec")
 BODY = b"<body>".ljust(16 << 10, b".")
 COUNTS = (6, 10, 16, 24, 110)  # of messages; the system takes a few, and retained ones are looked up by the hundred
 
@@ -163,9 +161,8 @@ def amqp(transport, name, count, prefetch=0, kind="classic"):
     if "websocket" in transport:
         raise NotImplementedError
     fill, line = queue(name, kind), channel(transport)
-    begin = {"x-stream-offset": "first"} if kind == "stream" else {}
     line.send(method(1, spec.Basic.Qos(prefetch_count=prefetch)),
-              method(1, spec.Basic.Consume(queue=name, no_ack=not prefetch, arguments=begin)))
+              method(1, spec.Basic.Consume(queue=name, no_ack=not prefetch)))
     until(line, spec.Basic.ConsumeOk)
     fill(count)
     yield
@@ -182,8 +179,7 @@ def amqp10(transport, name, count, settled=False, kind="classic"):
         return it
 
     fill, line = queue(name, kind), Line("amqp", transport)
-    begin = {OFFSET: Described(OFFSET, "first")} if kind == "stream" else None
-    line.send(wire.opening(window=100000), wire.receiver(0, f"/queues/{name}", filters=begin, settled=settled),
+    line.send(wire.opening(window=100000), wire.receiver(0, f"/queues/{name}", settled=settled),
               wire.flow(0, 0, 100000, window=100000))
     up_to("attach")
     fill(count)
