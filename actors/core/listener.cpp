@@ -60,9 +60,13 @@ void ProtocolListener::accept(std::unique_ptr<Stream> stream) {
 
 std::optional<Admission> ProtocolListener::admit(const Address& peer, const std::string& counted_as) {
   // Journals, the catalog and other nodes need them. Who steers the broker gets in when clients do not.
-  if (!has_spare_descriptors(terms_.settings.protocol == ListenerProtocol::http ? 2 : 1))
+  const bool is_admin = terms_.settings.protocol == ListenerProtocol::http;
+  if (!has_spare_descriptors(is_admin ? 2 : 1))
     return refuse(peer, "the node has as many connections as its limit of open files allows");
-  switch (terms_.gate.admit(counted_as)) {
+  const ConnectionGate::Verdict verdict = terms_.gate.admit(counted_as);
+  if (is_admin && verdict != ConnectionGate::Verdict::admitted)  // its gate goes by no setting
+    return refuse(peer, "the admin port has as many connections as it takes, or half of them from this address");
+  switch (verdict) {
     case ConnectionGate::Verdict::admitted:
       break;
     case ConnectionGate::Verdict::node_full:
