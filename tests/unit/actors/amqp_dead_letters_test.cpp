@@ -382,12 +382,11 @@ TEST_CASE("dead letters go on while the disk is low, but leave the last half of 
   CHECK(world.wait([&] { return dead->messages.size() == 2; }));
 }
 
-TEST_CASE("dead letters that were held back for want of memory go on as soon as the others do") {
-  Settings settings;
-  settings.limits.memory_budget_bytes = 64u << 20;
-  AmqpWorld world(1, settings);
-  constexpr std::uint32_t letters = 70'000;
-  declare_fan(world, "dead", 2);
+namespace {
+
+/// They expire at once, into a fan of "full", which refuses all, and of its neighbours.
+void send_letters_to_a_full_queue(AmqpWorld& world, std::uint32_t letters, int neighbours) {
+  declare_fan(world, "dead", neighbours);
   REQUIRE(world.queue("full", [](amqp::TableWriter& t) {
     t.put("x-max-length", 0).put("x-overflow", "reject-publish");
   }) == "ok");
@@ -397,6 +396,16 @@ TEST_CASE("dead letters that were held back for want of memory go on as soon as 
     t.put("x-message-ttl", 1).put("x-dead-letter-exchange", "dead");
   });
   for (std::uint32_t sent = 0; sent < letters; sent += 1000) world.publish("brief", "", {.body = "x", .copies = 1000});
+}
+
+}  // namespace
+
+TEST_CASE("dead letters that were held back for want of memory go on as soon as the others do") {
+  Settings settings;
+  settings.limits.memory_budget_bytes = 64u << 20;
+  AmqpWorld world(1, settings);
+  constexpr std::uint32_t letters = 70'000;
+  send_letters_to_a_full_queue(world, letters, 2);
   world.world.run_for(120'000);  // in one line with the others, those that are remembered would be last by now
   REQUIRE(world.passive("dead0").messages < letters);
 
@@ -411,16 +420,7 @@ TEST_CASE("however many dead letters wait for a full queue, its neighbour gets e
   settings.limits.memory_budget_bytes = 64u << 20;
   AmqpWorld world(1, settings);
   constexpr std::uint32_t letters = 70'000;
-  declare_fan(world, "dead", 1);
-  REQUIRE(world.queue("full", [](amqp::TableWriter& t) {
-    t.put("x-max-length", 0).put("x-overflow", "reject-publish");
-  }) == "ok");
-  REQUIRE(world.bind("full", "dead", "") == "ok");
-  declare_fan(world, "brief", 1, [](amqp::TableWriter& t) {
-    t.put("x-queue-type", "quorum").put("x-overflow", "reject-publish").put("x-dead-letter-strategy", "at-least-once");
-    t.put("x-message-ttl", 1).put("x-dead-letter-exchange", "dead");
-  });
-  for (std::uint32_t sent = 0; sent < letters; sent += 1000) world.publish("brief", "", {.body = "x", .copies = 1000});
+  send_letters_to_a_full_queue(world, letters, 1);
   world.world.run_for(400'000);  // each is tried again, 256 a second
   CHECK(world.passive("dead0").messages <= letters);
 
