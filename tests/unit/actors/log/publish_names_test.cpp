@@ -1,0 +1,90 @@
+// Braid, Apache-2.0.
+//
+// A name counts if its message is stored, and only then, whichever operations of the disk fail.
+#include "actors/log/publish_names.hpp"
+
+#include "support/seed.hpp"
+#include "unit/persistence/journal_fixture.hpp"
+
+using namespace braid;
+
+namespace {
+
+/// A partition that notes names as its actor does.
+struct NamedLog : JournalFixture {
+  using Names = std::vector<std::uint64_t>;
+  static constexpr Timestamp now{1000};
+
+  NamedLog() : JournalFixture(test_seed()) { restart(); }
+
+  void restart() {
+    names.emplace();
+    crash();
+    open();
+    shard.emplace(ShardId(1), *journal);
+  }
+  Names load() {
+    Names found;
+    names->load(*shard, now, [&](Names all) { found = std::move(all); });
+    loop.run();
+    return found;
+  }
+  bool publish(std::uint64_t name) {
+    bool is_stored = false;
+    names->note(*shard, {&name, 1}, now, {kFirst, shard->state(kFirst).end});
+    const auto ended = [&](Errc error) {
+      is_stored = error == Errc::none;
+      if (!is_stored) names->revoke(*shard, {&name, 1}, now);
+    };
+    if (const Errc refused = submit(kFirst, plain_batch(0), 1, ended); refused != Errc::none) ended(refused);
+    loop.run();
+    return is_stored;
+  }
+  /// The disk is well again, and a message without a name takes the next place.
+  Names names_behind_next_start() {
+    disk.heal();
+    REQUIRE(append(kFirst, plain_batch(1)) == Errc::none);
+    restart();
+    return load();
+  }
+
+  std::optional<PublishNames> names;
+  std::optional<ShardLog> shard;
+};
+
+}  // namespace
+
+TEST_CASE("the name of a publish that was not stored does not count for the message that has its place") {
+  const std::uint64_t nth = GENERATE(1, 2, 3), failures = GENERATE(1, 2, 3, 100);
+  CAPTURE(nth, failures);
+  NamedLog log;
+  REQUIRE(log.publish(1));
+  log.disk.fail_any(nth, failures);
+  const bool is_stored = log.publish(2);
+  CHECK(log.names_behind_next_start() == (is_stored ? NamedLog::Names{1, 2} : NamedLog::Names{1}));
+}
+
+TEST_CASE("names outlast a start at which the disk refuses them, and one without its message does not") {
+  const auto operation = GENERATE(SimDisk::Operation::write, SimDisk::Operation::sync);
+  const std::uint64_t failures = GENERATE(1, 2, 100);
+  CAPTURE(operation, failures);
+  NamedLog log;
+  REQUIRE(log.publish(1));
+  const std::uint64_t cut_off = 2;
+  log.names->note(*log.shard, {&cut_off, 1}, log.now, {kFirst, log.shard->state(kFirst).end});
+  REQUIRE(log.append(kSecond, plain_batch(2)) == Errc::none);
+  log.restart();
+  log.disk.fail(operation, 1, failures);
+  CHECK(log.load() == NamedLog::Names{1});
+  CHECK(log.names_behind_next_start() == NamedLog::Names{1});
+}
+
+TEST_CASE("a name that is noted later is written as soon as the disk takes anything") {
+  NamedLog log;
+  REQUIRE(log.publish(1));
+  log.disk.fail(SimDisk::Operation::write, 1, 100);
+  log.names->note_later(*log.shard, 2);
+  log.names->trim(log.now);
+  log.loop.run();
+  CHECK(log.names_behind_next_start() == NamedLog::Names{1, 2});
+}
