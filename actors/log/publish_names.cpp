@@ -53,30 +53,17 @@ void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
   key.u64(message.partition.value);
   key.i64(message.offset.value);
   for (const QueueId queue : queues) key.u64(queue.value);
-  write(queues.empty() ? whole_ : partial_, log, key.view(), names, names.size() * (1 + queues.size()), now,
-        [](Errc) {});
+  write(queues.empty() ? whole_ : partial_, log, key.view(), names, names.size() * (1 + queues.size()), now);
 }
 
 void PublishNames::note_later(ShardLog& log, std::uint64_t name) {
-  auto& owed = owed_[log.shard()];
-  if (!owed) owed = std::make_shared<Owed>(Owed{&log});
-  if (owed->names.size() < whole_.most_names) owed->names.push_back(name);
-}
-
-void PublishNames::write_owed(const std::shared_ptr<Owed>& owed, Timestamp now) {
-  const std::vector<std::uint64_t> all = std::exchange(owed->names, {});
-  for (std::size_t from = 0; from < all.size(); from += kMarkNames) {
-    const auto some = std::span(all).subspan(from, std::min<std::size_t>(kMarkNames, all.size() - from));
-    write(whole_, *owed->log, std::nullopt, some, some.size(), now,
-          [owed, again = std::vector(some.begin(), some.end())](Errc error) {
-            if (error != Errc::none) owed->names.insert(owed->names.end(), again.begin(), again.end());
-          });
-  }
+  Owed& owed = owed_[log.shard()];
+  owed.log = &log;
+  if (owed.names.size() < whole_.most_names) owed.names.push_back(name);
 }
 
 void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_view> key,
-                         std::span<const std::uint64_t> names, std::uint64_t counted, Timestamp now,
-                         const std::function<void(Errc)>& done) {
+                         std::span<const std::uint64_t> names, std::uint64_t counted, Timestamp now) {
   BatchBuilder builder;
   builder.add(now, key, std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()));
   const PartitionId partition = logs.of(log);
@@ -90,9 +77,10 @@ void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_vi
                                  .last_offset = end,
                                  .max_timestamp = now,
                                  .arrived = now,
-                                 .durability = Durability::os},
-                                done);
-  if (taken != Errc::none) return done(taken);
+                                 .durability = Durability::os,
+                                 .insists = true},
+                                [](Errc) {});
+  if (taken != Errc::none) return;  // this node leads no more, and takes no message either
   Noted& noted = logs.shards[log.shard()];
   noted.log = &log;
   noted.names += counted;
@@ -107,7 +95,12 @@ void PublishNames::revoke(ShardLog& log, std::span<const std::uint64_t> names, T
 }
 
 void PublishNames::trim(Timestamp now) {
-  for (const auto& [shard, owed] : owed_) write_owed(owed, now);
+  for (const auto& [shard, owed] : std::exchange(owed_, {}))
+    for (std::size_t from = 0; from < owed.names.size(); from += kMarkNames) {
+      const auto some =
+          std::span(owed.names).subspan(from, std::min<std::size_t>(kMarkNames, owed.names.size() - from));
+      write(whole_, *owed.log, std::nullopt, some, some.size(), now);
+    }
   for (Logs* logs : {&whole_, &partial_})
     for (auto& [shard, noted] : logs->shards) {
       Offset start{0};
@@ -153,7 +146,7 @@ void PublishNames::finish(Reading& reading) {
   std::vector<std::uint64_t>& names = reading.names;
   if (names.size() > whole_.most_names) names.erase(names.begin(), names.end() - std::ptrdiff_t(whole_.most_names));
   const LogState whole = log.state(whole_.of(log)), partial = log.state(partial_.of(log));
-  if (!names.empty()) write(whole_, log, std::nullopt, names, names.size(), reading.now, [](Errc) {});
+  if (!names.empty()) write(whole_, log, std::nullopt, names, names.size(), reading.now);
   if (whole.log_start < whole.end) log.set_log_start(whole_.of(log), whole.end, [](Errc) {});
   if (partial.log_start < partial.end) log.set_log_start(partial_.of(log), partial.end, [](Errc) {});
   reading.finished(std::move(names));

@@ -13,6 +13,9 @@
 // note, for its own queues. These are many: they have a log of their own, which is kept for seconds. What is to be
 // known for longer is noted *later*, when all entries are answered: the places' names if none has failed.
 //
+// Notes are never taken back, whatever the disk does: a start trims those that it has written anew, and a place that
+// was revoked is given to the next message, without waiting for either.
+//
 // What a loop has of it is its own; after the start every loop knows the names of all shards.
 #pragma once
 
@@ -52,7 +55,7 @@ class PublishNames {
   /// In front of what is appended next, which is the message. With `queues` the note is partial.
   void note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
             std::span<const QueueId> queues = {});
-  /// Of what is stored. It is written by the next `trim` at which the disk takes it.
+  /// Of what is stored. It is written by the next `trim`.
   void note_later(ShardLog& log, std::uint64_t name);
   /// The message was not stored after all; another one will have its place.
   void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, std::span<const QueueId> queues = {});
@@ -92,13 +95,12 @@ class PublishNames {
     PartitionId of(const ShardLog& log) const { return queue_partition(session_queue(log.shard(), 0), priority); }
   };
   struct Owed {
-    ShardLog* log;
-    std::vector<std::uint64_t> names = {};
+    ShardLog* log = nullptr;
+    std::vector<std::uint64_t> names;
   };
-  /// Without a key the names count whatever becomes of the log behind them. `done` may be called at once.
+  /// Without a key the names count whatever becomes of the log behind them.
   void write(Logs& logs, ShardLog& log, std::optional<std::string_view> key, std::span<const std::uint64_t> names,
-             std::uint64_t counted, Timestamp now, const std::function<void(Errc)>& done);
-  void write_owed(const std::shared_ptr<Owed>& owed, Timestamp now);
+             std::uint64_t counted, Timestamp now);
   struct Reading {
     ShardLog& log;
     Timestamp now;
@@ -113,7 +115,7 @@ class PublishNames {
   Logs partial_{3, 10'000, 1u << 16};   ///< 1 and 2 are `spent_numbers_partition`
   std::vector<std::uint64_t> known_;    ///< ascending
   Timestamp known_since_{-1};
-  std::unordered_map<ShardId, std::shared_ptr<Owed>> owed_;
+  std::unordered_map<ShardId, Owed> owed_;
 };
 
 }  // namespace braid

@@ -52,7 +52,8 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
   const std::int64_t delta = request.last_offset.value - request.base_offset.value;
   if (request.base_offset != journal_.state(request.partition).end || delta < 0 || delta >= INT32_MAX)
     return Errc::offset_out_of_range;
-  if (const Errc refused = lane_.refusal_of(request.batch); refused != Errc::none) return refused;
+  const Errc refused = lane_.refusal_of(request.batch);
+  if (refused != Errc::none && !(refused == Errc::overloaded && request.insists)) return refused;
   // Not as an unknown outcome: the partition would note a batch of its producer that is in no log.
   if (!raft_->leadership()) return lane_.term_ended(shard()), Errc::not_leader;
   append_batch({{{request.partition, request.base_offset}},

@@ -115,6 +115,10 @@ struct AppendRequest {
   /// Readers get it now, not when it is as durable as asked. So after a failure its offsets stay used, with nothing
   /// there, and in memory it is not among what goes past `memory_bytes`: the caller has to bound it.
   bool visible_at_once = false;
+  /// For small notes that what follows depends on. Like a log start it is never refused for load and never taken back:
+  /// after an error it is written as soon as the disk takes anything, before all that came behind it. The caller has to
+  /// bound it, and to ask for it with every append to that log.
+  bool insists = false;
 };
 /// One batch for the ends of several logs: a message that is routed to many queues is stored once. Its bytes are the
 /// same for all and not written to, so whoever reads these logs asks for the base offsets beside the batches.

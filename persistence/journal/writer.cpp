@@ -80,7 +80,8 @@ Errc Writer::append(std::uint32_t row_number, AppendRequest request, AppendDone 
   if (request.base_offset.value < 0 || request.base_offset > row.end || delta < 0 || delta >= INT32_MAX ||
       request.base_offset.value > INT64_MAX - delta - 1)
     return Errc::offset_out_of_range;
-  if (pending_bytes_ + request.batch.size() > store_.options.max_pending_bytes && pending_bytes_ > 0)
+  if (pending_bytes_ + request.batch.size() > store_.options.max_pending_bytes && pending_bytes_ > 0 &&
+      !request.insists)
     return Errc::overloaded;
   ++store_.statistics.appends;
   store_.statistics.appended_bytes += request.batch.size();
@@ -114,6 +115,7 @@ Errc Writer::append(std::uint32_t row_number, AppendRequest request, AppendDone 
   expect_answer(row, pending);
   open_->arrivals.add(pending.position, request.arrived);
   pending.durability = request.durability;
+  pending.insists = request.insists;
   pending.replaces = replaces;
   if (request.visible_at_once) pending.used_until = row.end;
   schedule_flush();

@@ -102,6 +102,10 @@ class Writer {
     Durability durability = Durability::sync;
     bool acknowledged = false;    ///< only kept until it is synced
     bool waits_for_sync = false;  ///< written; what was promised, or what its partition has before it, needs a sync
+    bool insists = false;
+
+    /// Whatever the disk does.
+    bool stays_in_log() const { return acknowledged || insists; }
   };
   struct Group {
     std::uint32_t file = 0;
@@ -109,7 +113,7 @@ class Writer {
     std::uint32_t end = 0;
     std::vector<Pending> entries;
   };
-  /// An acknowledged batch that must be written again.
+  /// What stays in its log, and must be written again.
   struct Salvage {
     std::uint32_t row;
     EntryHeader header;

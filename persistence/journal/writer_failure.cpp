@@ -116,7 +116,7 @@ std::optional<Writer::Salvage> Writer::salvage_of(const Pending& pending) {
   const bool control = pending.kind == Kind::control;
   // What a drop, a log start or a replaced suffix did to the log is in force already, whatever its caller is told, so
   // the disk must learn of it.
-  if (!pending.acknowledged && !control && !pending.replaces) return std::nullopt;
+  if (!pending.stays_in_log() && !control && !pending.replaces) return std::nullopt;
   Salvage salvage{pending.row, {}, {}};
   EntryHeader& header = salvage.header;
   header.partition = pending.partition;
@@ -132,7 +132,7 @@ std::optional<Writer::Salvage> Writer::salvage_of(const Pending& pending) {
   }
   header.shard = row->shard;
   header.base_offset = pending.base_offset;
-  if (!pending.acknowledged && !control) {
+  if (!pending.stays_in_log() && !control) {
     header.kind = EntryKind::truncate;
   } else if (control) {
     header.kind = pending.entry_kind;
@@ -181,7 +181,7 @@ void Writer::roll_back(const std::vector<Failed>& failed) {
     if (entry.pending.kind != Kind::batch && entry.pending.kind != Kind::memory) continue;
     Row* row = row_of(entry.pending);
     if (!row) continue;
-    if (entry.pending.acknowledged && !entry.salvaged) {
+    if (entry.pending.stays_in_log() && !entry.salvaged) {
       // The log start has passed it. Its offsets stay used, though nothing on the disk will show them.
       row->disk_end = std::min(row->disk_end, entry.pending.base_offset);
       continue;
