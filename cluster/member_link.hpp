@@ -88,8 +88,8 @@ struct MemberStatus {
   std::map<NodeId, std::int64_t> reached_at_ms{};
   std::shared_ptr<const Loans> loans = std::make_shared<const Loans>();
   std::size_t shards = 0;
-  /// The node has to start anew, and its disk hangs. What it knows of the catalog grows old, so it keeps no client.
-  bool waits_for_disk = false;
+  /// The node has to start anew, and its disk hangs or it is no member. What it knows grows old, so it keeps no client.
+  bool cannot_start = false;
   Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
 

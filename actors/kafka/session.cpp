@@ -216,7 +216,7 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
-  if (status->waits_for_disk) {
+  if (status->cannot_start) {
     disconnect("this node has to start again, and cannot yet");
     return false;
   }

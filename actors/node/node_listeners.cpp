@@ -36,7 +36,7 @@ std::function<bool(const std::string&)> is_among(const std::string& listed) {
 bool is_cut_off(const Services& services) {
   if (!services.data_elsewhere) return false;
   const auto status = services.member->status();
-  return status->lacks_majority || status->waits_for_disk;
+  return status->lacks_majority || status->cannot_start;
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::strin
 /// cannot, the clients are better off at another node.
 void Node::await_new_start(Services& services) {
   const auto status = start_.link->status();
-  const bool keeps_clients = !status->waits_for_disk;
+  const bool keeps_clients = !status->cannot_start;
   if (!keeps_clients || (services.has_residents && !status->reaches_majority())) {
     log::warning(
         "cluster", "{}",

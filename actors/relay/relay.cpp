@@ -29,7 +29,7 @@ void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Ad
 std::string Relay::refusal() const {
   const auto status = link_.status();
   if (last_words_until_ms_) return "this node stops";
-  if (status->waits_for_disk) return "this node has to start again, and cannot yet";
+  if (status->cannot_start) return "this node has to start again, and cannot yet";
   if (status->wishes.drained.contains(status->replica.replica.node)) return "this node is drained";
   if (const auto version = status->replica.roster.version(); version != 0 && version < cluster::version_of_relays)
     return "until all nodes are upgraded, only the one that leads the shards takes this protocol";

@@ -67,7 +67,7 @@ struct Loans {
 /// The replicas of some shards, as their leader sees them.
 struct Followers {
   std::set<NodeId> voters{};   ///< in every one of these shards
-  std::set<NodeId> in_sync{};  ///< who of those answers, and needs no copy
+  std::set<NodeId> in_sync{};  ///< who of those answers, needs no copy, and has not lagged for long
   std::set<NodeId> members{};  ///< of any, but for guests
 
   /// Further shards.
