@@ -2,6 +2,9 @@
 //
 // amq.topic, where AMQP, MQTT and topics meet: what is published on one side comes out on the other, once.
 #include "amqp_world.hpp"
+#include "mqtt_world.hpp"
+#include "runtime/simulation/sim_faults.hpp"
+#include "support/seed.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -178,4 +181,38 @@ TEST_CASE("a confirmed message reaches a topic that takes only smaller ones") {
   for (const std::size_t bytes : {10u, 2000u, 10u}) world.publish("", "old", {.body = std::string(bytes, 'x')});
   world.world.run_for(1000);
   CHECK(world.services(0).metrics.records_appended + world.services(1).metrics.records_appended == 3);
+}
+
+TEST_CASE("clients are let in when all bindings of amq.topic are in force, however long the start takes") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  const auto services = [&world]() -> Services& { return world.node().services(0); };
+  constexpr std::size_t bindings = 1000;  // they are restored in several turns
+  {
+    const auto asker = spawn_on<AmqpTestSession>(world.machine().loop(0), std::make_shared<AmqpNoted>());
+    auto* const self = static_cast<AmqpTestSession*>(caf::actor_cast<caf::abstract_actor*>(asker));
+    const auto define = [&]<class Reply>(auto request, std::optional<Reply> reply) {
+      world.world().on(world.machine().loop(0), [&] {
+        self->enter([&] {
+          ask(
+              self, services().amqp_definitions, request, [&reply](const Reply& got) { reply = got; },
+              [](const caf::error&) {});
+        });
+      });
+      REQUIRE(world.world().run_until([&] { return reply.has_value(); }, 60'000));
+      REQUIRE_FALSE(reply->refusal);
+    };
+    define(amqp::DefineQueue{.vhost = "/", .name = "jobs", .durable = true}, std::optional<amqp::QueueDefined>());
+    for (std::size_t i = 0; i < bindings; ++i)
+      define(amqp::DefineBinding{"/", false, "amq.topic", "jobs", "plant." + std::to_string(i)},
+             std::optional<amqp::Defined>());
+  }
+  world.restart();
+  const auto lets_in = [&] { return services().clients_may_come.is_open(); };
+  hang_disk(world.machine(), true);
+  world.world().run_until(lets_in, 20'000);
+  hang_disk(world.machine(), false);
+  REQUIRE(world.world().run_until(lets_in, 60'000));
+  const auto vhost = services().amqp.find("/");
+  REQUIRE(vhost);
+  CHECK(vhost->topology().bindings() >= bindings);
 }
