@@ -51,17 +51,13 @@ namespace braid {
 
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
-/// Queues that cannot be read must not keep the clients of other protocols out.
-constexpr std::int64_t kAwaitBindingsMs = 5000;
 
 /// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
 void await_bindings(Services& services, bool has_any) {
-  const auto tell = [&services, is_told = std::make_shared<bool>(false)] {
-    if (std::exchange(*is_told, true)) return;
+  const auto tell = [&services] {
     for (const auto& registry : services.clients) tell_from_outside(registry, mqtt::SessionsRestored{});
   };
   if (!has_any) return tell();
-  services.loop.after(kAwaitBindingsMs, tell);
   const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
   auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
   self->enter([&] {
