@@ -45,7 +45,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
     return {
         [this](const AwaitStream&) -> caf::result<StreamBegun> {
-          if (finding_ == 0) return StreamBegun{};
+          if (has_begun()) return StreamBegun{};
           begun_ = Promise<StreamBegun>(this);
           return begun_.later();
         },
@@ -88,10 +88,9 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
                         : source.from == From::timestamp ? consumer_.begin.value
                                                          : kLatestTimestamp;
     source.reading = true;
-    ++finding_;
     services_.partitions.request(this, source.partition, request, [this, index](const OffsetFound& found) {
       begin_at(index, found);
-      if (--finding_ == 0) begun_.deliver({});
+      if (has_begun()) begun_.deliver({});
     });
   }
 
@@ -99,7 +98,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     using From = StreamOffset::From;
     Source& source = sources_[index];
     source.reading = false;
-    if (found.error != Errc::none) return retry(index);
+    if (found.error != Errc::none) return take_error(index, found.error);
     if (found.offset.value < 0) {  // nothing is as late as the timestamp: what comes next will be
       source.from = From::next;
       return begin(index);
@@ -108,6 +107,24 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     const std::int64_t at = std::min(found.offset, found.last_stable).value;
     source.next = Offset(source.from == From::last ? std::max<std::int64_t>(at - 1, 0) : at);
     pump();
+  }
+
+  /// The end moves, so who begins there waits for a partition that fails. The other places are the same when it
+  /// answers.
+  bool has_begun() const {
+    return std::ranges::none_of(sources_, [](const Source& source) {
+      const bool is_at_end = source.from == StreamOffset::From::next || source.from == StreamOffset::From::last;
+      return source.next.value < 0 && !source.failed && (source.reading || is_at_end);
+    });
+  }
+
+  void take_error(std::size_t index, Errc error) {
+    if (error != Errc::unknown_partition && error != Errc::unknown_topic) return retry(index);
+    sources_[index].failed = true;
+    if (!std::ranges::all_of(sources_, &Source::failed)) return;
+    begun_.deliver({});
+    send(consumer_.session, ConsumerCancelled{QueueId(0), consumer_.consumer});
+    quit();
   }
 
   void retry(std::size_t index) {
@@ -203,15 +220,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       source.next = source.next < read.log_start ? read.log_start : read.last_stable;
       return pump_source(index);
     }
-    if (read.error == Errc::unknown_partition || read.error == Errc::unknown_topic) {
-      source.failed = true;
-      if (std::all_of(sources_.begin(), sources_.end(), [](const Source& each) { return each.failed; })) {
-        send(consumer_.session, ConsumerCancelled{QueueId(0), consumer_.consumer});
-        quit();
-      }
-      return;
-    }
-    if (read.error != Errc::none) return retry(index);
+    if (read.error != Errc::none) return take_error(index, read.error);
     for (const Bytes& bytes : read.batches)
       for (BatchSequence batches(bytes); batches.next();)
         source.unopened.emplace_back(batches.header(),
@@ -274,7 +283,6 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::uint32_t credit_;
   bool is_draining_ = false;
   std::vector<Source> sources_;
-  std::size_t finding_ = 0;  ///< questions where to begin that are not answered
   Promise<StreamBegun> begun_;
   std::vector<Timer> retries_;
   KeptMemory kept_;
