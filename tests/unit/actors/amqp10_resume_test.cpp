@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// A receiver of AMQP 1.0 resumes its link while the disk fails. All else of it: tests/clients/python/.
+// Links of AMQP 1.0 while the disk fails or memory is short. All else of it: tests/clients/python/.
 #include <set>
 
 #include "actors/amqp10/delivery_tag.hpp"
 #include "actors/amqp10/ledger.hpp"
+#include "actors/node/node.hpp"
 #include "codecs/amqp10/frames.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_disk.hpp"
@@ -114,6 +115,31 @@ TEST_CASE("a receiver that resumes is not told that its outcomes hold while thei
   receiver.attach(true, amqp10::Value::of(unsettled.view()));
   CHECK(receiver.hears(amqp10::Descriptor::close));
   CHECK_FALSE(receiver.hears(amqp10::Descriptor::attach));
+}
+
+TEST_CASE("a sender that has overdrawn a link is listened to again when there is memory, though the link has failed") {
+  KafkaWorld world([](Settings& settings) {
+    settings.amqp_protocol.bare_addresses = true;
+    settings.amqp_protocol.max_message_bytes = settings.limits.max_inflight_bytes = 1024;
+  });
+  ResumingClient sender(world.world(), world.world().add_node("clients").loop());
+  sender.attach(false);
+  REQUIRE(sender.hears(amqp10::Descriptor::flow));
+  MemoryBudget& budget = world.node().services(0).budget;
+  BudgetShare others(budget);
+  others.set(budget.limit_bytes() + 1);
+  amqp10::Transfer transfer;
+  transfer.delivery_id = 0u;
+  transfer.tag = "tag";
+  sender.say(transfer, "no message");  // upon which its credit is taken back
+  REQUIRE(sender.hears(amqp10::Descriptor::disposition));
+  transfer.delivery_id = 1u;
+  sender.say(transfer, std::string(2000, 'x'));
+  REQUIRE(sender.hears(amqp10::Descriptor::detach));
+  world.world().run_for(1000);
+  others.set(0);
+  sender.say(amqp10::Ending{amqp10::Descriptor::close});
+  CHECK(sender.hears(amqp10::Descriptor::close));
 }
 
 TEST_CASE("what a sender has had stored is remembered for five minutes, whatever the time of day does") {
