@@ -283,6 +283,9 @@ void Connection::put_back_pressure() {
     });
   });
   if (overdrawn_bytes_ > 0 && !is_node_short()) overdrawn_bytes_ = 0;
+  // Nobody tells when the shortage is over, and the links that would look may have failed.
+  if (overdrawn_bytes_ > 0 && !postponed_timer_.running())
+    postponed_timer_ = after(kPostponedMs, [this] { touch_postponed(); });
   // With hysteresis, so that a socket is not stopped and started for every batch.
   const bool is_full = in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
