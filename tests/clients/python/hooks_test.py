@@ -314,6 +314,16 @@ class Waiting(ExtensionCase):
         eventually(lambda: self.metrics()['messages_dropped_total{protocol="mqtt",reason="queue_full"}'] > 150)
         self.assertEqual(reader.publish("still there"), NO_SUBSCRIBERS)
 
+    def test_retained_messages_that_were_asked_for_all_get_a_place_in_it(self):
+        self.start("limits.max_send_buffer_bytes=256KiB")
+        device, names = self.device(), {f"r/{n}" for n in range(60)}
+        for name in names:
+            device.publish(name, "slowly " + "x" * 10_000, retain=True)
+        for lasting in (False, True):
+            reader = self.device(client_id=f"reader-{lasting}", lasting=lasting)
+            reader.subscribe("r/#", 0)
+            self.assertEqual({reader.next()[0] for _ in names}, names)
+
     def test_and_counts_against_the_budget(self):
         self.start("limits.memory_budget_bytes=16MiB", "limits.max_send_buffer_bytes=64MiB")
         reader, (client, _), other = self.device(subscribed="a"), self.stomp("a"), self.device(subscribed="b")
