@@ -2,6 +2,7 @@
 //
 // Messages to the client: its window, its limits, and the retained messages of its new subscriptions.
 #include "actors/core/spans.hpp"
+#include "actors/hooks/gate.hpp"
 #include "actors/mqtt/session.hpp"
 #include "model/portion.hpp"
 
@@ -16,8 +17,9 @@ constexpr std::size_t kPumpedAtOnce = 2500;
 }  // namespace
 
 bool Session::may_send() const {
-  return const_cast<Session*>(this)->stream().unsent_bytes() <= services_.settings.limits.max_send_buffer_bytes &&
-         !access_.is_over_quota(Direction::consume);
+  const std::uint64_t most_bytes = services_.settings.limits.max_send_buffer_bytes;
+  return const_cast<Session*>(this)->stream().unsent_bytes() <= most_bytes &&
+         !(delivery_waits_ && gates_->out->bytes() > most_bytes) && !access_.is_over_quota(Direction::consume);
 }
 
 void Session::deliver(const Delivery& delivery) {

@@ -150,12 +150,6 @@ void Session::hook_will() {
 void Session::hook_delivery(const Delivery& delivery, std::string_view name,
                             std::optional<std::pair<Offset, bool>> stored) {
   Gate& outbound = gate(false);
-  // Only those of QoS 0 come here while others wait.
-  if (outbound.bytes() > services_.settings.limits.max_send_buffer_bytes) {
-    ++state_.dropped;
-    ++services_.metrics.mqtt_dropped;
-    return count_dropped(*delivery.publication, "queue_full");
-  }
   const CallerView client(access_);
   HookedMessage message(client, hooked_mqtt(delivery, name));
   outbound.pass(message, [this, delivery, stored](const HookedMessage& judged) {
