@@ -141,7 +141,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   std::string awaited() const {
-    if (waits_for_disk()) return "this node has to start again from its journals, and its disk does not answer";
+    if (waits_for_disk()) return "this node has to start again from its journals, and still reads the catalog";
     if (options_.duty == Duty::catalog && is_noted_for_data() && is_only_voter_broken(*noted_, lanes()))
       return "this node alone votes in the shards, and its journals have lost entries: `braid node remove --force` "
              "this node, and another goes on with its copy; or remove the others, and this one goes on with what it "

@@ -63,7 +63,7 @@ void Node::await_new_start(Services& services) {
     log::warning(
         "cluster", "{}",
         keeps_clients ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
-        : status->replica.phase == cluster::Phase::member ? "the disk does not answer: clients are let go"
+        : status->replica.phase == cluster::Phase::member ? "reading the catalog takes long: clients are let go"
                                                           : "this node is no member for now: clients are let go");
     give_up_residents(services);
     for (const auto& each : services_)
