@@ -30,9 +30,6 @@ constexpr int kEndRounds = 16;
 /// What the turn's end sends to actors of the loop goes on before the sockets are looked at, which costs a system call:
 /// a message on its way from one connection through a queue to another takes one turn. Not for ever: sockets wait.
 constexpr int kTurnRounds = 3;
-/// A loop whose timers are so late has stood still. Then it needs so long to read all sockets, and for what was in them
-/// to reach the actors of other loops.
-constexpr std::int64_t kStoodStillMs = 250, kCatchUpMs = 1000;
 
 thread_local const UvLoop* current_loop = nullptr;
 
@@ -244,7 +241,8 @@ void UvLoop::fire_timers(std::int64_t due_ms) {
 /// Not by the time of the turn: the loop may stand still between two timers.
 std::int64_t UvLoop::catching_up_ms() {
   const std::int64_t now = now_ms();
-  if (now - kStoodStillMs > firing_due_ms_ || network_->holds_back_at(now)) caught_up_ms_ = now + kCatchUpMs;
+  if (standstills_.note(firing_due_ms_, now) || network_->holds_back_at(now))
+    caught_up_ms_ = now + Standstills::kCatchUpMs;
   return std::max<std::int64_t>(caught_up_ms_ - now, 0);
 }
 

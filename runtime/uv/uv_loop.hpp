@@ -20,6 +20,7 @@
 #include "runtime/uv/file_closer.hpp"
 #include "runtime/uv/listen_table.hpp"
 #include "runtime/uv/side_writer.hpp"
+#include "runtime/uv/standstills.hpp"
 #include "runtime/uv/turn_clock.hpp"
 
 namespace braid {
@@ -97,6 +98,7 @@ class UvLoop final : public Loop {
   std::int64_t armed_ms_ = -1;  ///< what next_timer_ is set to
   TimerWheel wheel_;
   std::int64_t firing_due_ms_ = INT64_MAX;  ///< while timers fire: when the first of them should have
+  Standstills standstills_;
   std::int64_t caught_up_ms_ = 0;
   std::deque<caf::resumable*> jobs_;
   std::vector<std::function<void()>> turn_end_, ending_;
