@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import tempfile
 import threading
@@ -542,6 +543,23 @@ class Cluster(Connecting, ClusterCase):
         target.assert_whole_and_in_order(self, count)
         lines = self.records("lines", lambda got: got and int(got[-1].value()) == count - 1)
         self.assertEqual([int(each.value()) for each in lines], list(range(count)))
+
+    def test_a_data_node_that_wakes_up_deposed_begins_no_write(self):
+        target, nodes = Target(self), self.formed("extensions=[connect]")
+        old = self.broker = self.serving(*nodes)
+        self.topic("in", 2)
+        self.produce("in", map(reading, range(100)))
+        target.answers.clear()
+        eventually(lambda: self.post_file("apply", target.sink(timeout="5m"))[0] == 200)
+        eventually(lambda: target.waiting)  # the batch of one partition; that of the other is next
+        old.freeze()
+        target.answers.set()
+        self.broker = self.serving(*(node for node in nodes if node is not old))
+        self.drained("out")
+        requests_before = target.waiting
+        old.process.send_signal(signal.SIGCONT)
+        self.whole(*nodes)
+        self.assertEqual(target.waiting, requests_before)
 
 
 class Documents(ConnectCase):

@@ -101,6 +101,26 @@ class StandIns(WebCase):
         self.drained("s3")
         self.assertEqual(sorted(json.loads(line)["n"] for body in objects.values() for line in body.splitlines()), list(range(100)))
 
+    def test_a_request_that_arrives_behind_those_of_a_successor_takes_nothing_away(self):
+        self.begin(readings=10)
+        objects, late, is_well = {}, {}, [False]
+        def answer(request):
+            if request.method == "GET":
+                return 403, "<Error><Code>AccessDenied</Code></Error>"
+            if not is_well[0]:
+                late.setdefault(request.path, request.body)
+                return 500, "it is still on its way"
+            objects[request.path] = request.body
+        settings = {"url": StandIn(self, answer).url, "path": "${payload.n mod 2}", "compression": "none", "batch.time": "1s"}
+        self.wait_for(self.example("s3", **settings), lambda status: "500" in status["error"])
+        self.produce("sensors", map(reading, range(10, 100)))
+        self.broker.kill()
+        is_well[0] = True
+        self.broker.start()
+        self.drained("s3")
+        bodies = (objects | late).values()
+        self.assertEqual(sorted(json.loads(line)["n"] for body in bodies for line in body.splitlines()), list(range(100)))
+
     def test_azure_and_hadoop_are_asked_in_their_own_words(self):
         self.begin(readings=1, SIGNATURE="sv=1&sig=x")
         azure = StandIn(self, lambda request: "<EnumerationResults></EnumerationResults>")
