@@ -136,6 +136,8 @@ struct Driver {
   /// In the place of the two above, for a source that is called. It is answered when the items are durable, or with 400
   /// when this throws Refused.
   std::vector<Item> (*take_call)(const Task& task, const Call& call) = nullptr;
+  /// Of a sink: a batch takes the place of one that began where it begins. Then none goes beyond the end of such a one.
+  bool replaces = false;
 };
 
 /// A name that people search for: a driver with other usual settings.

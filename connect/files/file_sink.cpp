@@ -157,7 +157,8 @@ const Driver& file_driver() {
       .about = "Text, JSON lines, CSV or Parquet in a directory",
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<FileSink>(task); },
-      .check = check_files};
+      .check = check_files,
+      .replaces = true};
   return driver;
 }
 

@@ -146,7 +146,8 @@ const Driver& sftp_driver() {
       .about = "Files on a server of SFTP, one for each batch and folder",
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SftpSink>(task); },
-      .check = check_sftp};
+      .check = check_sftp,
+      .replaces = true};
   return driver;
 }
 

@@ -4,7 +4,8 @@
 //
 // What goes to one folder is named by the first of its offsets. A batch that comes again begins where it began, so the
 // first message of each folder is again the first of a part, in this batch or a later one: every part that was written
-// is replaced, and nothing is there twice.
+// is replaced, and nothing is there twice. Nor does it go beyond where it ended (`Driver::replaces`), so nothing is
+// lost if the first try arrives last.
 #pragma once
 
 #include "connect/formats/columns.hpp"

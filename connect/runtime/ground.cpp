@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "connect/runtime/ground.hpp"
 
+#include <sstream>
+
 #include "config/units.hpp"
 
 namespace braid::connect {
@@ -10,6 +12,10 @@ constexpr std::size_t kKeptLines = 100, kLeastBytesOfTask = 1 << 20;
 
 std::string place_of(std::string_view kind, const Input& input) {
   return std::string(kind) + input.topic.name + '/' + std::to_string(input.partition);
+}
+
+std::string place_of_ends(const Input& input) {
+  return "ends/" + place_of(Ground::kind_of(input), input);
 }
 
 }  // namespace
@@ -69,6 +75,19 @@ void Ground::put_offset(ext::Transaction& transaction, std::string_view kind, co
                         std::int64_t offset) const {
   transaction.put(key(place_of(kind, input)),
                   offset < 0 ? std::nullopt : std::optional(input.topic.id + ' ' + std::to_string(offset)));
+}
+
+std::set<std::int64_t> Ground::ends(const Input& input) const {
+  std::set<std::int64_t> offsets;
+  std::istringstream text(stored(place_of_ends(input)).value_or(""));
+  for (std::int64_t each = 0; text >> each;) offsets.insert(each);
+  return offsets;
+}
+
+void Ground::put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const {
+  std::string text;
+  for (const std::int64_t each : offsets) text += std::to_string(each) + ' ';
+  transaction.put(key(place_of_ends(input)), std::move(text));
 }
 
 void Ground::forget() {

@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <mutex>
+#include <set>
 
 #include "connect/runtime/worker.hpp"
 
@@ -67,6 +68,9 @@ class Ground {
   /// A topic that was made again under its name has none.
   std::optional<std::int64_t> offset(std::string_view kind, const Input& input) const;
   void put_offset(ext::Transaction& transaction, std::string_view kind, const Input& input, std::int64_t offset) const;
+  /// Of batches that have been on their way to a target that `replaces`, and may still arrive there.
+  std::set<std::int64_t> ends(const Input& input) const;
+  void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;
   static constexpr std::string_view kSettings = "settings", kWanted = "wanted";
   static constexpr std::string_view kPosition = "position/", kReplayed = "replayed/", kReplayUntil = "until/";
   static std::string_view kind_of(const Input& input) { return input.is_replay ? kReplayed : kPosition; }

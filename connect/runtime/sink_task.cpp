@@ -3,6 +3,9 @@
 // A reader with committed positions. Each of its partitions is a lane, in which records are fetched while the batch
 // before them is written. A lane's next batch waits until the position behind the last is committed, so that after a
 // crash a batch begins where it began before; meanwhile other lanes have the thread.
+//
+// Where a batch replaces one that began there, the shorter batch of a former data node would take records away if it
+// arrived late. So there its end is committed before it is written, and is an end for whoever comes after.
 #include <algorithm>
 #include <list>
 
@@ -29,6 +32,7 @@ struct Lane {
   };
   Input input;
   std::int64_t read_to;
+  std::set<std::int64_t> ends = {};  ///< that lie ahead, and that no batch goes beyond
   std::deque<Part> parts = {};
   std::size_t count = 0, bytes = 0;  ///< in these
   std::uint64_t fetch = 0;           ///< that is under way
@@ -52,7 +56,9 @@ class SinkTask final : public RunningTask {
       const LaneKey key{each.topic.id, each.partition, each.is_replay};
       if (lanes_.insert(before.extract(key)).inserted) continue;
       const std::int64_t position = ground_.offset(Ground::kind_of(each), each).value_or(0);
-      ask_for_more(lanes_[key] = std::make_shared<Lane>(Lane{each, position}));
+      const std::set<std::int64_t> ends = ground_.ends(each);
+      ask_for_more(lanes_[key] =
+                       std::make_shared<Lane>(Lane{each, position, {ends.upper_bound(position), ends.end()}}));
     }
     for (const auto& [key, lane] : before) drop_lane(lane);
     // A batch of nothing opens the driver: what is wrong is known before there is a message.
@@ -177,24 +183,27 @@ class SinkTask final : public RunningTask {
       if (lane.is_busy) continue;
       const std::int64_t left_us = lane.parts.front().came_us + most_wait_us_ - now_us;
       if (has_whole_batch(lane) || left_us <= 0 || lane.count == 0 || lane.read_to >= lane.input.until)
-        return decode_from(cut_batch(each), 0, 0);
+        return announce(cut_batch(each));
       advance_in(left_us);
       if (largest == filled_.end() || lane.bytes > (*largest)->bytes) largest = each;
     }
     // Without room it would never become whole.
-    if (largest != filled_.end() && held_bytes() >= room_bytes() && !is_committing_)
-      decode_from(cut_batch(largest), 0, 0);
+    if (largest != filled_.end() && held_bytes() >= room_bytes() && !is_committing_) announce(cut_batch(largest));
   }
 
   Job cut_batch(std::list<LaneRef>::iterator place) {
     const LaneRef lane = *place;
     filled_.erase(place);
     const auto batch = std::make_shared<SinkBatch>(SinkBatch{lane->input});
+    const std::int64_t end = lane->ends.empty() ? INT64_MAX : *lane->ends.begin();
     std::size_t count = 0;
+    const auto takes = [&](const ext::Record& next) {
+      return count < most_count_ && batch->bytes < most_bytes_ && next.offset < end;
+    };
     while (!lane->parts.empty()) {
       Lane::Part& part = lane->parts.front();
       std::size_t taken = 0;
-      for (; taken < part.records.size() && count < most_count_ && batch->bytes < most_bytes_; ++taken, ++count)
+      for (; taken < part.records.size() && takes(part.records[taken]); ++taken, ++count)
         batch->bytes += payload_bytes(part.records[taken]);
       batch->slices.push_back({part.fetched, part.records.first(taken)});
       part.records = part.records.subspan(taken);
@@ -204,6 +213,7 @@ class SinkTask final : public RunningTask {
       count_memory(-static_cast<std::int64_t>(part.fetched->bytes));
       lane->parts.pop_front();
     }
+    lane->ends.erase(lane->ends.begin(), lane->ends.upper_bound(batch->next));
     lane->count -= count;
     lane->bytes -= batch->bytes;
     lane->is_busy = true;
@@ -213,6 +223,20 @@ class SinkTask final : public RunningTask {
     if (!lane->parts.empty()) filled_.push_back(lane);
     ask_for_more(lane);
     return {lane, batch};
+  }
+
+  void announce(const Job& job) {
+    if (!plan_->preset->driver->replaces) return decode_from(job, 0, 0);
+    is_writing_ = true;
+    const auto put = [this, job](ext::Transaction& transaction) {
+      std::set<std::int64_t> ends = job.lane->ends;
+      ends.insert(job.batch->next);
+      ground_.put_ends(transaction, job.lane->input, ends);
+    };
+    ground_.shard.commit(alive(put), alive([this, job](const ext::Status& status) {
+                           if (status) return decode_from(job, 0, 0);
+                           fail("it cannot commit: " + status.text, [this, job] { announce(job); });
+                         }));
   }
 
   /// From that record of that slice on; then it is written.

@@ -75,7 +75,8 @@ const Driver& driver() {
       .about = "JSON lines, CSV or Parquet, an object for each batch and folder",
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<ObjectSink>(task); },
-      .check = check};
+      .check = check,
+      .replaces = true};
   return driver;
 }
 
