@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "actors/hooks/extension.hpp"
+#include "runtime/holding_network.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid {
@@ -31,6 +32,15 @@ LivingThreads& living_threads() {
 struct OwnThread::Shared : std::enable_shared_from_this<Shared> {
   void wake_thread() {
     if (!loop) return;
+    // A node that may have a successor reads from no client, and nor does it begin anything at another system.
+    if (auto& network = static_cast<HoldingNetwork&>(loop->network()); network.holds_back())
+      return network.when_read_on([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->wake_thread();
+      });
+    {
+      const std::lock_guard lock(mutex);
+      released = works.size();
+    }
     if (is_started) return has_work.notify_one();
     LivingThreads& living = living_threads();
     try {
@@ -54,10 +64,11 @@ struct OwnThread::Shared : std::enable_shared_from_this<Shared> {
   void work_off() {
     std::unique_lock lock(mutex);
     for (;;) {
-      has_work.wait(lock, [this] { return !loop || !works.empty(); });
+      has_work.wait(lock, [this] { return !loop || released != 0; });
       if (!loop) break;
       std::function<void()> work = std::move(works.front());
       works.pop_front();
+      --released;
       lock.unlock();
       owner->attempt(work);
       work = nullptr;
@@ -86,6 +97,7 @@ struct OwnThread::Shared : std::enable_shared_from_this<Shared> {
   std::condition_variable has_work;
   Loop* loop = nullptr;  ///< null when it is closed; only the loop writes it
   std::deque<std::function<void()>> works;
+  std::size_t released = 0;  ///< so many of them may begin
   std::vector<std::shared_ptr<void>> held;
 };
 
