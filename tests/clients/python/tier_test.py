@@ -484,6 +484,18 @@ class Mishaps(TierCase):
         self.assertEqual(len(self.alone().braid("restore", "--store", "cold", "--yes")["topics"]), 2)
         self.assertReads("t", [b"before", b"new"])
 
+    def test_the_admin_port_names_no_start_of_a_log_before_the_manifests_are_read(self):
+        node, count = self.alone(), 300
+        self.create("t", partitions=count)
+        self.spread({("t", partition): [b"old"] for partition in range(count)})
+        for partition in range(count):
+            self.wait_until_cold("t", partition)
+        for _ in range(6):
+            node.kill()
+            node.launch()
+            listed = eventually(lambda: node.get("/api/v1/topics?prefix=t&figures=true"), pause_s=0)
+            self.assertEqual([each["records"] for each in listed["topics"]], [count])
+
     def test_readers_wait_before_what_a_damaged_manifest_has_lost(self):
         node = self.alone("storage.file_bytes=64MiB")
         self.create("t")
