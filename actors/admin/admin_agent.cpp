@@ -74,13 +74,17 @@ void AdminAgent::elsewhere(Then work, Then then) {
 }
 
 void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void(std::vector<LogFigures>&)> then) {
+  constexpr std::int64_t kMeasureAgainMs = 20;
   const auto logs = std::make_shared<std::vector<LogFigures>>(std::move(wanted));
   if (logs->empty()) return then(*logs);
+  const auto is_early = std::make_shared<bool>(false);
   on_every_loop(
-      [logs, next = std::size_t{0}](Services& there) mutable {
+      [logs, is_early, next = std::size_t{0}](Services& there) mutable {
         for (std::size_t left = kPerStep; left > 0 && next < logs->size(); --left) {
           LogFigures& log = (*logs)[next++];
           if (!there.has(log.shard)) continue;
+          // Until the manifests are read a tiered log would seem to begin where the disks' part does.
+          if (there.cold && !there.cold->is_loaded() && !is_queue_partition(log.partition)) *is_early = true;
           const ShardLog& shard = there.log_of(log.shard);
           const LogState state = shard.state(log.partition);
           log.start = there.cold ? there.cold->log_start(log.partition, state.log_start) : state.log_start;
@@ -94,7 +98,10 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
         next = 0;
         return false;
       },
-      [logs, then = std::move(then)] { then(*logs); });
+      [this, logs, is_early, then = std::move(then)] {
+        if (!*is_early) return then(*logs);
+        loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); }));
+      });
 }
 
 }  // namespace braid
