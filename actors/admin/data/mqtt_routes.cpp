@@ -303,7 +303,8 @@ void answer_publish(AdminCall& call, mqtt::Access& access, const std::string& na
   using enum mqtt::ReasonCode;
   if (reason == packet_too_large) return call.fail(413, "too_large", "the message is larger than its topic takes");
   if (is_failure(reason))
-    return call.fail(503, "not_stored", fmt::format("the message was not taken: {}", to_string(reason)));
+    return call.fail(503, "not_stored", fmt::format("the message was not confirmed: {}", to_string(reason)),
+                     "it may be stored all the same; try again");
   const TopicRef topic =
       call.services.routes.topic_for(whole_mqtt_name(access.tenant(), name), call.services.directory);
   Json::Object said{{"name", name}, {"reached", reason != no_matching_subscribers}, {"topic", Json()}};
