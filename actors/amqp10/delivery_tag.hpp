@@ -13,6 +13,7 @@
 #include "model/byte_io.hpp"
 #include "model/ids.hpp"
 #include "persistence/queue/message_run.hpp"
+#include "persistence/queue/types.hpp"
 
 namespace braid::amqp10 {
 
