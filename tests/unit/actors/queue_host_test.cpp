@@ -154,6 +154,31 @@ TEST_CASE("a deletion that the disk has refused is made up for before anything r
   }
 }
 
+TEST_CASE("a queue that is declared as the disk refuses the deletion of its namesake is the one that comes back") {
+  QueueWorld world;
+  const auto name = world.neighbours(1)[0];
+  const auto queue = world.declare(name).queue;
+  std::optional<QueueDeclared> anew;
+  world.machine.disk().fail(SimDisk::Operation::write);
+  world.in(world.own(), [&](QueueSession& actor) {
+    // This fails with the deletion and is answered before it: the host has the request before it hears of that.
+    world.journal_of(name).drop(PartitionId(1000), actor.guard([&, self = &actor](Errc) {
+      DeclareQueue request;
+      request.name = name;
+      self->call<QueueDeclared>(0, std::move(request), [&](const QueueDeclared& reply) { anew = reply; });
+    }));
+    actor.call<QueueEmptied>(0, DeleteQueue{queue}, [](const QueueEmptied&) {});
+  });
+  REQUIRE(world.wait([&] { return anew.has_value(); }));
+  REQUIRE(anew->error == QueueErrc::none);
+  REQUIRE(anew->created);
+  REQUIRE(world.publish(0, {anew->queue}, {"confirmed"}).error == QueueErrc::none);
+  world.restart();
+  CHECK(world.find(name).queue == anew->queue);
+  CHECK(world.find(name).ready == 1);
+  CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.size() == 1);
+}
+
 TEST_CASE("a queue goes with its last consumer, or when it was not used for its time") {
   QueueWorld world;
   const auto names = world.neighbours(2);
