@@ -137,6 +137,9 @@ void QueueHostActor::start() {
         shard.next_queue = std::max(shard.next_queue, number_of(id) + 1);
       }
       if (!read.definition) continue;
+      // The disk has refused the end of the one that had the name before, and the broker ended before the next try.
+      if (const auto older = by_name_.find(read.definition->name); !is_session_queue(id) && older != by_name_.end())
+        erase(*older->second, [](Errc) {});
       Row& row = add_row(id, shard, std::move(*read.definition));
       for (auto& [priority, stored] : read.priorities) {
         if (!stored.position.empty()) row.saved.push_back({priority, std::nullopt, stored.position});
