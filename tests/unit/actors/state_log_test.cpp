@@ -34,6 +34,7 @@ class Owner : public Pinned<caf::event_based_actor> {
   bool ready = false;
   std::size_t snapshots = 0, slices = 0;
 
+  void set_durability(Durability durability) { log_.set_durability(durability); }
   void put(const std::string& key, std::optional<std::string> value, std::function<void(Errc)> finished) {
     std::vector<StateChange> changes{{Bytes::copy(key), value ? std::optional(Bytes::copy(*value)) : std::nullopt}};
     if (at_once_) apply(key, value);
@@ -136,6 +137,23 @@ class Life {
     compare();
   }
 
+  /// The power goes while the journal writes again what the failed sync has left in doubt.
+  void fail_sync_of_snapshot() {
+    change("old", "synced");
+    world.run_for(1000);
+    owner().set_durability(Durability::os);
+    machine.disk().fail(SimDisk::Operation::sync);
+    for (int i = 0; i < 3; ++i) change("a", std::string(110'000, 'v'));
+    world.run_until([&] { return journal_->statistics().failed_syncs > 0; }, 1000);
+    world.run_for(static_cast<std::int64_t>(below(20)));
+    machine.crash();
+    machine.disk().heal();
+    end();
+    machine.restart();
+    start();
+    CHECK(owner().table.contains("old"));
+  }
+
   std::size_t snapshots = 0, slices = 0;
 
  private:
@@ -231,5 +249,13 @@ TEST_CASE("a snapshot does not end before the changes for which its last slice h
   for (std::uint64_t seed = first; seed < first + 50; ++seed) {
     CAPTURE(seed);
     Life(seed, false).change_beside_last_slice(seed % 2 == 0);
+  }
+}
+
+TEST_CASE("what was synced outlasts a snapshot whose sync fails, though changes wait for none") {
+  const auto first = test_seed();
+  for (std::uint64_t seed = first; seed < first + 100; ++seed) {
+    CAPTURE(seed);
+    Life(seed, false).fail_sync_of_snapshot();
   }
 }
