@@ -96,7 +96,8 @@ class StateLog {
   StateLog(PartitionClient& partitions, PartitionId partition, Limits limits)
       : partitions_(partitions), partition_(partition), limits_(limits) {}
 
-  /// From the next append on, in the place of the topic's.
+  /// Of changes from the next on, in the place of the topic's. Not of snapshots: the power may take one that is only
+  /// written, and leave the log start behind which it is all there is.
   void set_durability(Durability durability) { durability_ = durability; }
 
   /// Replays the partition from its log start to its end, and passes over what is damaged.
@@ -114,7 +115,7 @@ class StateLog {
     for (const Bytes& batch : batches) bytes_since_snapshot_ += batch.size();
     const std::uint64_t number = next_put_++;
     in_flight_.push_back({number, std::move(changes)});
-    append(self, std::move(batches), [this, number, done = std::move(done)](Errc error, Offset first) {
+    append(self, std::move(batches), durability_, [this, number, done = std::move(done)](Errc error, Offset first) {
       finish_put(number, error, first);
       done(error);
     });
@@ -196,7 +197,7 @@ class StateLog {
       return;
     }
     for (const Bytes& batch : batches) snapshot_->bytes += batch.size();
-    append(self, std::move(batches), [this, self, more, fill = std::move(fill)](Errc error, Offset first) {
+    append(self, std::move(batches), {}, [this, self, more, fill = std::move(fill)](Errc error, Offset first) {
       if (error != Errc::none || snapshot_->failed) return give_up_snapshot();
       snapshot_->wrote(first);
       if (more) return write_slice(self, fill);
@@ -227,7 +228,8 @@ class StateLog {
   /// Appends batch after batch, keeping their order; reports the first one's offset. All are sent at once, so that
   /// nothing of the same owner comes between them.
   template <class Self>
-  void append(Self* self, std::vector<Bytes> batches, std::function<void(Errc, Offset)> done) {
+  void append(Self* self, std::vector<Bytes> batches, std::optional<Durability> durability,
+              std::function<void(Errc, Offset)> done) {
     if (batches.empty()) return done(Errc::none, Offset{-1});
     struct Progress {
       std::size_t left;
@@ -240,7 +242,7 @@ class StateLog {
       request.batch = std::move(batches[i]);
       request.trusted = true;
       request.internal = true;
-      request.durability = durability_;
+      request.durability = durability;
       partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
         if (appended.error != Errc::none) progress->error = appended.error;
         if (i == 0) progress->first = appended.base_offset;
