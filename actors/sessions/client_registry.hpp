@@ -179,6 +179,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   // clients_ending.cpp
   /// The session of `entry` is over. Whoever calls this goes on with the entry.
   void end(Entry& entry);
+  /// In the log. Until that has it the client is not told that it has no session.
+  void note_end(Entry& entry, const Lasting& session);
   void store_end(Entry& entry, StateChange change);
   /// It is no more: its subscriptions go, from there on, and then its queue.
   void forget(const LastingRef& session, FilterSet::Walk from = {});
@@ -188,8 +190,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run);
   /// Of a session that has left the table. Only one with shared subscriptions needs it.
   void keep_until_drained(const std::string& client_id, const Lasting& session);
-  void drop_record(const Lasting& session);
-  void drop(const Lasting& session);
+  /// Its record, and when that has gone its queue.
+  void drop(std::uint64_t session);
   void count_kept(Entry& entry);
   void end_for_memory(Entry& entry);
 

@@ -16,7 +16,7 @@ namespace braid::mqtt {
 
 namespace {
 constexpr std::size_t kDrainedAtOnce = 100;
-constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000;
+constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000, kDropAgainMs = 1000;
 /// Subscriptions of a session that is over; it may have a hundred thousand.
 constexpr std::size_t kForgottenAtOnce = 1000;
 }  // namespace
@@ -31,18 +31,20 @@ void Registry::end(Entry& entry) {
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
   if (session->will) publish(session->will, entry.first);
   session->kept.set(this, 0, [] {});
-  StateChange change{encode_session_key({'S', session->number}), std::nullopt};
-  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
-  if (has_shared_filters(session->filters)) change.value = encode_session({entry.first});
-  keep_until_drained(entry.first, *session);
-  if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
-    put(shard_of_session(*session), {std::move(change)}, [](bool) {});
-  } else {
-    if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
-    ++entry.second.presence->ending;
-    store_end(entry, std::move(change));
-  }
+  note_end(entry, *session);
   forget(session);
+}
+
+void Registry::note_end(Entry& entry, const Lasting& session) {
+  StateChange change{encode_session_key({'S', session.number}), std::nullopt};
+  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
+  if (has_shared_filters(session.filters)) change.value = encode_session({entry.first});
+  keep_until_drained(entry.first, session);
+  if (services_.settings.mqtt_protocol.session_durability == Durability::memory)
+    return put(shard_of_session(session), {std::move(change)}, [](bool) {});
+  if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
+  ++entry.second.presence->ending;
+  store_end(entry, std::move(change));
 }
 
 void Registry::store_end(Entry& entry, StateChange change) {
@@ -78,7 +80,7 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
     if (--*missing != 0) return;
     if (!is_last) return forget(session, walk);
     if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
-    drop(*session);
+    drop(session->number);
   };
   for (auto& part : requests.parts()) {
     ++*missing;
@@ -92,10 +94,7 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
 
 void Registry::drain(const std::shared_ptr<Draining>& draining) {
   const Lasting& session = *draining->session;
-  if (draining->empty && draining->under_way == 0) {
-    drop_record(session);
-    return drop(session);
-  }
+  if (draining->empty && draining->under_way == 0) return drop(session.number);
   if (draining->asking || draining->empty || draining->under_way >= portion(kDrainedAtOnce)) return;
   draining->asking = true;
   // Nothing is acknowledged: until all have been given on the queue has them, and a restart begins anew.
@@ -151,13 +150,16 @@ void Registry::keep_until_drained(const std::string& client_id, const Lasting& s
   });
 }
 
-void Registry::drop_record(const Lasting& session) {
-  shard_of_session(session).draining.erase(session.number);
-  put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::nullopt}}, [](bool) {});
-}
-
-void Registry::drop(const Lasting& session) {
-  send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session.number)});
+/// A drop gets to the disk whatever fails, and a record does not: without this order a start might find the session as
+/// it was, and nothing of what waited for it.
+void Registry::drop(std::uint64_t session) {
+  const QueueId queue = queue_of_session(session);
+  Shard& shard = *shards_.at(shard_of(queue).value);
+  shard.draining.erase(session);
+  put(shard, {{encode_session_key({'S', session}), std::nullopt}}, [this, session, queue](bool stored) {
+    if (stored) return send(services_.queues[loop().index().value], DropSessionQueue{queue});
+    loop().after(kDropAgainMs, guard([this, session] { drop(session); }));
+  });
 }
 
 void Registry::count_kept(Entry& entry) {

@@ -275,7 +275,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   if (!fresh) {
     // Its client began anew, and the broker ended before the old session was forgotten.
     const bool is_older = at->second.session->number > loading.session->number;
-    keep_until_drained(at->first, is_older ? *loading.session : *at->second.session);
+    note_end(*at, is_older ? *loading.session : *at->second.session);
     if (is_older) return replaced_.push_back(std::move(loading.session));
     std::erase(restoring_, &*at);
     unschedule(*at);
@@ -360,10 +360,7 @@ void Registry::restored(const SessionsRestored& told) {
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   services_.health->has_read("MQTT sessions");
   services_.clients_may_come.open(loop());
-  for (const auto& session : std::exchange(replaced_, {})) {
-    if (!has_shared_filters(session->filters)) drop_record(*session);
-    forget(session);
-  }
+  for (const auto& session : std::exchange(replaced_, {})) forget(session);
   arm();
 }
 
