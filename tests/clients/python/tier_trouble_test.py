@@ -5,6 +5,7 @@ import http.server
 import json
 import os
 import random
+import resource
 import signal
 import threading
 import time
@@ -41,6 +42,23 @@ class Trouble(TierCase):
         self.assertReads("quick", [b"first", b"second"])
         self.wait_until_cold("t")
         eventually(lambda: "written" not in self.problems(node))
+
+    def test_a_restore_of_which_the_disk_refuses_a_write_gives_no_offset_out_again(self):
+        lost, places = self.alone(), [("t", partition) for partition in range(4)]
+        self.create("t", partitions=4)
+        self.spread({place: values(0, 10) for place in places})
+        for place in places:
+            self.wait_until_cold(*place)
+        lost.empty()
+        node = self.alone("storage.file_bytes=64MiB")
+        self.create("ballast", {}, partitions=4)
+        self.spread({("ballast", partition): values(0, 1500) for partition in range(4)})
+        # The next write of each journal fails, and the file behind that has room.
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1 << 20, resource.RLIM_INFINITY))
+        eventually(lambda: node.tries("restore", "--store", "cold", "--yes").returncode == 0)
+        self.assertEqual([self.offset("t", -1, partition) for partition in range(4)], [10] * 4)
+        self.spread({place: values(10, 11) for place in places})
+        self.assertHas({place: values(0, 11) for place in places})
 
     def test_a_list_that_is_cut_short_is_not_taken_for_whole(self):
         class OfVersion1(http.server.BaseHTTPRequestHandler):
