@@ -253,7 +253,7 @@ class Restore {
       ask_tier(archive_, archive_.loops.front()->loop_of(partition.shard),
                [id = partition.id, start = log.described.start, end = log.end(), is_taken,
                 extents = std::vector(some.begin(), some.end())](Tier& tier, const Tier::Then& then) {
-                 if (!tier.inherit(id, start, end, extents, then)) *is_taken = false, then();
+                 tier.inherit(id, start, end, extents, [is_taken, then](bool taken) { *is_taken = taken, then(); });
                });
       if (!*is_taken) throw StepFailed("the topic '" + topic.name + "' has been written to before it was restored");
     }

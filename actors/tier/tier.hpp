@@ -100,8 +100,9 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
     Offset first, end;
   };
   std::optional<Hole> find_hole(const objects::ObjectName& name) const;
-  /// The partition's log is the objects, of which these are some. False: it has records of its own.
-  bool inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents, Then then);
+  /// The partition's log is the objects, of which these are some. Not taken: it has records of its own.
+  void inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents,
+               std::function<void(bool is_taken)> then);
   /// Puts the object into its manifest, or takes it out and leaves it where it is.
   void relist(const Extent& extent, bool is_listed, Then then);
 

@@ -7,6 +7,8 @@
 namespace braid::tier {
 namespace {
 
+constexpr std::int64_t kInheritAgainMs = 1000;
+
 /// Stands for offsets that only objects have, so that the log goes on behind them on every replica.
 Bytes batch_of_nothing(Offset base, std::int32_t last_offset_delta) {
   ByteWriter out(kBatchHeaderBytes);
@@ -120,29 +122,35 @@ std::optional<Tier::Hole> Tier::find_hole(const objects::ObjectName& name) const
   return hole.first < hole.end ? std::optional(hole) : std::nullopt;
 }
 
-bool Tier::inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents, Then then) {
+void Tier::inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents,
+                   std::function<void(bool)> then) {
   const auto shard = services.find_shard(partition);
-  if (!shard) return false;
+  if (!shard) return then(false);
   ShardLog& local = services.log_of(*shard);
   local.create(partition);
   const LogState state = local.state(partition);
   // The last two: a restore that broke off has been here.
-  if (state.end.value != 0 && state.end != end && state.log_start < end) return false;
+  if (state.end.value != 0 && state.end != end && state.log_start < end) return then(false);
   for (Offset at = state.end; at < end;) {
     const auto delta = static_cast<std::int32_t>(std::min<std::int64_t>(end.value - at.value, 1 << 30) - 1);
     const AppendRequest filler{.partition = partition,
                                .batch = batch_of_nothing(at, delta),
                                .base_offset = at,
                                .last_offset = Offset(at.value + delta)};
-    if (local.append(filler, [](Errc) {}) != Errc::none) return false;
+    if (local.append(filler, [](Errc) {}) != Errc::none) return then(false);
     at = Offset(filler.last_offset.value + 1);
   }
-  // Before the manifest in the shard's log: that is durable only with this.
-  if (state.log_start < end && local.set_log_start(partition, end, [](Errc) {}) != Errc::none) return false;
+  // The manifest only when this is durable: if the disk took that alone, offsets would begin at 0 again.
+  if (state.log_start < end) {
+    const auto go_on = guard([=, this](Errc error) {
+      later(error == Errc::none ? 0 : kInheritAgainMs, [=, this] { inherit(partition, start, end, extents, then); });
+    });
+    if (local.set_log_start(partition, end, go_on) != Errc::none) then(false);
+    return;
+  }
   std::vector changes{start_record(partition, start)};
   for (const Extent& extent : extents) changes.push_back(object_record(partition, extent, ObjectState::live));
-  change(*shard, std::move(changes), std::move(then));
-  return true;
+  change(*shard, std::move(changes), [then] { then(true); });
 }
 
 void Tier::relist(const Extent& extent, bool is_listed, Then then) {
