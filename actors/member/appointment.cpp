@@ -106,13 +106,16 @@ bool is_welcome_to_lead(const Situation& now, NodeId node) {
          (now.wishes.replicas.empty() || std::ranges::count(now.wishes.replicas, node) > 0);
 }
 
-bool is_lease_over(const cluster::ReplicaStatus& catalog, NodeId node, std::optional<std::int64_t> pulsed_at_ms,
-                   std::int64_t now_ms) {
-  constexpr std::int64_t kBehindPulseMs = 2000;  // the 400 until the next, the lease, and a tick
-  if (!pulsed_at_ms || now_ms >= *pulsed_at_ms + kBehindPulseMs) return true;
+bool does_port_refuse(const cluster::ReplicaStatus& catalog, NodeId node) {
   const cluster::NodeCard* card = catalog.roster.card_of(node);
   const auto why = card ? catalog.unreached.find(card->address) : catalog.unreached.end();
   return why != catalog.unreached.end() && why->second.ends_with("connection refused");
+}
+
+bool is_lease_over(const cluster::ReplicaStatus& catalog, NodeId node, std::optional<std::int64_t> pulsed_at_ms,
+                   std::int64_t now_ms) {
+  constexpr std::int64_t kBehindPulseMs = 2000;  // the 400 until the next, the lease, and a tick
+  return !pulsed_at_ms || now_ms >= *pulsed_at_ms + kBehindPulseMs || does_port_refuse(catalog, node);
 }
 
 DataNode next_appointment(const Situation& now) {

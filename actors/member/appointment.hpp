@@ -28,7 +28,8 @@ struct Situation {
 bool is_in_reach(const Situation& now, NodeId node);
 bool is_welcome_to_lead(const Situation& now, NodeId node);
 
-/// Whether that data node, which is out of reach, reads from its clients no more (actors/node/read_lease.hpp). That its
+bool does_port_refuse(const cluster::ReplicaStatus& catalog, NodeId node);
+/// Whether that data node's lease (actors/node/read_lease.hpp) is over, as far as this node has renewed it. That its
 /// connections have broken here it may not know: only a port that refuses says that nobody is there.
 bool is_lease_over(const cluster::ReplicaStatus& catalog, NodeId node, std::optional<std::int64_t> pulsed_at_ms,
                    std::int64_t now_ms);

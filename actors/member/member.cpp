@@ -10,6 +10,8 @@
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/kafka_dues.hpp"
+#include "actors/member/problem_log.hpp"
+#include "actors/member/succession.hpp"
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
@@ -66,8 +68,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void failed_to_allocate() override { end("no memory"); }
 
  private:
-  // -- what the replica says
-  // -------------------------------------------------------------------------------------------
+  // -- what the replica says ------------------------------------------------------------------------------------------
 
   void follow(const CatalogUpdate& update) {
     const CatalogChange& change = *update.change;
@@ -168,19 +169,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     next_refresh_ = after(kRefreshTrustMs, [this] { refresh_trust(); });
   }
 
-  /// Those that last, once each.
   void tell_problems() {
-    std::map<std::string, int> now;
-    for (const std::string& problem : options_.link->status()->problems())
-      if ((now[problem] = std::min(problems_[problem] + 1, 3)) == 2) log::warning("cluster", "{}", problem);
-    if (now.empty() && std::any_of(problems_.begin(), problems_.end(), [](auto& each) { return each.second >= 2; }))
-      log::info("cluster", "all nodes are together");
-    problems_ = std::move(now);
+    problems_.look_at(options_.link->status()->problems());
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }
 
-  // -- what the node owes the catalog
-  // ----------------------------------------------------------------------------------
+  // -- what the node owes the catalog ---------------------------------------------------------------------------------
 
   std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
   bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
@@ -223,8 +217,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   Situation situation() {
+    const NodeId node = *data_node();
     const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && replica_ &&
-                        is_lease_over(status_, *data_node(), replica_->pulsed_at_ms(*data_node()), loop().now_ms());
+                        is_lease_over(status_, node, pulsed_at_ms(replica_->pulses(), node), loop().now_ms());
     return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses,
             makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
   }
@@ -265,8 +260,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
   bool is_promotion_due() const {
     const auto told = lanes();
-    if (options_.duty != Duty::catalog || !is_noted_for_data() || !told || !told->leads_all || !told->ending.empty())
-      return false;
+    if (options_.duty != Duty::catalog || !is_noted_for_data() || !succession_.may_begin()) return false;
+    if (!told || !told->leads_all || !told->ending.empty()) return false;
     // The first message of a cluster that was formed of three is on a majority of them, too.
     return has_anybody_served() ||
            2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
@@ -280,8 +275,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
       looks_soon_ = false;
+      look_at_lease();
       look();
     }));
+  }
+
+  /// Also while the node stops: its successor waits for its word.
+  void look_at_lease() {
+    if (!replica_ || !noted_ || status_.phase != cluster::Phase::member) return;
+    const auto former = has_anybody_served() ? std::optional(dues_.known().served->node) : std::nullopt;
+    replica_->tell_ended_lease(succession_.look(situation(), former, replica_->pulses(), loop().now_ms()));
   }
 
   void look() {
@@ -366,8 +369,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     });
   }
 
-  // -- what the node asks
-  // ----------------------------------------------------------------------------------------------
+  // -- what the node asks ---------------------------------------------------------------------------------------------
 
   void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) override {
     // Else all who stand behind this batch wait for its time to run out, too.
@@ -432,6 +434,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void name_successor() override {
     if (options_.ended) return;
     makes_way_ = true;
+    look_at_lease();
     propose_successor();
   }
   bool propose_successor() {
@@ -473,16 +476,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool has_authority_ = false;
   security::Accounts accounts_;  ///< only while the node waits
 
-  std::optional<Administrator>
-      first_administrator_;  ///< the same in each round: any of them may be the one that counts
+  std::optional<Administrator> first_administrator_;  ///< the same in each round: any may be the one that counts
   std::vector<DamagedRange> suspects_;
+  Succession succession_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
   bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
   std::map<NodeId, std::int64_t> reached_at_ms_;
   std::weak_ptr<void> round_, starting_;
-  std::map<std::string, int> problems_;  ///< and how often in a row they were seen
+  ProblemLog problems_;
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, [this] { return own_status(); }};

@@ -5,8 +5,8 @@
 // So a loop reads from clients only on a lease that is shorter than it takes to replace a node:
 //
 // - On the data node it counts from heartbeats that a majority of a shard has answered. The node was heard then, so if
-//   it has been cut off since, the lease ends before it is missed (actors/member/member.cpp). That needs no leader of
-//   the catalog, and no follower in particular.
+//   it has been cut off since, the lease ends before a successor begins (actors/member/succession.hpp). That needs no
+//   leader of the catalog, and no follower in particular.
 // - Heartbeats say nothing of a way to the catalog's leader that fails alone. On a sign of that
 //   (cluster/may_be_replaced.hpp) it asks a majority of the catalog first.
 // - So does a loop of any node that is late: the answers that it finds are old, as are its clients' requests.

@@ -27,8 +27,10 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void send(NodeId to, Cargo cargo) {
     if (presence_) presence_->send(to, std::move(cargo));
   }
-  std::optional<std::int64_t> pulsed_at_ms(NodeId peer) const {
-    return presence_ ? presence_->pulsed_at_ms(peer) : std::nullopt;
+  const LastPulses& pulses() const { return context_.pulses; }
+  /// See `Pulse`. The peers hear of a change at once.
+  void tell_ended_lease(std::optional<NodeId> node) {
+    if (std::exchange(context_.ended_lease, node) != node) wake();
   }
   /// Before it is closed, so that nobody has to miss a leader first. True while it is passing the lead on.
   bool make_way() {

@@ -3,6 +3,7 @@
 // What the parts of a replica share, and what outlasts its starts.
 #pragma once
 
+#include "cluster/replica/last_pulse.hpp"
 #include "cluster/replica/options.hpp"
 #include "cluster/replica/requests.hpp"
 #include "cluster/replica/worker.hpp"
@@ -20,6 +21,8 @@ struct ReplicaContext {
   CatalogState published{};  ///< as the directories have it
   Identity own{};            ///< as the disk has it
   std::vector<Sighting> sightings{};
+  LastPulses pulses{};
+  std::optional<NodeId> ended_lease{};  ///< for the own pulses
 };
 
 }  // namespace braid::cluster

@@ -79,8 +79,8 @@ void Presence::wait_for(const std::string& sentence) {
 void Presence::end_turn() {
   if (!ending_ && !host_.end_turn())
     end({"the catalog's log has an entry of a newer version of Braid: upgrade this node", true});
-  if (!ending_ && std::exchange(told_in_force_, context_.published.applied_index) != context_.published.applied_index)
-    mesh_.send_pulses();
+  const decltype(told_) news{context_.published.applied_index, context_.ended_lease};
+  if (!ending_ && std::exchange(told_, news) != news) mesh_.send_pulses();
 }
 
 void Presence::try_to_form() {
@@ -99,7 +99,8 @@ Hello Presence::own_hello() const {
 
 Pulse Presence::own_pulse() const {
   const RosterRow* leading = leader() ? host_.roster().find(*leader()) : nullptr;
-  return {leading ? leading->card.address : "", context_.published.applied_index, loop_.wall_clock().value};
+  return {leading ? leading->card.address : "", context_.published.applied_index, loop_.wall_clock().value,
+          context_.ended_lease};
 }
 
 PeerIndexes Presence::peers() const {
@@ -144,7 +145,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
-    if (mesh_.reaches(peer.replica)) pulsed_at_ms_[peer.replica.node] = loop_.now_ms();
+    if (mesh_.reaches(peer.replica)) context_.pulses[peer.replica.node] = {loop_.now_ms(), pulse->ended_lease};
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }

@@ -36,10 +36,6 @@ class Presence final : Mesh::Handler {
   std::optional<ReplicaId> leader() const { return host_.replica().leader(); }
   ReplicaStatus status() const;
   PeerIndexes peers() const;
-  /// When its last pulse came while it was in reach.
-  std::optional<std::int64_t> pulsed_at_ms(NodeId peer) const {
-    return pulsed_at_ms_.contains(peer) ? std::optional(pulsed_at_ms_.at(peer)) : std::nullopt;
-  }
 
  private:
   Hello own_hello() const override;
@@ -66,9 +62,8 @@ class Presence final : Mesh::Handler {
   RaftHost host_;
   std::map<NodeId, std::string> leader_by_hearsay_;
   PeerIndexes in_force_;
-  std::map<NodeId, std::int64_t> pulsed_at_ms_;
-  std::map<NodeId, std::string_view> other_clocks_;  ///< those that differ from the own, and which way
-  std::uint64_t told_in_force_ = 0;
+  std::map<NodeId, std::string_view> other_clocks_;       ///< those that differ from the own, and which way
+  std::pair<std::uint64_t, std::optional<NodeId>> told_;  ///< what is in force, and whose lease has ended
   std::uint64_t ticks_since_mark_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;

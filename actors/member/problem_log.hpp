@@ -1,0 +1,31 @@
+// Braid, Apache-2.0.
+//
+// The cluster's problems come and go with each election. The log gets those that last, once each.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "runtime/log.hpp"
+
+namespace braid::member {
+
+class ProblemLog {
+ public:
+  /// At a steady pace, with all that there are.
+  void look_at(const std::vector<std::string>& problems) {
+    std::map<std::string, int> now;
+    for (const std::string& problem : problems)
+      if ((now[problem] = std::min(seen_[problem] + 1, 3)) == 2) log::warning("cluster", "{}", problem);
+    if (now.empty() && std::any_of(seen_.begin(), seen_.end(), [](auto& each) { return each.second >= 2; }))
+      log::info("cluster", "all nodes are together");
+    seen_ = std::move(now);
+  }
+
+ private:
+  std::map<std::string, int> seen_;  ///< how often in a row
+};
+
+}  // namespace braid::member
