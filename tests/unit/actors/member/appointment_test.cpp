@@ -258,6 +258,15 @@ TEST_CASE("a data node tells an election in the catalog from a leader that has l
   CHECK(!cluster::may_be_replaced(status));
 }
 
+TEST_CASE("what a node waits for does not hide what is wrong with its catalog", "[member]") {
+  cluster::MemberStatus status;
+  status.awaited = "it waits";
+  status.replica.sentence = "it is contradicted";
+  CHECK(status.problems() == std::vector<std::string>{"it waits", "it is contradicted"});
+  status.awaited = status.replica.sentence;
+  CHECK(status.problems().size() == 1);
+}
+
 TEST_CASE("no client is sent to a data node that says that it does not serve", "[member]") {
   braid::test::KafkaWorld world;
   auto& client = world.client();

@@ -19,6 +19,10 @@ struct NodesWithShards : ThreeNodes {
   void acknowledge_for(std::int64_t ms, Machine& follower, Machine& leading) {
     for (; ms > 0; ms -= 50, run_for(50)) tell(follower, leading, raft::AppendAccepted{});
   }
+  static std::uint64_t start_in_roster(const Machine& machine) {
+    const NodeCard* card = machine.status.roster.card_of(machine.options.node);
+    return card ? card->mark.start : 0;
+  }
   static std::uint64_t syncs_of(Machine& machine) { return machine.node.disk().count(SimDisk::Operation::sync); }
 };
 
@@ -44,6 +48,32 @@ TEST_CASE_METHOD(NodesWithShards, "a node that has forgotten only messages makes
   CHECK(!run_until([&] { return leader(); }, 10'000));
   form();
   CHECK(forgetful.status.replica != former);
+  CHECK(!forgetful.says("may be lost"));
+}
+
+TEST_CASE_METHOD(NodesWithShards, "a copy that is noticed behind its majority says so until the witness is emptied",
+                 "[nodes]") {
+  Machine &forgetful = n1, &witness = n2, &unaware = n3;
+  form();
+  crash(unaware);
+  REQUIRE(run_until([&] { return forgetful.status.leader && forgetful.status.leader->node != unaware.options.node; }));
+  run_for(5000);  // until nothing of that is left to write
+  const Files files = forgetful.copy_files();
+  const std::uint64_t copied_start = start_in_roster(forgetful);
+  acknowledge_for(50, forgetful, witness);
+  run_for(3000);
+  crash(witness);
+  put_files(forgetful, files);
+  start(forgetful);
+  start(unaware);
+  REQUIRE(run_until([&] { return start_in_roster(forgetful) > copied_start; }));
+  start(witness);
+  require_says(forgetful, "may be lost");
+  require_whole();
+  CHECK(forgetful.says("may be lost"));
+  put_files(witness, {});
+  form();
+  CHECK(run_until([&] { return !forgetful.says("may be lost"); }));
 }
 
 TEST_CASE_METHOD(NodesWithShards, "a power cut within the writing of a mark is not taken for a copy", "[nodes]") {

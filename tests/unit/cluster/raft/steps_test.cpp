@@ -186,6 +186,20 @@ TEST_CASE("a member that has contradicted the log is remembered for as long as i
   CHECK(!a.contradicted_by().has_value());
 }
 
+TEST_CASE("a leader whose log cannot have what is applied here has contradicted it", "[raft]") {
+  Stepped a;
+  a.hears('b', 3, append_after(at(1, 1), {at(2, 2), at(2, 3)}));
+  a.syncs_log();
+  a.hears('b', 3, Heartbeat{RaftIndex{3}});
+  a.says();
+  REQUIRE(a.log().applied().last == at(2, 3));
+  for (const auto possible : {at(1, 1), at(2, 2), at(2, 3), at(2, 4), at(4, 4)})
+    a.hears('c', 4, append_after(possible, {}));
+  CHECK(!a.contradicted_by().has_value());
+  a.hears('c', 4, append_after(GENERATE(at(4, 2), at(4, 3), at(1, 3), at(1, 4)), {}));
+  CHECK((a.contradicted_by() == named('c')));
+}
+
 TEST_CASE("nothing that a peer sends reaches an assertion", "[raft][long]") {
   std::mt19937_64 random(test_seed());
   int steps_as_leader = 0;
