@@ -51,9 +51,9 @@ bool MemberStatus::is_reassigning() const {
 
 std::vector<std::string> MemberStatus::problems() const {
   std::vector<std::string> all;
-  if (!awaited.empty() || !replica.sentence.empty())
-    all.push_back(awaited.empty() ? replica.sentence : awaited);
-  else if (!replica.leader)
+  if (!awaited.empty()) all.push_back(awaited);
+  if (!replica.sentence.empty() && replica.sentence != awaited) all.push_back(replica.sentence);
+  if (all.empty() && !replica.leader)
     all.emplace_back("the catalog has no leader: nothing in it can change until a majority of its voters is together");
   if (lacks_data)
     all.push_back(

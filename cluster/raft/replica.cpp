@@ -9,6 +9,11 @@ namespace {
 /// Behind a vote whose sync hangs. Older ones are lost, as any message may be.
 constexpr std::ptrdiff_t max_held_messages = 64;
 
+/// Whether no log can have both, since terms only grow along it.
+bool rules_out(Position one, Position other) {
+  return (one.index <= other.index && one.term > other.term) || (one.index >= other.index && one.term < other.term);
+}
+
 }  // namespace
 
 Replica::Replica(ReplicaId self, std::uint64_t node_start, Vote vote, StoredLog stored, Limits limits)
@@ -32,6 +37,10 @@ Receipt Replica::step(const Message& message) {
   if (request && request->ballot != Ballot::transfer && has_living_leader()) return Receipt::taken;
   if (message.term > term()) enter_term({message.term});  // §3.3
 
+  // §3.6: a leader has all that is committed. What lies before the base is not compared, so nothing else may show it.
+  if (const auto* append = std::get_if<Append>(&message.payload);
+      append && rules_out(append->previous, log_.applied().last))
+    note_contradiction(message.from, Receipt::impossible);
   if (message.is_from_leader()) return note_contradiction(message.from, hear_leader(message));
   if (request)
     consider_candidate(message.from, *request);

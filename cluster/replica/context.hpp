@@ -21,6 +21,7 @@ struct ReplicaContext {
   CatalogState published{};  ///< as the directories have it
   Identity own{};            ///< as the disk has it
   std::vector<Sighting> sightings{};
+  std::optional<ReplicaId> late_witness{};  ///< who has told it that it is a copy, when a majority had taken it in
   LastPulses pulses{};
   std::optional<NodeId> ended_lease{};  ///< for the own pulses
 };

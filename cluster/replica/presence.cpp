@@ -114,13 +114,8 @@ PeerIndexes Presence::peers() const {
 
 std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
   if (auto refusal = refusal_of_stranger(own_, context_.options.cluster_id, peer)) return refusal;
-  if (std::any_of(peer.sightings.begin(), peer.sightings.end(),
-                  [&](const auto& seen) { return own_.has_forgotten(seen); }))
-    end({.sentence = fmt::format(
-             "the data directory of node {} is older than what node {} has seen of it: it was put back from a copy",
-             own_.replica.node.value, peer.card.replica.node.value),
-         .charter = peer.charter,
-         .given_up = own_.replica});
+  for (const Sighting& seen : peer.sightings)
+    if (own_.has_forgotten(seen)) notice_copy(peer, seen.mark);
   if (!own_.charter && peer.charter)
     end({.sentence = fmt::format("{} is joining cluster \"{}\"", own_.address, peer.charter->cluster_id),
          .charter = peer.charter});
@@ -131,6 +126,19 @@ std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
       !host_.roster().has_room_for(peer.card.replica.node))
     return Refusal{fmt::format("a cluster has at most {} nodes", max_nodes)};
   return refusal_by_roster(host_.roster(), committed_members(), peer.card.replica);
+}
+
+/// A start of the copy's that is in the roster was committed by nodes that knew no better. They have gone on without
+/// what it has forgotten. The shards' logs need not show that: the witness's may simply be cut off.
+void Presence::notice_copy(const Hello& witness, const Mark& forgotten) {
+  const RosterRow* row = host_.roster().find(own_.replica);
+  if (row && (row->card.mark.start > forgotten.start || row->card.mark.nonce == own_.starts.back().nonce))
+    context_.late_witness = witness.card.replica;
+  end({.sentence = fmt::format(
+           "the data directory of node {} is older than what node {} has seen of it: it was put back from a copy",
+           own_.replica.node.value, witness.card.replica.node.value),
+       .charter = witness.charter,
+       .given_up = own_.replica});
 }
 
 void Presence::hear_refusal(const Refusal& refusal) {
@@ -236,6 +244,12 @@ ReplicaStatus Presence::status() const {
         status.sentence += fmt::format("{}the clock of node {} is more than a minute {} this node's",
                                        status.sentence.empty() ? "" : "; ", node.value, way);
   }
+  if (const auto witness = context_.late_witness;
+      witness && (status.phase == Phase::joining || committed_members().is_member(*witness)))
+    status.sentence += fmt::format(
+        "{}the cluster has gone on from a copy of this node while node {} was away: what that had acknowledged may be "
+        "lost, and it may have other messages than the rest until it is emptied",
+        status.sentence.empty() ? "" : "; ", witness->node.value);
   return status;
 }
 

@@ -46,6 +46,7 @@ class Presence final : Mesh::Handler {
   void on_room() override { wake_(); }
 
   const raft::Membership& committed_members() const { return host_.replica().log().applied().members; }
+  void notice_copy(const Hello& witness, const Mark& forgotten);
   void note_sighting(Sighting seen);
   void note_parcel(const Parcel& parcel);
   void save_mark();
