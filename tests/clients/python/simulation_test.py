@@ -274,6 +274,18 @@ faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
             answered += len(answers)
         self.assertGreaterEqual(answered, 20)
 
+    def test_what_a_deposed_data_node_was_about_to_define_does_not_turn_up_behind_its_successor(self):
+        """It has been told that it still leads, and stands still before its proposal leaves it."""
+        faults = [{"at": f"{ms}ms", "do": "request", "node": 1, "line": f"PUT /api/exchanges/%2F/x{ms}",
+                   "body": '{"type": "direct", "durable": true}'} for ms in range(3900, 4000, 4)]
+        faults += [{"at": "4s", "do": "pause", "node": 1, "for": "5s"}, {"at": "14s", "do": "stop", "node": "leader", "for": "1s"}]
+        faults += [{"at": at, "do": "request", "node": 2, "line": "GET /api/exchanges/%2F"} for at in ("13s", "20s")]
+        for seed in range(1, 13):
+            events = self.events(f"{CLIENTS.replace('8s', '21s')}faults: {json.dumps(faults)}\n", f"--seed={seed}")
+            before, behind = ({each["name"] for each in json.loads(event["value"])} for event in events
+                              if event["event"] == "answered" and event["to"].startswith("GET"))
+            self.assertEqual(before, behind, seed)
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
