@@ -12,6 +12,7 @@
 #include "actors/member/kafka_dues.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/succession.hpp"
+#include "actors/member/tenure_mark.hpp"
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
@@ -74,6 +75,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const CatalogChange& change = *update.change;
     state_ = update.state;
     facts_.follow(change);
+    tenure_.follow(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
     if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
     if (change.settings || !change.facts.empty()) refresh_trust();
@@ -312,6 +314,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     Bytes command = owed_command();
     // Any command makes the index grow, and the index is the epoch.
     const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
+    if (begins_epoch) replica_->propose(tenure_.note_own(state_.applied_index), [](const ApplyResult&) {});
     if (begins_epoch)
       command = create_own_topics(
           own_, state_shards_of(state_.shards, status_.roster.version() >= cluster::version_of_loans), loop());
@@ -326,7 +329,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->load_published(guard([this, round](CatalogContents contents) {
       if (!is_at_work()) return;
       if (is_start_due()) return hand_over(std::move(contents));
-      if (!is_promotion_due() || !std::exchange(has_new_epoch_, false)) return;
+      if (!is_promotion_due() || !std::exchange(has_new_epoch_, false) || !tenure_.is_own_in(contents.whole)) return;
       options_.duty = Duty::data;
       show_and_order();
       options_.promote({Duty::data, options_.link, std::move(contents)});
@@ -376,8 +379,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (lacks_majority())
       return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
-    // A successor reads AMQP's definitions once, and would not know of those that were committed behind that. And a
-    // node that has been deposed in its absence has let its clients do what they may no more.
+    // A node that has been deposed in its absence has let its clients do what they may no more.
     const auto tell = [this, answer = std::move(answer)](std::vector<ApplyResult> results) {
       if (is_deposed())
         std::ranges::fill(results, refused_command(Errc::unknown_outcome, "another node leads the shards now"));
@@ -471,6 +473,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   CatalogState state_;
   SharedSettings shared_;
   cluster::Facts facts_;
+  TenureMark tenure_;
   std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
   cluster::Wishes wishes_;
   bool has_authority_ = false;

@@ -24,6 +24,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/log/spill/partition_pool.hpp"
+#include "actors/member/tenure_mark.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/node/read_lease.hpp"
@@ -373,8 +374,9 @@ void Node::spawn_residents() {
   if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
   const bool has_bindings =
       std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
-  const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
-                                                   std::move(start_.contents.amqp));
+  const auto definitions =
+      amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
+                              std::move(start_.contents.amqp), {member::tenure_mark_in(start_.contents.whole)});
   guard_against_failure("the keeper of AMQP's definitions", definitions);
   guard_against_failure("the keeper of retained messages", retained);
   guard_against_failure("the pool of partitions for queues", pool);

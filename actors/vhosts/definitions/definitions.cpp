@@ -37,25 +37,28 @@ DefineBinding clean(const DefineBinding& binding) {
 
 DefinitionsKeeper::DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
                                      std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners,
-                                     TopicBridge bridge, std::vector<Definition> stored)
+                                     TopicBridge bridge, std::vector<Definition> stored,
+                                     std::vector<DefinitionEdit> fence)
     : Pinned(config, loop),
       services_(services),
       replicas_(std::move(replicas)),
       listeners_(std::move(listeners)),
       bridge_(std::move(bridge)),
+      fence_(std::move(fence)),
       stored_(std::move(stored)),
       memory_(services.budget, MemoryOf::queues) {}
 
 DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, TopicBridge bridge,
-                                   std::vector<Definition> stored) {
+                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence) {
   std::vector<DefinitionReplica> replicas;
   std::vector<QueueListener> listeners;
   for (VhostServices* each : services) {
     if (each != services.front()) replicas.push_back(spawn_definition_replica(each->loop, each->amqp));
     listeners.push_back(spawn_dead_letter_router(*each));
   }
-  auto definitions = spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas),
-                                                 std::move(listeners), std::move(bridge), std::move(stored));
+  auto definitions =
+      spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas), std::move(listeners),
+                                  std::move(bridge), std::move(stored), std::move(fence));
   for (VhostServices* each : services) each->amqp_definitions = definitions;
   return definitions;
 }
@@ -199,7 +202,7 @@ void DefinitionsKeeper::start_batch() {
 void DefinitionsKeeper::store(std::vector<DefinitionEdit> edits) {
   ++parts_missing_;
   ask(
-      this, services_.catalog, AlterDefinitions{std::move(edits)},
+      this, services_.catalog, AlterDefinitions{std::move(edits), fence_},
       [this](const DefinitionsAltered& altered) {
         if (altered.error != Errc::none) {
           BRAID_LOG_LIMITED(error, "amqp", {}, "definitions were not stored and are kept for another try: {}",

@@ -40,7 +40,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
  public:
   DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
                     std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners, TopicBridge bridge,
-                    std::vector<Definition> stored);
+                    std::vector<Definition> stored, std::vector<DefinitionEdit> fence);
   const char* name() const override { return "amqp-definitions"; }
 
  protected:
@@ -198,6 +198,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::vector<DefinitionReplica> replicas_;  ///< of the other loops
   std::vector<QueueListener> listeners_;     ///< by loop
   TopicBridge bridge_;
+  const std::vector<DefinitionEdit> fence_;
   std::map<std::string, std::uint32_t> topic_filters_;  ///< bindings of amq.topic by filter
   SetTopicFilters next_filters_;
   std::vector<Definition> stored_;                            ///< until it has been restored
@@ -222,7 +223,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 };
 
 /// Before the loops run; `services` by loop. `stored` is what the catalog has; until it is in force requests wait.
+/// The catalog takes changes while `fence` is as it was then (actors/member/tenure_mark.hpp).
 DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, TopicBridge bridge,
-                                   std::vector<Definition> stored);
+                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence = {});
 
 }  // namespace braid::amqp
