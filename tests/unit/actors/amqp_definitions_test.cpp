@@ -3,6 +3,7 @@
 // Definitions of AMQP in a node: refused in RabbitMQ's words, known to every loop when they are answered, and back
 // after a power failure if they are durable.
 #include "amqp_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -298,6 +299,23 @@ TEST_CASE("virtual hosts are apart from each other and stay until they are dropp
   CHECK_FALSE(world.vhost(0, "other").find_queue("q"));
   CHECK_FALSE(world.vhost(0, "other").topology().find_exchange("x"));
   CHECK(world.vhost(0, "other").topology().bindings() == 0);
+}
+
+TEST_CASE("a virtual host does not find the queues of an earlier one of its name behind a power failure") {
+  AmqpWorld world;
+  const auto make = [&] { return !world.define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal; };
+  REQUIRE(make());
+  auto request = world.queue_request("q", {});
+  request.vhost = "other";
+  REQUIRE_FALSE(world.define<amqp::QueueDefined>(request).refusal);
+  world.machine.disk().fail(SimDisk::Operation::write, 1, 1000000);  // not the catalog's
+  REQUIRE_FALSE(world.define<amqp::Defined>(amqp::DropVhost{"other"}).refusal);
+  CHECK_FALSE(make());
+  world.machine.disk().heal();
+  world.restart();
+  REQUIRE(make());
+  world.restart();
+  CHECK_FALSE(world.vhost(0, "other").find_queue("q"));
 }
 
 TEST_CASE("random definitions leave all loops alike, before and after power failures") {
