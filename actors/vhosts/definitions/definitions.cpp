@@ -348,6 +348,8 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     return promise.deliver({TopologyError{ReplyCode::precondition_failed,
                                           "the name of a vhost has 1 to 255 bytes and no zero among them"}});
   const auto there = services_.amqp.find(request.name);
+  if (!there && stored_ends_ < told_ends_)
+    return await_stored_ends({request, std::make_shared<Promise<Defined>>(std::move(promise))});
   if (!there)
     if (auto full = check_memory("add", "vhost", request.name)) return promise.deliver({std::move(full)});
   if (!there || there->definition() != request) {
@@ -356,6 +358,29 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     next_.edits.push_back(amqp::store(request));
   }
   answer_later(std::move(promise), Defined{});
+}
+
+/// Queues name their virtual host, so one whose end is lost in a crash would be a queue of the next of that name.
+void DefinitionsKeeper::await_stored_ends(const WaitingVhost& waiting) {
+  struct Asked {
+    std::size_t missing;
+    bool has_failed = false;
+  };
+  const auto asked = std::make_shared<Asked>(Asked{services_.queues.size()});
+  const auto answered = [this, waiting, asked, told = told_ends_](bool stored) {
+    asked->has_failed |= !stored;
+    if (--asked->missing > 0) return;
+    if (asked->has_failed)
+      return waiting.promise->deliver(
+          {TopologyError{ReplyCode::internal_error, "the deletion of an earlier vhost could not be stored"}});
+    stored_ends_ = std::max(stored_ends_, told);
+    restored_.when_open(this, waiting, &DefinitionsKeeper::define_waiting);
+  };
+  for (const QueueHost& host : services_.queues)
+    ask(
+        this, host, SyncSettlements{},
+        [answered](const SettlementsSynced& synced) { answered(synced.error == QueueErrc::none); },
+        [answered](const caf::error&) { answered(false); });
 }
 
 /// A virtual host that is not to be found any more, while what was in it goes.
@@ -408,6 +433,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
     if (!name.empty() && !name.starts_with("amq.")) topology.watcher().exchange_goes(number);
   }
   topology.watch({});
+  ++told_ends_;
   next_.edits.push_back(forget(amqp::store(DefineVhost{view.name()})));
   answer_later(std::move(end.promise), Defined{});
   return true;

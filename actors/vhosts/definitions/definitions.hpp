@@ -114,6 +114,12 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void drop(const DropExchange& request, Promise<Defined> promise);
   void bind(const DefineBinding& request, Promise<Defined> promise);
   void define(const DefineVhost& request, Promise<Defined> promise);
+  struct WaitingVhost {
+    DefineVhost request;
+    std::shared_ptr<Promise<Defined>> promise;
+  };
+  void await_stored_ends(const WaitingVhost& waiting);
+  void define_waiting(const WaitingVhost& waiting) { define(waiting.request, std::move(*waiting.promise)); }
   void drop(const DropVhost& request, Promise<Defined> promise);
   struct VhostEnd;
   /// Of what was in it; true when that was all.
@@ -212,6 +218,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   bool matching_ = false;
   std::map<std::pair<std::shared_ptr<const Policy>, std::shared_ptr<const Policy>>, RulesRef> merged_rules_;
   std::size_t answers_missing_ = 0;
+  /// How often hosts were told to delete queues that have no virtual host any more, and how many of these are durable.
+  std::uint64_t told_ends_ = 0, stored_ends_ = 0;
   RequestGate restored_;
 
   DefinedMemory memory_;  ///< of all loops' directories

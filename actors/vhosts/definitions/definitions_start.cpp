@@ -78,6 +78,7 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
   const auto loop_index = static_cast<std::uint32_t>(queue_loop(services_, queue.name));
   if (!rules) {
     log::warning("amqp", "a queue that belongs to no virtual host is deleted");
+    ++told_ends_;
     ask(
         this, services_.queues[loop_index], DeleteQueue{queue.queue}, [](const QueueEmptied&) {},
         [](const caf::error&) {});
