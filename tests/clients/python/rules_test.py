@@ -379,6 +379,12 @@ class RulesTest(SecuredCase):
         self.braid("acl", "remove", "deny", "*", "write", "topic:ordinary", "--from", "127.0.0.1")
         self.assertEqual(len(self.braid("acl", "list").stdout.splitlines()), 1)
 
+    def test_to_delete_a_virtual_host_again_takes_the_rules_that_a_crash_has_left(self):
+        self.user("ada")
+        self.rules("allow user:ada read queue:q", vhost="gone")
+        self.assertEqual(self.http("DELETE", "/api/vhosts/gone")[0], 404)
+        self.assertEqual(self.admin("GET", "/api/v1/rules"), {"rules": [], "total": 0})
+
     def test_rabbitmqs_permissions_are_too_and_an_export_brings_all_back(self):
         self.admin("PUT", "/api/vhosts/dev")
         self.admin("PUT", "/api/users/ada", {"password": PASSWORD, "tags": "monitoring,management"})
