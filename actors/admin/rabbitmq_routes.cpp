@@ -132,17 +132,19 @@ void put_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 
 void delete_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.delete_vhost(request.names[0], [request, reply](const Result<bool, AdminError>& done) {
-    if (!done || !*done || !request.accounts->ever_had_users()) return reply(after_delete(done));
-    // Else whoever had the old one would have the next of its name.
+    if (!done || !request.accounts->ever_had_users()) return reply(after_delete(done));
+    // Else whoever had the old one would have the next of its name. Also if it is gone: a first try may end here.
     request.change_accounts(
         [vhost = request.names[0]](security::Accounts& accounts) {
           const auto is_its = [&](const security::Rule& rule) { return rule.vhost == vhost && vhost != "*"; };
           security::Accounts(accounts).each_rule([&](const std::string& subject, const security::Rule& rule) {
             if (is_its(rule)) accounts.remove_rules(subject, is_its);
           });
-          return after_delete(true);
+          return after_delete(true);  // an error would take the change back
         },
-        reply);
+        [reply, was_there = *done](AdminResponse response) {
+          reply(response.status < 400 ? after_delete(was_there) : std::move(response));
+        });
   });
 }
 
