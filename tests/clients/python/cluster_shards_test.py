@@ -19,7 +19,7 @@ import proton
 from amqp10_wire import Wire, composite, opening, sender, transfer
 from broker import HOST, eventually
 from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
-from kafka_requests import ask
+from kafka_requests import ask, ask_at_once, found
 from secured import Mqtt
 from tls_case import PATIENCE_S, packet, receive, run
 
@@ -77,6 +77,34 @@ class Failover(ShardsCase):
             return (handed - began).total_seconds() < 1
 
         self.assertTrue(any(stops_sooner() for _ in range(5)), "a machine may stall, but not each time")
+
+    def test_a_leader_that_stops_tells_members_to_look_for_another_coordinator(self):
+        """kafkajs would keep to the dead one. Each is refused once: librdkafka would give a commit up."""
+        leader, not_coordinator = self.serving(*self.formed()), 16
+        leader.braid("topic", "create", "orders")
+        connections = [self.enterContext(socket.create_connection((HOST, leader.ports["kafka"]), PATIENCE_S)) for _ in range(2)]
+        requests = [("OffsetCommit", 5, dict(group_id="committed", generation_id_or_member_epoch=-1, name="orders")),
+                    ("Heartbeat", 3, dict(group_id="beaten", member_id="any"))]
+        join = ("JoinGroup", 5, dict(group_id="joined", session_timeout_ms=30000, protocol_type="any", name="any", metadata=b""))
+
+        def refusals(connection, request):
+            """Of the request, and of a join before and behind it. They go in one write, so all are answered or none."""
+            answers = ask_at_once(connection, join, request, request, join)
+            self.assertTrue(all(each is not None for each in answers), "it has gone without a word")
+            return [not_coordinator in found(each, "error_code") for each in answers]
+
+        def refusals_until_it_stops(connection, request):
+            refused = []
+            while not (told := refusals(connection, request))[0]:
+                refused += told[1:3]
+            return sum(refused + told[1:3]), told[3]
+
+        for each in zip(connections, requests):
+            self.assertEqual(refusals(*each), [False] * 4)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            outcomes = pool.map(refusals_until_it_stops, connections, requests)
+            self.assertEqual(leader.stop(), 0)
+            self.assertEqual(list(outcomes), [(1, True)] * 2)
 
     def lasting_mqtt5(self, node):
         connection = self.enterContext(socket.create_connection((HOST, node.ports["mqtt"]), PATIENCE_S))

@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # Any request of Kafka in any version, as kafka-python writes and reads it: clients send few of them, and only the newest.
+import contextlib
 import struct
 
 from kafka.protocol import admin, consumer, metadata, producer, sasl
@@ -44,11 +45,30 @@ def ask(connection, request, version, **values):
     return exchange(connection, request, version, filled(MESSAGES[request + "Request"], version, values))
 
 
+def ask_at_once(connection, *questions):
+    """Each is a request, its version and its values. They go in one write."""
+    with contextlib.suppress(ConnectionError):
+        connection.sendall(b"".join(framed(filled(MESSAGES[request + "Request"], version, values), version)
+                                    for request, version, values in questions))
+    return [answer(connection, request, version) for request, version, _ in questions]
+
+
 def exchange(connection, request, version, message):
+    try:
+        connection.sendall(framed(message, version))
+    except ConnectionError:
+        return None
+    return answer(connection, request, version)
+
+
+def framed(message, version):
     message.API_VERSION = version
     message.with_header()
+    return message.encode(header=True, framed=True)
+
+
+def answer(connection, request, version):
     try:
-        connection.sendall(message.encode(header=True, framed=True))
         length = receive(connection, 4)
     except ConnectionError:
         return None
