@@ -5,6 +5,7 @@
 
 #include "actors/door/caller_view.hpp"
 #include "actors/groups/coordinator_of.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "cluster/shards/lane.hpp"
 #include "cluster/still_serves.hpp"
 #include "model/internal_topics.hpp"
@@ -50,6 +51,21 @@ OpenGroup Access::open_group(Verb verb, std::string_view name) {
   if (services_.data_elsewhere) return {std::move(group.name), {}, ErrorCode::not_coordinator};
   group.coordinator = coordinator_of(services_, services_.coordinators, group.name);
   return group;
+}
+
+bool Access::is_node_leaving() const {
+  return services_.health && services_.health->is_stopping() && services_.is_replicated();
+}
+
+OpenGroup Access::open_group_to_join(std::string_view name) {
+  OpenGroup group = open_group(Verb::read, name);
+  if (group.coordinator && is_node_leaving()) return {std::move(group.name), {}, ErrorCode::not_coordinator};
+  return group;
+}
+
+OpenGroup Access::open_group_as_member(std::string_view name) {
+  const bool gives_notice = is_node_leaving() && std::exchange(is_owed_notice_, false);
+  return gives_notice ? open_group_to_join(name) : open_group(Verb::read, name);
 }
 
 void Access::keep_visible(GroupsListed& listed) const {

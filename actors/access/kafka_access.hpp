@@ -104,6 +104,12 @@ class Access final : public ConnectionAccess {
   bool misses_coordinator() const;
 
   OpenGroup open_group(Verb verb, std::string_view name);
+  /// A coordinator that is about to stop says NOT_COORDINATOR first, since kafkajs looks for another only when it is
+  /// told to. It lets nobody join: who has just done so is not told again.
+  OpenGroup open_group_to_join(std::string_view name);
+  /// For a heartbeat or a commit. Only one is refused, and only on a connection from before: others come back while
+  /// this node is still named, and librdkafka gives up a commit that is refused again and again.
+  OpenGroup open_group_as_member(std::string_view name);
   /// Asks each coordinator, and calls `done(GroupsListed)` with what of its answer the client may describe.
   template <class Self, class Done>
   std::size_t list_groups(Self* self, Done done) {
@@ -227,6 +233,9 @@ class Access final : public ConnectionAccess {
   void keep_visible(GroupsListed& listed) const;
   OpenTransaction find_transaction(std::string whole, ErrorCode without_topic) const;
   CreateTopics create_transactions_topic() const;
+  bool is_node_leaving() const;
+
+  bool is_owed_notice_ = !is_node_leaving();
 };
 
 }  // namespace braid::kafka

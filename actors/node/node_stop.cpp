@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// A node's end, in order. It serves until others have its loans. From then until a successor leads, a data node's whole
-// cluster takes no write; so there it waits for no client, and closes its journals only behind handing over.
+// A node's end, in order. It serves until others have its loans, and groups have had notice. From then until a
+// successor leads, a data node's whole cluster takes no write; so there it waits for no client, and closes its journals
+// only behind handing over.
 #include "actors/admin/admin_agent.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/extensions/node_extensions.hpp"
@@ -18,7 +19,7 @@ namespace {
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
 constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10;
-constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200;
+constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500;
 
 /// Sessions that have answers to give, or a will to store, end behind their commits. When for a while no loop has had a
 /// session end or anything to commit, those that are left wait for their peers.
@@ -47,6 +48,15 @@ void await_return_of_loans(Services& services, std::int64_t until_ms, const std:
   services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
 }
 
+/// Members of groups can only be told that their coordinator goes when they ask something (kafka::Access), as those do
+/// that are reading, or whose partition has just moved. The node serves meanwhile, unless it has lost its term.
+void await_group_members(Services& services, const std::atomic<bool>& has_lost_term, std::int64_t until_ms,
+                         const std::function<void()>& then) {
+  if (has_lost_term || services.metrics.kafka_connections == 0 || services.loop.now_ms() >= until_ms) return then();
+  services.loop.after(kLookAtSessionsMs,
+                      [=, &services, &has_lost_term] { await_group_members(services, has_lost_term, until_ms, then); });
+}
+
 }  // namespace
 
 void Node::stop(std::function<void(bool)> done) {
@@ -71,6 +81,12 @@ void Node::stop(std::function<void(bool)> done) {
                    everywhere([](Services& services, std::function<void()> finished) {
                      await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
                    }));
+  const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
+  if (hands_over)
+    terminator_->add("give notice to groups", kDrainSessionsMs,
+                     everywhere([this](Services& services, std::function<void()> finished) {
+                       await_group_members(services, has_lost_term_, services.loop.now_ms() + kNoticeMs, finished);
+                     }));
   terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
                      for (auto& listener : listeners_[services.loop.index().value])
                        caf::anon_send(listener, StopListening{});
@@ -83,7 +99,6 @@ void Node::stop(std::function<void(bool)> done) {
                    }));
   const auto ending = std::make_shared<SessionsEnding>();
   ending->loops_with_sessions = loops_.size();
-  const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
   // Until it has started anew the cluster lacks it. And a request that the read lease holds back would never come.
   const bool hurries = hands_over || has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,

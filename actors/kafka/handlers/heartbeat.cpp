@@ -24,8 +24,8 @@ void heartbeat(Session& session, const Call& call, HeartbeatRequest request) {
   beat.member = request.member_id.str();
   beat.instance = string(request.group_instance_id);
   beat.generation = request.generation_id;
-  session.ask_coordinator(session.access().open_group(Verb::read, request.group_id.view()), std::move(beat),
-                          GroupError{}, [&session, call](const GroupError& result) { respond(session, call, result); });
+  session.ask_coordinator(session.access().open_group_as_member(request.group_id.view()), std::move(beat), GroupError{},
+                          [&session, call](const GroupError& result) { respond(session, call, result); });
 }
 
 }  // namespace braid::kafka

@@ -61,7 +61,7 @@ void join_group(Session& session, const Call& call, JoinGroupRequest request) {
     join.protocols.push_back({protocol.name.str(), std::move(protocol.metadata)});
 
   session.set_patient(call);
-  session.ask_coordinator(session.access().open_group(Verb::read, request.group_id.view()), std::move(join), refused,
+  session.ask_coordinator(session.access().open_group_to_join(request.group_id.view()), std::move(join), refused,
                           [&session, call](JoinedGroup joined) { respond(session, call, std::move(joined)); });
 }
 

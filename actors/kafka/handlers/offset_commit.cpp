@@ -110,7 +110,7 @@ void offset_commit(Session& session, const Call& call, OffsetCommitRequest reque
   const bool by_id = call.version >= kFirstOffsetCommitWithIds;
   const auto work = std::make_shared<CommitWork<OffsetCommitResponse>>(session, call);
   CommitOffsets& commit = work->commit;
-  work->group = session.access().open_group(Verb::read, request.group_id.view());
+  work->group = session.access().open_group_as_member(request.group_id.view());
   commit.member = request.member_id.str();
   commit.instance = string(request.group_instance_id);
   commit.knows_member_epochs = call.version >= kFirstOffsetCommitWithMemberEpoch;

@@ -104,7 +104,6 @@ void NodeHealth::listens() {
 }
 
 void NodeHealth::stops() {
-  const std::lock_guard lock(mutex_);
   stopping_ = true;
 }
 

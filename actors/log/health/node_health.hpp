@@ -4,6 +4,7 @@
 // the very one that does not turn. Parts of the broker say what has become of them; `report` makes it a HealthReport.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -36,6 +37,7 @@ class NodeHealth {
   void has_read(const std::string& what);
   void listens();
   void stops();
+  bool is_stopping() const { return stopping_; }
   void disk_is_low(bool low);
   void journals_are_gone(bool gone);
   /// On a node that has object stores: what is wrong with them, a sentence each.
@@ -57,7 +59,8 @@ class NodeHealth {
   mutable std::mutex mutex_;
   std::vector<LoopState> loops_;
   std::map<std::string, std::size_t> reading_;
-  bool listening_ = false, stopping_ = false, disk_low_ = false, journals_gone_ = false;
+  std::atomic<bool> stopping_ = false;
+  bool listening_ = false, disk_low_ = false, journals_gone_ = false;
   std::optional<HealthCheck> stores_;
 };
 
