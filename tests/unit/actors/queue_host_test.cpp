@@ -272,3 +272,26 @@ TEST_CASE("a queue at its limit refuses what is too much and says so") {
   bad.queues = {large};
   CHECK(world.call<Published>(world.own(), 0, bad).error == QueueErrc::invalid_batch);
 }
+
+TEST_CASE("a snapshot takes no longer for all the queues that have come and gone") {
+  QueueWorld world;
+  // As a replicated shard has it after so many.
+  const ShardId shard(0);
+  constexpr std::int64_t gone = 1ll << 38;
+  world.in(world.own(), [&](QueueSession&) {
+    world.journal(0).advance_start(shard, {spent_numbers_partition(shard, false), Offset(gone)});
+  });
+  world.stop_and_start();
+
+  DeclareQueue request;
+  request.name = world.neighbours(1).front();
+  request.definition = Bytes::copy(std::string(100'000, 'x'));  // enough for a snapshot
+  const QueueId queue = world.call<QueueDeclared>(world.own(), 0, request).queue;
+  REQUIRE(queue == queue_id(shard, gone));
+  const auto is_written_anew = [&] { return world.journal(0).state(PartitionId(1)).log_start.value > 0; };
+  int steps = 0;
+  world.wait([&] { return is_written_anew() || ++steps == 5000; });
+  REQUIRE(is_written_anew());
+  world.restart();
+  CHECK(world.find(request.name).queue == queue);
+}
