@@ -100,10 +100,8 @@ QueueHostActor::Row& QueueHostActor::add_row(QueueId queue, Shard& shard, Stored
   row->queue = std::move(stored);
   row->used_ms = loop().now_ms();
   Row& added = *row;
-  if (is_session_queue(queue))
-    shard.sessions.insert(queue.value);
-  else
-    by_name_.emplace(added.queue.name, &added);
+  if (!is_session_queue(queue)) by_name_.emplace(added.queue.name, &added);
+  shard.rows.insert(queue);
   rows_.emplace(queue, std::move(row));
   defined_.set(defined_.bytes() + added.defined_bytes());
   watch_expiry(added);
@@ -400,10 +398,8 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   unstored_bytes_ -= row.unstored_bytes;
   count_amendments(row, 0);
   defined_.set(defined_.bytes() - row.defined_bytes());
-  if (is_session_queue(id))
-    shard.sessions.erase(id.value);
-  else
-    by_name_.erase(row.queue.name);
+  if (!is_session_queue(id)) by_name_.erase(row.queue.name);
+  shard.rows.erase(id);
   rows_.erase(id);
   if (!stored) {
     drop_logs(shard, id, max_priority);

@@ -65,7 +65,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::unique_ptr<StateLog> log;
     std::uint64_t next_queue = 1;
     std::uint64_t next_session = 1;     ///< number of a session's queue
-    std::set<std::uint64_t> sessions;   ///< queues of sessions that have a row
+    std::set<QueueId> rows;             ///< its queues that have one, those of sessions last
     std::unordered_set<QueueId> found;  ///< at the start: queues whose sessions have not been named yet
     /// While the state is being read: by queue, in the order of the numbers.
     struct Read {
@@ -269,8 +269,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// For a snapshot: two walks over the queues of a shard by their numbers, the first for definitions only.
   struct SnapshotPlace {
     bool only_definitions = true;
-    std::uint64_t number = 1;
-    std::uint64_t session = 0;  ///< behind the others
+    QueueId next{0};
   };
   bool add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice);
   void restore(Row& row, Queue& queue, bool& sound) const;

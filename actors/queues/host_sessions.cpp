@@ -215,7 +215,7 @@ void QueueHostActor::forget_row(QueueId queue) {
   Row& row = *find(queue);
   count_amendments(row, 0);
   defined_.set(defined_.bytes() - row.defined_bytes());
-  row.shard->sessions.erase(queue.value);
+  row.shard->rows.erase(queue);
   rows_.erase(queue);
 }
 

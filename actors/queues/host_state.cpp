@@ -22,7 +22,7 @@ constexpr std::int64_t kHostRetryMs = 1000;
 constexpr std::size_t kWakeSlice = 200, kStartSlice = 500;
 /// Of queues that have changed, in one turn.
 constexpr std::size_t kFlushSlice = 1000;
-/// Numbers of queues that a slice of a snapshot looks at; most of them may have gone.
+/// Queues that a slice of a snapshot looks at; most of them may not be stored.
 constexpr std::size_t kSnapshotStep = 10'000;
 
 /// As they go to the log. A session's messages are delivered behind their sync, and need no more than the truth.
@@ -378,36 +378,24 @@ void QueueHostActor::snapshot_if_due(Shard& shard, bool disk_is_low) {
 bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
   // To ask a queue for all of its state is to take what has changed of it as written.
   flush();
-  for (std::size_t looked_at = 0; place.number < shard.next_queue; ++place.number) {
+  std::size_t looked_at = 0;
+  for (auto at = shard.rows.lower_bound(place.next); at != shard.rows.end(); ++at) {
+    const QueueId id = place.next = *at;
+    if (place.only_definitions && is_session_queue(id)) break;  // these have none
     if (slice.is_full() || ++looked_at > portion(kSnapshotStep)) return true;
-    const QueueId id = queue_id(shard.id, place.number);
-    const Row* row = find(id);
-    if (!row || !row->is_stored()) continue;
-    if (row->active && row->active->dirty) return true;
-    slice.add({encode_key({'D', id}), encode_definition(row->queue)});
-    if (place.only_definitions) continue;
-    if (row->active) {
-      for (const Queue::Change& change : changes_to_keep(id, row->active->queue, true)) slice.add(to_state(id, change));
-    } else {
-      for (const Queue::Change& change : row->saved) slice.add(to_state(id, change));
-    }
-  }
-  if (std::exchange(place.only_definitions, false)) {
-    place.number = 1;
-    return true;
-  }
-  for (auto at = shard.sessions.upper_bound(place.session); at != shard.sessions.end(); ++at) {
-    if (slice.is_full()) return true;
-    const Row& row = *find(QueueId(*at));
+    const Row& row = *find(id);
+    if (!row.is_stored()) continue;
     if (row.active && row.active->dirty) return true;
-    place.session = *at;
+    if (!is_session_queue(id)) slice.add({encode_key({'D', id}), encode_definition(row.queue)});
+    if (place.only_definitions) continue;
     if (row.active) {
-      for (const Queue::Change& change : row.active->queue.changes(true)) slice.add(to_state(row.id, change));
+      for (const Queue::Change& change : changes_to_keep(id, row.active->queue, true)) slice.add(to_state(id, change));
     } else {
-      for (const Queue::Change& change : row.saved) slice.add(to_state(row.id, change));
+      for (const Queue::Change& change : row.saved) slice.add(to_state(id, change));
     }
   }
-  return false;
+  place.next = QueueId(0);
+  return std::exchange(place.only_definitions, false);
 }
 
 }  // namespace braid
