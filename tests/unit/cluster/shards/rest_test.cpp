@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "ledger.hpp"
+#include "support/heap.hpp"
 #include "support/seed.hpp"
 
 namespace braid::cluster::test {
@@ -84,6 +85,31 @@ TEST_CASE_METHOD(Resting, "history goes after a minute, but not while a follower
   shards.run_for(70'000);
   CHECK(shards.tally["offers"] == offers);
   CHECK(have_history() == 0);
+}
+
+TEST_CASE("the room for the history of a burst goes with it, though its shard is never quite idle", "[shards]") {
+  ShardWorld shards{{.seed = test_seed()}, 3, 4 << 20};
+  Ledger ledger{shards};
+  REQUIRE(shards.form());
+  const auto append = [&](std::size_t count) {
+    const std::size_t all = ledger.acknowledged + count;
+    shards.on(shards.appointed(), [&] {
+      for (std::size_t i = 0; i < count; ++i) ledger.append(shards.appointed(), 0);
+    });
+    REQUIRE(shards.run_until([&] { return ledger.acknowledged == all; }));
+  };
+  const auto all_have_at_most = [&](std::size_t bytes) {
+    return std::ranges::all_of(shards.keepers, [&](const Keeper& it) { return it.lane->memory_bytes() <= bytes; });
+  };
+  for (int i = 0; i < 100; ++i) append(150);
+  for (int i = 0; !all_have_at_most(10'000); ++i) {
+    REQUIRE(i < 1000);
+    append(1);
+    shards.run_for(10'000);
+  }
+  const std::size_t with_a_trickle = braid::test::heap_bytes_in_use();
+  REQUIRE(shards.run_until([&] { return all_have_at_most(0); }, 600'000));
+  CHECK(with_a_trickle < braid::test::heap_bytes_in_use() + 1'000'000);
 }
 
 TEST_CASE_METHOD(Resting, "a follower that falls silent during the rest is missed", "[shards]") {
