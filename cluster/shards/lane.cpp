@@ -388,7 +388,8 @@ void Lane::age_history() {
 }
 
 std::size_t Lane::forget_oldest() {
-  const Remembered oldest = history_.pop_front();
+  const Remembered oldest = history_.front();
+  history_.pop_front();
   history_bytes_ -= oldest.bytes;
   oldest.replica->forget_through(oldest.index);
   return oldest.bytes;

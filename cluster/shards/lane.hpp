@@ -183,7 +183,7 @@ class Lane {
   std::map<NodeId, Outbox> outboxes_;
   Fifo<std::pair<AppendDone, Errc>> answers_;
   std::deque<SharedAppend> shared_;
-  Fifo<Remembered> history_;
+  std::deque<Remembered> history_;
   std::size_t history_bytes_ = 0;
   std::int64_t history_needed_at_ms_ = 0, outdated_before_ms_ = INT64_MIN;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;

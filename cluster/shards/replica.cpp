@@ -18,6 +18,8 @@ constexpr raft::Limits shard_limits{
 constexpr std::uint32_t ballot_ticks = 4;
 /// So long behind the catalog's word a borrower hurries. Later the loan may have ended without its hearing of it.
 constexpr std::uint32_t fresh_loan_ticks = 8;
+/// Entries whose room is not worth giving back.
+constexpr std::size_t short_history = 64;
 
 }  // namespace
 
@@ -392,7 +394,13 @@ void ShardReplica::load(const raft::LoadRequest& request) {
 
 void ShardReplica::forget_through(RaftIndex index) {
   if (history_.empty() || history_.front().position.index > index) return;
+  longest_history_ = std::max(longest_history_, history_.size());
   while (!history_.empty() && history_.front().position.index <= index) history_.pop_front();
+  // Else each shard that is never quite idle would keep the room for all the history of its lane, once it has had that.
+  if (longest_history_ > short_history && history_.size() < longest_history_ / 4) {
+    longest_history_ = history_.size();
+    for (raft::Entry& kept : std::exchange(history_, {})) history_.push_back(std::move(kept));
+  }
   if (raft_) raft_->forget_through(std::min(index, applied_.index));
 }
 

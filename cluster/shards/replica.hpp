@@ -211,6 +211,7 @@ class ShardReplica final : public Quorum {
   raft::Position applied_;
   Fifo<Written> tail_;
   Fifo<raft::Entry> history_;
+  std::size_t longest_history_ = 0;  ///< in the room that it has now
   std::uint64_t writes_begun_ = 0, writes_ended_ = 0;
   Fifo<std::pair<std::uint64_t, std::function<void()>>> when_written_;
   std::uint32_t ticks_as_candidate_ = 0;
