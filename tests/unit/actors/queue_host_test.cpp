@@ -3,6 +3,7 @@
 // Queues in a node: declared, published to, consumed and deleted by sessions, over power failures and ordered ends.
 #include "persistence/testing/sim_disk.hpp"
 #include "queue_world.hpp"
+#include "support/heap.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -128,6 +129,23 @@ TEST_CASE("deleting tells the consumers, honours its conditions, and leaves noth
   const auto anew = world.declare(name);
   CHECK(anew.created);
   CHECK(anew.ready == 0);
+}
+
+TEST_CASE("a session that lives on keeps nothing for what it held of a queue that is deleted") {
+  QueueWorld world;
+  const auto queue = world.declare(world.neighbours(1)[0]).queue;
+  const auto session = world.session(std::make_shared<Noted>());
+  constexpr std::uint64_t holders = 3000;
+  world.publish(0, {queue}, std::vector<std::string>(holders, "x"));
+  for (std::uint64_t holder = 1; holder <= holders; ++holder)
+    REQUIRE(world.call<MessageGot>(session, 0, GetMessage{queue, session, holder, false}).runs.size() == 1);
+  REQUIRE(world.call<QueueEmptied>(session, 0, DeleteQueue{queue}).error == QueueErrc::none);
+  world.world.run_for(300'000);  // the journal lets go of its part
+
+  const std::size_t with_it = heap_bytes_in_use();
+  world.in(session, [](QueueSession& actor) { actor.quit(); });
+  world.world.run_for(100);
+  CHECK(with_it < heap_bytes_in_use() + 20 * holders);
 }
 
 TEST_CASE("a deletion that the disk has refused is made up for before anything rests on it") {
