@@ -373,10 +373,9 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   const bool stored = row.is_stored();
   if (row.active) {
     for (const ConsumerKey& key : row.active->consumers)
-      if (const auto session = sessions_.find(key.session); session != sessions_.end()) {
+      if (const auto session = sessions_.find(key.session); session != sessions_.end())
         send(session->second.handle, ConsumerCancelled{id, key.consumer});
-        session->second.consumers.erase({id, key.consumer});
-      }
+    for (const ConsumerKey& key : row.active->queue.all_known()) forget(id, key);
     loaded_bytes_ -= row.active->loaded_bytes;
     active_.erase(id);
     for (const std::uint64_t token : row.active->gets) {

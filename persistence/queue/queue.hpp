@@ -131,6 +131,7 @@ class Queue {
   bool is_active(const ConsumerKey& key) const;
   /// Subscribed, or holds something, or waits for a single message.
   bool knows(const ConsumerKey& key) const { return by_key_.contains(key); }
+  std::vector<ConsumerKey> all_known() const;
   /// No more deliveries. What it holds stays until it is settled, or is requeued at once; then its single gets end,
   /// too.
   void stop(const ConsumerKey& key, bool requeue, bool counted);

@@ -103,6 +103,12 @@ bool Queue::is_active(const ConsumerKey& key) const {
   return found != by_key_.end() && (!settings_.single_active_consumer || found->second == active_);
 }
 
+std::vector<ConsumerKey> Queue::all_known() const {
+  std::vector<ConsumerKey> keys;
+  for (const auto& [key, number] : by_key_) keys.push_back(key);
+  return keys;
+}
+
 bool Queue::is_open(const Consumer& consumer) const {
   if (!consumer.subscribed || consumer.window <= 0) return false;
   if (settings_.single_active_consumer && (consumer.number != active_ || yielding_)) return false;
