@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <memory_resource>
+#include <mutex>
+#include <new>
 
 namespace braid::journal {
 namespace {
@@ -13,21 +15,33 @@ constexpr std::size_t kMostPooledBytes = 0;  // it would see no mistake within t
 constexpr std::size_t kMostPooledBytes = 512;
 #endif
 
-std::pmr::memory_resource& source_of(std::size_t bytes) {
-  // Chunks are searched one by one for a free block, so they have to be few. Never destroyed: a journal may outlive it.
-  static auto& pool = *new std::pmr::synchronized_pool_resource(
-      {.max_blocks_per_chunk = 1 << 15, .largest_required_pool_block = kMostPooledBytes});
-  return bytes <= kMostPooledBytes ? pool : *std::pmr::new_delete_resource();
+/// Not the library's synchronized pool: that has chunks for each thread, and never again uses those of one that has
+/// ended. A node's loops are new threads whenever it starts anew.
+struct SharedPool {
+  std::mutex mutex;
+  // Chunks are searched one by one for a free block, so they have to be few.
+  std::pmr::unsynchronized_pool_resource blocks{
+      std::pmr::pool_options{.max_blocks_per_chunk = 1 << 15, .largest_required_pool_block = kMostPooledBytes}};
+};
+
+/// Never destroyed: a journal may outlive it.
+SharedPool& shared_pool() {
+  static SharedPool& pool = *new SharedPool;
+  return pool;
 }
 
 }  // namespace
 
 void* allocate_pooled(std::size_t bytes) {
-  return source_of(bytes).allocate(bytes, alignof(std::uint64_t));
+  if (bytes > kMostPooledBytes) return ::operator new(bytes);
+  const std::lock_guard lock(shared_pool().mutex);
+  return shared_pool().blocks.allocate(bytes, alignof(std::uint64_t));
 }
 
 void free_pooled(void* block, std::size_t bytes) {
-  source_of(bytes).deallocate(block, bytes, alignof(std::uint64_t));
+  if (bytes > kMostPooledBytes) return ::operator delete(block);
+  const std::lock_guard lock(shared_pool().mutex);
+  shared_pool().blocks.deallocate(block, bytes, alignof(std::uint64_t));
 }
 
 }  // namespace braid::journal
