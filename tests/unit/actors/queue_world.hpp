@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/access/services.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/queues/host.hpp"
 #include "model/batch_builder.hpp"
