@@ -126,6 +126,27 @@ TEST_CASE_METHOD(Resting, "a leader that falls silent during the rest is replace
   CHECK(shards.run_until([&] { return terms_won() > before; }, 9000));
 }
 
+TEST_CASE_METHOD(Resting, "a leader takes no batch once its journal has halted over a write of its own", "[shards]") {
+  Keeper& leader = shards.appointed();
+  append();
+  REQUIRE(shards.run_until([&] { return ledger.acknowledged == 1; }));
+  // A checkpoint has the commit written first. The lane waits for no such write.
+  leader.node.disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  leader.node.disk().fail_by_chance(SimDisk::Operation::sync, 1'000'000);
+  shards.on(leader, [&] { leader.journal->checkpoint([](Errc) {}); });
+  REQUIRE(shards.run_until([&] { return leader.journal->is_halted(); }));
+
+  // The log's end moves no more, so the followers would get each batch for the same offset.
+  SharedAppendRequest::Target target{queue_partition(session_queue(ShardId(0), 99), 0)};
+  BatchBuilder builder;
+  builder.add(Timestamp(1), std::nullopt, "late");
+  const SharedAppendRequest request{ShardId(0), builder.finish(Compression::none, {}), {&target, 1}};
+  Errc taken = Errc::none;
+  shards.world.on(leader.node.loop(), [&] { taken = leader.lane->append_shared(request, [](Errc) {}); });
+  CHECK(taken == Errc::not_leader);
+  CHECK(leader.status.has_disk_failed);
+}
+
 TEST_CASE_METHOD(Resting, "history does not keep the whole frame that an entry came in", "[shards]") {
   const ShardId shard(0);
   Keeper &leader = shards.appointed(), &follower = shards.keepers.back();
