@@ -207,7 +207,9 @@ bool Lane::serve() {
   return serves_;
 }
 
-Errc Lane::refusal_of(const Bytes& batch) const {
+Errc Lane::refusal_of(const Bytes& batch) {
+  // A write of the journal's own may have failed since the last tick. Its logs' ends would give offsets out twice.
+  if (has_halted()) return Errc::not_leader;
   if (batch.empty() || batch.size() > max_batch_bytes) return Errc::batch_too_large;
   return tail_bytes > 0 && tail_bytes + batch.size() > options_.tail_bytes ? Errc::overloaded : Errc::none;
 }

@@ -103,7 +103,7 @@ class Lane {
   bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
   bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
   void count_copied(std::size_t bytes);
-  Errc refusal_of(const Bytes& batch) const;
+  Errc refusal_of(const Bytes& batch);
   void wake(ShardReplica& replica);
   void send(NodeId to, ShardMessage message);
   /// At the end of the turn, or of a later one, in the order of the calls.
