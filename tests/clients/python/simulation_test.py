@@ -286,6 +286,22 @@ faults: [{{at: 4s, do: kill, node: 1, for: 4s}}, {", ".join(requests)}]"""
                               if event["event"] == "answered" and event["to"].startswith("GET"))
             self.assertEqual(before, behind, seed)
 
+    def test_a_node_that_stops_takes_no_more_from_publishers_that_never_pause(self):
+        """Some publish of theirs always waits for the disk. To read on would be to wait until the node loses patience."""
+        for nodes, (protocol, address) in itertools.product((1, 3), (("mqtt", "plant/pump"), ("amqp", "jobs"))):
+            with self.subTest(protocol, nodes=nodes):
+                events = self.events(f"""
+nodes: {nodes}
+shards: 4
+duration: 10s
+disk_delay: 30ms
+topics: {{plant: 1}}
+clients: [{{name: pump, protocol: {protocol}, publish: {address}, every: 10ms, node: 1}}]
+faults: [{{at: 4s, do: stop, node: 1, for: 6s}}]
+""")
+                self.assertEqual([event["text"] for event in events if event["event"] == "ended"], ["exit code 0"])
+                self.assertEqual([event for event in events if event["event"] == "refused"], [])
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
