@@ -199,7 +199,7 @@ void Session::put_back_pressure() {
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
   const bool full = in_flight_bytes_ > limits.max_inflight_bytes || backlog_bytes_ > backlog_limit ||
                     access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
-                    stream().unsent_bytes() > limits.max_send_buffer_bytes;
+                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && (in_flight_bytes_ > limits.max_inflight_bytes / 2 || backlog_bytes_ > backlog_limit / 2)) return;

@@ -191,11 +191,7 @@ void Session::drain() {
   }
   if (!is_open()) return end();
   // What was read is answered first: publishes that wait for the disk hold the end back.
-  if (!flights_.empty()) {
-    if (!paused_) stream().pause_reading();
-    paused_ = true;
-    return;
-  }
+  if (!flights_.empty()) return;
   fail_connection(ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
 }
 

@@ -274,7 +274,7 @@ void Session::put_back_pressure() {
                     phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
                     (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting && !is_stranded_) ||
                     said_goodbye_ || routing_delayed_ != 0 || looking_up() || holds_enough() ||
-                    acknowledger_.waiting() > kMaxUnacknowledged;
+                    acknowledger_.waiting() > kMaxUnacknowledged || draining_;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && publishing_bytes() > most_bytes / 2) return;

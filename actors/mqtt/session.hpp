@@ -432,6 +432,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::optional<TooLarge> too_large_;
   PublishOnce once_;  ///< of the publish that is being handled
   bool paused_ = false;
+  bool draining_ = false;
   bool in_read_ = false;
   bool awaits_memory_ = false;
 

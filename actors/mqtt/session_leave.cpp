@@ -114,10 +114,9 @@ void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
   const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
   if (phase_ == Phase::connected && !is_stranded_ && !services_.data_elsewhere && owes) {
-    if (!paused_) stream().pause_reading();
-    paused_ = true;
+    draining_ = true;
     timer_ = after(20, [this] { drain(); });
-    return;
+    return put_back_pressure();
   }
   end(ReasonCode::server_shutting_down, "the broker stops");
 }
