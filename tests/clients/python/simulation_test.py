@@ -302,6 +302,18 @@ faults: [{{at: 4s, do: stop, node: 1, for: 6s}}]
                 self.assertEqual([event["text"] for event in events if event["event"] == "ended"], ["exit code 0"])
                 self.assertEqual([event for event in events if event["event"] == "refused"], [])
 
+    def test_a_node_that_stops_confirms_the_publish_that_it_has_waited_for(self):
+        events = self.events("""
+nodes: 1
+shards: 4
+duration: 8s
+disk_delay: 100ms
+clients: [{name: boss, protocol: amqp, publish: jobs, every: 400ms}]
+faults: [{at: 4808ms, do: stop, node: 1, for: 2s}]
+""")
+        kinds = [event["event"] for event in events]
+        self.assertEqual(kinds[kinds.index("fault") - 1:][:4], ["sent", "fault", "acknowledged", "disconnected"])
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
