@@ -192,6 +192,7 @@ void Session::drain() {
   if (!is_open()) return end();
   // What was read is answered first: publishes that wait for the disk hold the end back.
   if (!flights_.empty()) return;
+  write_confirms();
   fail_connection(ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
 }
 
