@@ -442,6 +442,23 @@ class Crashes(RulesCase):
         self.broker.start()
         self.assert_copied(acknowledged)
 
+    def test_clients_that_are_back_before_the_rules_are_read_meet_those_about_events(self):
+        self.start()
+        for first in range(0, 1200, 300):
+            self.put(*(f"name: r{n}\nsql: SELECT * FROM 'in' WHERE payload.n = {n}\n" for n in range(first, first + 300)))
+        self.put(rule("events", '''SELECT * FROM "$events/client_connected", "$events/session_subscribed" WHERE protocol = 'mqtt' ''',
+                      {"publish": {"topic": "seen"}}))
+        self.broker.kill()
+        self.broker.launch()
+        eventually(lambda: connect_case.listens(self.broker.ports["mqtt"]), pause_s=0)
+        self.device("early", "a")
+        self.await_connect()
+        self.device("late", "a")
+        self.records("seen", lambda got: sum(b'"late"' in each.value() for each in got) == 2)
+        rows = self.rows("seen", 4)
+        early, late = ({each["event"]: set(each) for each in rows if each["clientid"] == name} for name in ("early", "late"))
+        self.assertEqual((early, len(early)), (late, 2))
+
 
 class InCluster(Ruling, ClusterCase):
     def test_rules_are_applied_at_any_node_and_outlive_the_leader_with_all_their_outputs(self):
