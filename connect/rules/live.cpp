@@ -83,7 +83,8 @@ Value LiveSubject::field_of_message(Field field, rules::Evaluation& evaluation) 
 
 Written LiveSubject::written() const {
   rules::Evaluation evaluation(*this, {UINT64_MAX, SIZE_MAX});
-  Json::Object fields{{"payload", ""}};
+  Json::Object fields;
+  if (message_) fields.emplace_back("payload", "");
   std::uint32_t done = 1U << static_cast<int>(Field::payload);
   for (const rules::NamedField& each : rules::named_fields()) {
     if (static_cast<std::size_t>(each.number) >= rules::field_count || (done >> each.number & 1) != 0) continue;

@@ -25,7 +25,7 @@ class LiveSubject final : public Subject {
   }
   std::string_view tenant() const override { return client_.tenant(); }
 
-  /// Of a message. Its payload is left empty.
+  /// The payload of a message is left empty.
   Written written() const;
 
  private:

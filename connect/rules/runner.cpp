@@ -16,6 +16,8 @@ using ext::Verdict;
 constexpr std::int64_t kSliceUs = 2000;
 /// Before the broker would refuse it: MQTT 3 has no word for that, and takes it for an acknowledgement.
 constexpr std::int64_t kLongestWaitMs = 4000;
+/// Of events that come before the rules are read, which on a node that does not lead the shards they never are.
+constexpr std::int64_t kEventsKeptUs = 60'000'000, kMostEventBytes = 16 << 20, kBytesOfEvent = 1024;
 /// By then nothing works with the book before.
 constexpr std::int64_t kSweepAfterMs = 2 * kLongestWaitMs;
 
@@ -63,7 +65,7 @@ struct Runner::Waiting {
 
 Runner::Runner(ext::Host& host, std::shared_ptr<Shelf> shelf) : host_(host), shelf_(std::move(shelf)), workshop_(host) {
   shelf_->note_in_force(host_.index(), host_.count(), nullptr);
-  set_hooks(true, false);
+  set_hooks(true, true);
   host_.broker().watch_state(0, [this](auto changes, bool is_current) { take_changes(changes, is_current); });
 }
 
@@ -139,11 +141,37 @@ Verdict Runner::judge(ext::Message& message, WaitingRef waiting) {
 }
 
 void Runner::hear(const ext::Event& event) {
-  const Book::Chapter* const chapter = event.client ? book_->chapter_of(event.client->tenant()) : nullptr;
-  if (!chapter || !chapter->index.has_event(name_of_event(event.kind))) return;
+  if (!event.client) return;
   const Circumstances circumstances(host_);
-  Plan plan = make_plan(*chapter, LiveSubject(event, host_, circumstances), {}, 2);
+  const LiveSubject subject(event, host_, circumstances);
+  if (book_ && events_.empty()) return judge_event(subject, name_of_event(event.kind));
+  keep_event(subject.written(), name_of_event(event.kind),
+             kBytesOfEvent + std::ssize(event.name) + std::ssize(event.client->id()));
+}
+
+void Runner::judge_event(const Subject& subject, std::string_view name) {
+  const Book::Chapter* const chapter = book_->chapter_of(subject.tenant());
+  if (!chapter || !chapter->index.has_event(name)) return;
+  Plan plan = make_plan(*chapter, subject, {}, 2);
   carry_out(plan, nullptr);
+}
+
+void Runner::keep_event(Written written, std::string_view name, std::int64_t bytes) {
+  events_.push_back({std::move(written), name, host_.now_us(), bytes});
+  event_bytes_ += bytes;
+  host_.broker().count_memory(bytes);
+  drop_old_events();
+}
+
+void Runner::drop_first_event() {
+  event_bytes_ -= events_.front().bytes;
+  host_.broker().count_memory(-events_.front().bytes);
+  events_.pop_front();
+}
+
+void Runner::drop_old_events() {
+  const std::int64_t oldest_us = host_.now_us() - kEventsKeptUs;
+  while (!events_.empty() && (event_bytes_ > kMostEventBytes || events_.front().at_us < oldest_us)) drop_first_event();
 }
 
 Runner::WaitingRef Runner::postpone(ext::Message& message) {
@@ -164,8 +192,15 @@ void Runner::answer(const WaitingRef& waiting, Verdict verdict) {
 }
 
 void Runner::judge_waiting() {
-  for (const std::int64_t until_us = host_.now_us() + kSliceUs; !waiting_.empty();) {
+  drop_old_events();
+  for (const std::int64_t until_us = host_.now_us() + kSliceUs; !events_.empty() || !waiting_.empty();) {
     if (host_.now_us() > until_us) return void(host_.after(0, [this] { judge_waiting(); }));
+    if (!events_.empty()) {
+      const Circumstances circumstances(host_);
+      judge_event(WrittenSubject(events_.front().written, circumstances), events_.front().name);
+      drop_first_event();
+      continue;
+    }
     const WaitingRef next = std::move(waiting_.front());
     waiting_.pop_front();
     if (!next->postponed) continue;

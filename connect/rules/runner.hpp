@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The rules of one loop. A message is judged in its hook, at once; it waits, with those of its client behind it, while
-// the rules are not read yet, and while another thread works on it.
+// the rules are not read yet, and while another thread works on it. An event cannot wait, so it is written down.
 #pragma once
 
 #include <deque>
@@ -17,6 +17,11 @@ class Runner {
  private:
   struct Waiting;
   using WaitingRef = std::shared_ptr<Waiting>;
+  struct KeptEvent {
+    Written written;
+    std::string_view name;  ///< of its kind
+    std::int64_t at_us, bytes;
+  };
 
   void take_changes(std::span<const ext::Record> changes, bool is_current);
   void compile_if_changed();
@@ -25,6 +30,10 @@ class Runner {
 
   ext::Verdict judge(ext::Message& message, WaitingRef waiting);
   void hear(const ext::Event& event);
+  void judge_event(const Subject& subject, std::string_view name);
+  void keep_event(Written written, std::string_view name, std::int64_t bytes);
+  void drop_first_event();
+  void drop_old_events();
   WaitingRef postpone(ext::Message& message);
   void answer(const WaitingRef& waiting, ext::Verdict verdict);
   void judge_waiting();
@@ -50,6 +59,8 @@ class Runner {
   std::shared_ptr<const Book> book_;  ///< null until the state is read
   bool hooks_messages_ = false, hooks_events_ = false;
   std::deque<WaitingRef> waiting_;  ///< for the first book
+  std::deque<KeptEvent> events_;    ///< likewise
+  std::int64_t event_bytes_ = 0;
 };
 
 }  // namespace braid::connect::ruling
