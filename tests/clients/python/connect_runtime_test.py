@@ -3,6 +3,7 @@
 # What every connector has, shown with a web server that can be told to refuse, to fail and to hang, and with a file that
 # grows.
 import collections
+import contextlib
 import http.server
 import json
 import os
@@ -213,6 +214,25 @@ class Sinks(RuntimeCase):
         self.assertEqual(self.tries("connect", "pause", "nobody").returncode, 4)
         time.sleep(3.5)  # the time that a change gives its tasks does not end their successors
         self.assertEqual(self.status("out")["state"], "running")
+
+    def test_right_behind_a_start_no_connector_is_said_to_have_no_offsets(self):
+        self.start("extensions.connect.shards=1")
+        self.topic("in")
+        self.produce("in", ["0"])
+        for name in [f"a{n}" for n in range(100)] + ["out"]:
+            self.apply(self.target.sink(name, **{"from.start": "latest"}))
+        self.braid("connect", "pause", "out")
+        def offsets():
+            with contextlib.suppress(OSError):
+                status, answer = self.http("GET", "/ext/connect/connectors/out/offsets")
+                return status == 200 and answer
+        settled = offsets()
+        self.assertEqual(len(settled["offsets"]), 1)
+        for _ in range(6):
+            self.broker.kill()
+            self.broker.launch()
+            self.assertEqual(eventually(offsets, pause_s=0), settled)
+        self.broker.wait_until(self.broker.is_ready)
 
     def test_it_reads_names_patterns_its_inbox_and_only_what_is_committed(self):
         self.start("routes=[{filter: plant/+/heat, topic: heat}]")
