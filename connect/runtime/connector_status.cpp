@@ -9,7 +9,7 @@
 namespace braid::connect {
 namespace {
 
-constexpr std::int64_t kMeasureAgainMs = 2000;
+constexpr std::int64_t kMeasureAgainMs = 2000, kDescribeAgainMs = 5;
 constexpr std::size_t kMeasuredAtOnce = 64, kMostPositionsShown = 2000;
 
 }  // namespace
@@ -83,6 +83,10 @@ std::vector<std::string> Connector::missing_topics() const {
 }
 
 void Connector::describe(bool with_details, std::function<void(Json)> done) {
+  // Until its settings are read it would seem to have no positions.
+  if (exists() && !plan_ && mistakes_.empty())
+    return void(
+        ground_.shard.after(kDescribeAgainMs, alive([this, with_details, done] { describe(with_details, done); })));
   measure([this, with_details, done](const std::vector<Measured>& measured) {
     const Settings given = plan_ ? plan_->given : settings();
     const Preset* const preset = given.contains("type") ? find_preset(given.at("type")) : nullptr;
