@@ -13,7 +13,9 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 import kafka_requests
+import secured
 from broker import eventually
+from cluster_case import ClusterCase
 from http_calls import HttpCase
 from secured import PATIENCE_S, basic
 
@@ -268,6 +270,23 @@ class Mqtt(HttpCase):
         self.broker.start()
         eventually(lambda: self.http("GET", "/readyz")[0] == 200)
         self.assertEqual(self.get("/api/v1/sessions")["total"], 0)
+
+
+class Starts(ClusterCase):
+    def test_no_session_is_missed_while_they_are_read(self):
+        node, = self.start(self.node(1))
+        names = [f"pump-{n}" for n in range(40)]
+        for name in names:
+            client = secured.Mqtt(node.ports["mqtt"], client_id=name, version=paho.MQTTv311, lasting=True)
+            client.subscribe([(f"{name}/{n}", 1) for n in range(500)] + [("all", 1)])
+            client.close()
+        questions = {"/api/v1/sessions": lambda it: it["total"],
+                     "/api/v1/trace?name=all": lambda it: sum(step["kind"] == "subscription" and step["gets"] for step in it["steps"])}
+        for path, count in 3 * list(questions.items()):
+            node.kill()
+            node.launch()
+            self.assertEqual(count(eventually(lambda: node.get(path), pause_s=0)), len(names), path)
+        node.says("; ready")
 
 
 class Queues(HttpCase):
