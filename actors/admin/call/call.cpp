@@ -34,9 +34,13 @@ AdminCall::AdminCall(caf::actor_config& config, Loop& loop, const std::vector<Se
 void AdminCall::begin(AdminTask task, bool changes_data) {
   enter([&] {
     timer_ = after(kLongestCallMs, [this] { fail(504, "timed_out", "the broker did not answer in time"); });
-    if (!changes_data || services.clients_may_come.is_open()) return task.begin(*this);
-    services.clients_may_come.when_open(guard([this, task] { task.begin(*this); }));
+    changes_data ? when_clients_may_come(task.begin) : task.begin(*this);
   });
+}
+
+void AdminCall::when_clients_may_come(void (*work)(AdminCall&)) {
+  if (services.clients_may_come.is_open()) return work(*this);
+  services.clients_may_come.when_open(guard([this, work] { work(*this); }));
 }
 
 void AdminCall::on_exit() {

@@ -25,6 +25,7 @@ class AdminCall final : public AdminAgent {
   const char* name() const override { return "admin-call"; }
   /// One that `changes_data` waits as clients do, until what it publishes finds all who are to have it.
   void begin(AdminTask task, bool changes_data);
+  void when_clients_may_come(void (*work)(AdminCall&));
   void on_exit() override;
   /// What was dropped would never answer.
   void failed_to_allocate() override {
@@ -130,5 +131,11 @@ class AdminCall final : public AdminAgent {
 
 /// One event, of a name other than "message".
 Bytes event_of(std::string_view name, const Json& data);
+
+/// For a task that looks at MQTT's sessions or their subscriptions: behind a start they come back one by one.
+template <void (*work)(AdminCall&)>
+void with_all_sessions(AdminCall& call) {
+  call.when_clients_may_come(work);
+}
 
 }  // namespace braid

@@ -220,8 +220,8 @@ constexpr AdminRoute kClientRoutes[] = {
     {"GET", "/api/v1/clients", kLookAtCluster, task_of_any_node<page_clients>},
     {"GET", "/api/v1/clients/*", kLookAtCluster, task_of_any_node<reach_client<false>>},
     {"DELETE", "/api/v1/clients/*", kAdminister, task_of_any_node<reach_client<true>>},
-    {"GET", "/api/v1/sessions", kLookAtCluster, task<page_sessions>},
-    {"GET", "/api/v1/sessions/*", kLookAtCluster, task<show_session>},
+    {"GET", "/api/v1/sessions", kLookAtCluster, task<with_all_sessions<page_sessions>>},
+    {"GET", "/api/v1/sessions/*", kLookAtCluster, task<with_all_sessions<show_session>>},
     {"DELETE", "/api/v1/sessions/*", kAdminister, task<remove_session>},
 };
 

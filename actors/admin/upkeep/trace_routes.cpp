@@ -245,7 +245,8 @@ void trace_message(AdminCall& call) {
                               });
 }
 
-constexpr AdminRoute kTraceRoutes[] = {{"GET", "/api/v1/trace", kLookAtCluster, task<trace_message>}};
+constexpr AdminRoute kTraceRoutes[] = {
+    {"GET", "/api/v1/trace", kLookAtCluster, task<with_all_sessions<trace_message>>}};
 
 }  // namespace
 
