@@ -484,6 +484,17 @@ class Mishaps(TierCase):
         self.assertEqual(len(self.alone().braid("restore", "--store", "cold", "--yes")["topics"]), 2)
         self.assertReads("t", [b"before", b"new"])
 
+    def test_the_stores_are_not_said_to_hold_less_before_the_manifests_are_read(self):
+        node, count = self.alone(), 300
+        self.create("t", partitions=count)
+        self.spread({("t", partition): [b"old"] for partition in range(count)})
+        held = lambda storage: sum(each["objects"] for each in storage["topics"])
+        eventually(lambda: held(node.get("/api/v1/storage")) == count)
+        for _ in range(6):
+            node.kill()
+            node.launch()
+            self.assertEqual(held(eventually(lambda: node.get("/api/v1/storage"), pause_s=0)), count)
+
     def test_the_admin_port_names_no_start_of_a_log_before_the_manifests_are_read(self):
         node, count = self.alone(), 300
         self.create("t", partitions=count)
