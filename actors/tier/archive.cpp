@@ -91,6 +91,7 @@ std::vector<std::string> Archive::note_holdings(std::size_t loop, Holdings holdi
       problems.push_back(std::string(text.sentence) + "; no object is deleted until `braid storage check --mend`");
   const std::lock_guard lock(mutex_);
   std::swap(holdings_[loop], holdings);
+  holdings_[loop].are_counted = true;
   if (problems.empty()) return at_outage_.reset(), problems;
   std::uint64_t waiting_bytes = 0;
   for (const Holdings& of_loop : holdings_)
@@ -109,6 +110,11 @@ std::string Archive::outlook(std::uint64_t waiting_bytes, std::int64_t now_ms) {
       static_cast<double>(waiting_bytes - then_bytes) / static_cast<double>(now_ms - then_ms) * 60e3;
   return sentence + fmt::format("; at this rate it is full in {:.0f} minutes, and publishers wait from then on",
                                 static_cast<double>(free_bytes) / bytes_a_minute);
+}
+
+bool Archive::has_counted() const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::all_of(holdings_, &Holdings::are_counted);
 }
 
 TierFigures Archive::figures(std::int64_t now_ms) const {

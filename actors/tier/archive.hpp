@@ -76,9 +76,12 @@ class Archive {
   struct Holdings {
     std::map<std::string, TierFigures::Topic> topics;
     std::uint64_t loose_objects = 0;
+    bool are_counted = false;
   };
   /// Also says what is wrong, for the node's health.
   std::vector<std::string> note_holdings(std::size_t loop, Holdings holdings, std::int64_t now_ms);
+  /// Each loop has told its holdings once. Until then the figures are too small.
+  bool has_counted() const;
   TierFigures figures(std::int64_t now_ms) const;
 
   const std::vector<LogServices*> loops;

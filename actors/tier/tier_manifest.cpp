@@ -45,7 +45,7 @@ void Tier::load_manifest(std::vector<ShardId> shards) {
       });
     services.health->has_read("the manifests of object stores");
     for (const Then& then : std::exchange(when_loaded_, {})) then();
-    if (!folder_ && logs_.empty()) return;
+    if (!folder_ && logs_.empty()) return void(archive_.note_holdings(loop().index().value, {}, loop().now_ms()));
     is_sweeping_ = true;
     return sweep_from(PartitionId{0}, {});
   }

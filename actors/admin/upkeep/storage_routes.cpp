@@ -33,6 +33,9 @@ Json storage_json(const TierFigures& figures) {
 }
 
 void show_storage(AdminCall& call) {
+  constexpr std::int64_t kAwaitCountMs = 20;
+  if (call.services.archive && !call.services.archive->has_counted())
+    return void(call.loop().after(kAwaitCountMs, call.guard([&call] { show_storage(call); })));
   call.answer(made_elsewhere([archive = call.services.archive, now_ms = call.loop().now_ms()] {
     return storage_json(archive ? archive->figures(now_ms) : TierFigures());
   }));
