@@ -172,6 +172,11 @@ void Runner::drop_first_event() {
 void Runner::drop_old_events() {
   const std::int64_t oldest_us = host_.now_us() - kEventsKeptUs;
   while (!events_.empty() && (event_bytes_ > kMostEventBytes || events_.front().at_us < oldest_us)) drop_first_event();
+  if (events_.empty() || std::exchange(is_aging_, true)) return;
+  host_.after(kEventsKeptUs / 1000, [this] {
+    is_aging_ = false;
+    drop_old_events();
+  });
 }
 
 Runner::WaitingRef Runner::postpone(ext::Message& message) {

@@ -61,6 +61,7 @@ class Runner {
   std::deque<WaitingRef> waiting_;  ///< for the first book
   std::deque<KeptEvent> events_;    ///< likewise
   std::int64_t event_bytes_ = 0;
+  bool is_aging_ = false;  ///< they go in time, also when no other comes
 };
 
 }  // namespace braid::connect::ruling
