@@ -270,6 +270,30 @@ TEST_CASE("a deletion that the disk has refused is written later, and takes noth
   CHECK(fetch(later, "g", 1).committed_offset == -1);
 }
 
+TEST_CASE("nobody is told that there is no such group before its deletion is durable") {
+  const bool is_taken = GENERATE(false, true);
+  KafkaWorld world;
+  world.create_topic("t");
+  auto& client = world.client();
+  REQUIRE(commit(world, client, "g", 1) == ErrorCode::none);
+  if (!is_taken) world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  DeleteGroupsRequest of_group;
+  of_group.groups_names = {Text("g")};
+  OffsetDeleteRequest of_offsets;
+  of_offsets.group_id = Text("g");
+  DeleteShareGroupOffsetsRequest of_shares;
+  of_shares.group_id = Text("g");
+  const auto first = client.send(of_group, 2), second = client.send(of_group, 2);
+  const auto third = client.send(of_offsets, 0), fourth = client.send(of_shares, 0);
+  REQUIRE(client.wait(fourth));
+  const auto expected = [&](ErrorCode error) { return is_taken ? error : ErrorCode::coordinator_not_available; };
+  CHECK(client.read<DeleteGroupsResponse>(first, 2).results.at(0).error_code == expected(ErrorCode::none));
+  const ErrorCode missing = expected(ErrorCode::group_id_not_found);
+  CHECK(client.read<DeleteGroupsResponse>(second, 2).results.at(0).error_code == missing);
+  CHECK(client.read<OffsetDeleteResponse>(third, 0).error_code == missing);
+  CHECK(client.read<DeleteShareGroupOffsetsResponse>(fourth, 0).error_code == missing);
+}
+
 TEST_CASE("offsets are deleted unless a member subscribes to their topic") {
   KafkaWorld world;
   world.create_topic("t", 2);
