@@ -51,6 +51,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   struct Commit;
   struct Listing;
   struct Fetching;
+  using Removed = std::function<void(kafka::ErrorCode)>;
   /// A partition of the offsets topic.
   struct Shard {
     enum class State : std::uint8_t { loading, ready, failed };
@@ -65,6 +66,8 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
     std::list<std::shared_ptr<Commit>> in_flight;
     /// By group: keys that a request has taken out of the table, and whose tombstones the disk has refused.
     std::map<std::string, std::set<std::string>> refused;
+    /// By group: who waits for the last write of its tombstones that is under way.
+    std::map<std::string, std::shared_ptr<std::vector<Removed>>> removing;
     Timer retry, write_again;
     std::optional<std::string> restored;      ///< behind this group those with members may still have no actor
     std::optional<OffsetTable::Place> sweep;  ///< under way, and so far
@@ -137,9 +140,10 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   /// Answered when the tombstones are durable.
   caf::result<OffsetsDeleted> write_removals(Shard& shard, const std::string& group,
                                              std::vector<StateChange> tombstones, OffsetsDeleted answer);
-  /// Of what is out of the table already. `answer` has an error while any tombstone of the group is refused.
+  /// Of what is out of the table already. `answer` comes behind all earlier tombstones of the group, also when there
+  /// are none now, and has an error while any of them is refused.
   void write_tombstones(Shard& shard, const std::string& group, const std::vector<StateChange>& tombstones,
-                        std::function<void(kafka::ErrorCode)> answer);
+                        Removed answer);
   /// Changes of one group, behind those of its tombstones that were refused.
   void append(Shard& shard, const std::string& group, std::vector<StateChange> changes, StateLog::Done answer);
   /// Adds what does the work of these now, and undoes nothing that has come since; returns the keys that it is for.

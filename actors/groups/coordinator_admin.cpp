@@ -116,16 +116,19 @@ caf::result<GroupError> GroupCoordinatorActor::remove(const DeleteGroup& request
   Shard* shard = shard_of(request.group, refused.error);
   if (!shard) return refused;
   Entry* entry = occupied(request.group, *shard);
-  refused.error = ErrorCode::group_id_not_found;
-  if (!entry && !shard->table.find(request.group) && !shard->refused.contains(request.group)) return refused;
-  Promise<GroupError> promise(this);
-  auto later = promise.later();
+  const auto shared = std::make_shared<Promise<GroupError>>(this);
+  auto later = shared->later();
+  if (!entry && !shard->table.find(request.group) && !shard->refused.contains(request.group)) {
+    write_tombstones(*shard, request.group, {}, [shared](ErrorCode error) {
+      shared->deliver(GroupError{error == ErrorCode::none ? ErrorCode::group_id_not_found : error});
+    });
+    return later;
+  }
   if (!entry) {
-    delete_group(*shard, request.group, std::move(promise));
+    delete_group(*shard, request.group, std::move(*shared));
     return later;
   }
   ++entry->sent;
-  auto shared = std::make_shared<Promise<GroupError>>(std::move(promise));
   ask(
       this, entry->actor, CloseIfEmpty{},
       [this, shard, group = request.group, shared](const GroupError& closed) {
@@ -156,7 +159,7 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   const bool occupied = entry && entry->is.occupied;
   if (occupied && entry->is.kind == GroupKind::classic && entry->is.protocol_type != "consumer")
     answer.error = ErrorCode::non_empty_group;
-  if (answer.error != ErrorCode::none) return answer;
+  if (answer.error != ErrorCode::none) return write_removals(*shard, request.group, {}, std::move(answer));
 
   std::set<OffsetKey> wanted;
   for (const OffsetKey& key : request.keys) {
@@ -177,27 +180,32 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
 caf::result<OffsetsDeleted> GroupCoordinatorActor::write_removals(Shard& shard, const std::string& group,
                                                                   std::vector<StateChange> tombstones,
                                                                   OffsetsDeleted answer) {
-  if (tombstones.empty() && !shard.refused.contains(group)) return answer;
   auto promise = std::make_shared<Promise<OffsetsDeleted>>(this);
   auto later = promise->later();
   write_tombstones(shard, group, tombstones, [promise, answer](ErrorCode error) mutable {
-    answer.error = error;
+    if (error != ErrorCode::none) answer.error = error;
     promise->deliver(std::move(answer));
   });
   return later;
 }
 
-// -- tombstones that the disk has refused -----------------------------------------------------------------------------
+// -- tombstones that are not durable yet ------------------------------------------------------------------------------
 
 void GroupCoordinatorActor::write_tombstones(Shard& shard, const std::string& group,
-                                             const std::vector<StateChange>& tombstones,
-                                             std::function<void(ErrorCode)> answer) {
-  append(shard, group, tombstones, [this, &shard, group, tombstones, answer = std::move(answer)](Errc result) {
+                                             const std::vector<StateChange>& tombstones, Removed answer) {
+  if (tombstones.empty() && !shard.refused.contains(group)) {
+    const auto last = shard.removing.find(group);
+    return last == shard.removing.end() ? answer(ErrorCode::none) : last->second->push_back(std::move(answer));
+  }
+  const auto answers = shard.removing[group] = std::make_shared<std::vector<Removed>>(1, answer);
+  append(shard, group, tombstones, [this, &shard, group, tombstones, answers](Errc result) {
+    if (const auto last = shard.removing.find(group); last != shard.removing.end() && last->second == answers)
+      shard.removing.erase(last);
     if (result != Errc::none)
       for (const StateChange& tombstone : tombstones) shard.refused[group].emplace(tombstone.key.view());
     write_refused_later(shard);
-    answer(result == Errc::none && !shard.refused.contains(group) ? ErrorCode::none
-                                                                  : ErrorCode::coordinator_not_available);
+    const bool is_durable = result == Errc::none && !shard.refused.contains(group);
+    for (const Removed& each : *answers) each(is_durable ? ErrorCode::none : ErrorCode::coordinator_not_available);
   });
 }
 

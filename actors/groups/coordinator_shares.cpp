@@ -74,9 +74,11 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::alter_share_offsets(const C
 
 caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteShareOffsets& request) {
   OffsetsDeleted answer;
-  Shard* shard = shard_of_share_group(request.group, answer.error, false);
-  if (shard && shard->table.has_members(request.group)) answer.error = ErrorCode::non_empty_group;
-  if (answer.error != ErrorCode::none) return answer;
+  Shard* shard = shard_of(request.group, answer.error);
+  if (!shard) return answer;
+  if (shard->table.has_members(request.group)) answer.error = ErrorCode::non_empty_group;
+  if (!shard->table.is_share_group(request.group)) answer.error = ErrorCode::group_id_not_found;
+  if (answer.error != ErrorCode::none) return write_removals(*shard, request.group, {}, std::move(answer));
   end_shares(request.group);
   const OffsetTable::Topics& kept = shard->table.find(request.group)->topics;
   for (const std::string& topic : request.topics)
