@@ -90,6 +90,25 @@ TEST_CASE("a queue that is deleted takes its bindings along, also from what is s
   CHECK(world.route("", "q") == Names{"q"});
 }
 
+TEST_CASE("a queue that comes back because the disk has refused its deletion has its bindings") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  REQUIRE(world.bind("q", "amq.fanout", "") == "ok");
+  const amqp::QueuePlace place = *world.vhost().find_queue("q");
+  world.machine.disk().fail(SimDisk::Operation::write, 1, 1000000);  // not the catalog's
+  REQUIRE(world.define<amqp::QueueDropped>(amqp::DropQueue{"/", "q"}).refusal);
+  // Nor does anybody hear meanwhile that it has gone.
+  CHECK(world.queue("q").starts_with("541"));
+  CHECK(world.said(world.passive("q").refusal).starts_with("541"));
+  BatchBuilder batch;
+  batch.add(world.machine.loop(0).wall_clock(), "key", "value");
+  const PublishToQueues publish{batch.finish(), {place.queue}, 0, true};
+  CHECK(world.call<Published>(world.own(), world.services(0).queues[place.loop], publish).error != QueueErrc::none);
+  world.machine.disk().heal();
+  world.restart();
+  CHECK(world.route("amq.fanout", "") == world.route("", "q"));
+}
+
 TEST_CASE("a second declaration is compared argument by argument") {
   AmqpWorld world;
   const auto arguments = [](amqp::TableWriter& table) {
