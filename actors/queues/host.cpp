@@ -148,7 +148,12 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
   }
   QueueDeclared refused;
   refused.error = QueueErrc::unknown_queue;
-  if (request.passive) return promise.deliver(refused);
+  if (request.passive)
+    return when_ends_are_stored(
+        [refused, held = std::make_shared<Promise<QueueDeclared>>(std::move(promise))](QueueErrc error) mutable {
+          if (error != QueueErrc::none) refused.error = error;
+          held->deliver(std::move(refused));
+        });
   // Any publish may name a new delay. AMQP's definitions are asked before they come here.
   if (request.owner == QueueOwner::topics && defined_.is_full()) {
     refused.error = QueueErrc::overloaded;
@@ -203,10 +208,9 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
 
 void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> promise) {
   Row* row = find(request.queue);
-  if (!row && unstored_tombstones_ == 0) return promise.deliver({QueueErrc::unknown_queue});
-  if (!row)  // one of them may be its own
-    return when_synced([held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](Errc error) {
-      held->deliver({error == Errc::none ? QueueErrc::unknown_queue : QueueErrc::unknown_outcome});
+  if (!row)
+    return when_ends_are_stored([held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](QueueErrc error) {
+      held->deliver({error == QueueErrc::none ? QueueErrc::unknown_queue : error});
     });
   const QueueDescription description = describe(*row);
   if (request.if_unused && description.consumers > 0) return promise.deliver({QueueErrc::in_use});
@@ -369,7 +373,7 @@ void QueueHostActor::delete_if_unused(QueueId queue) {
 void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   const QueueId id = row.id;
   Shard& shard = *row.shard;
-  const std::uint8_t max_priority = row.queue.settings.max_priority;
+  const Tombstone tombstone{{id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
   const bool stored = row.is_stored();
   if (row.active) {
     for (const ConsumerKey& key : row.active->consumers)
@@ -387,8 +391,6 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   if (row.exclusive_to != 0)
     if (const auto session = sessions_.find(row.exclusive_to); session != sessions_.end())
       session->second.exclusive.erase(id);
-  if (const auto& listener = listeners_[static_cast<std::size_t>(row.queue.owner)])
-    send(listener, QueueGone{id, row.queue.name, row.queue.owner});
   for (auto& promise : row.creating) {
     QueueDeclared gone;
     gone.error = QueueErrc::storage_failed;
@@ -401,28 +403,38 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   shard.rows.erase(id);
   rows_.erase(id);
   if (!stored) {
-    drop_logs(shard, id, max_priority);
+    finish_end(tombstone);
     return erased(Errc::none);
   }
   ++unstored_tombstones_;
-  put_tombstone({id, max_priority}, std::move(erased));
+  put_tombstone(tombstone, std::move(erased));
 }
 
-/// With its definition all that the state says of the queue is void. The logs go when that has gone: should the power
-/// fail between, they are dropped at the next start.
+/// With its definition all that the state says of the queue is void.
 void QueueHostActor::put_tombstone(Tombstone tombstone, std::function<void(Errc)> finished) {
-  Shard& shard = shards_.at(shard_of(tombstone.queue));
-  put(shard, {{encode_key({'D', tombstone.queue}), std::nullopt}},
-      [this, &shard, tombstone, finished = std::move(finished)](Errc error) {
+  put(shards_.at(shard_of(tombstone.of.queue)), {{encode_key({'D', tombstone.of.queue}), std::nullopt}},
+      [this, tombstone, finished = std::move(finished)](Errc error) {
         if (error != Errc::none) return failed_tombstones_.push_back(tombstone), finished(error);
         --unstored_tombstones_;
-        drop_logs(shard, tombstone.queue, tombstone.max_priority);
+        finish_end(tombstone);
         finished(error);
       });
 }
 
+void QueueHostActor::when_ends_are_stored(std::function<void(QueueErrc)> stored) {
+  if (unstored_tombstones_ == 0) return stored(QueueErrc::none);
+  when_synced([stored](Errc error) { stored(error == Errc::none ? QueueErrc::none : QueueErrc::unknown_outcome); });
+}
+
+/// The logs go, and what the owner keeps for the queue, only when it cannot come back. Should the power fail between,
+/// they go at the next start.
+void QueueHostActor::finish_end(const Tombstone& tombstone) {
+  if (const auto& listener = listeners_[static_cast<std::size_t>(tombstone.of.owner)]) send(listener, tombstone.of);
+  drop_logs(shards_.at(shard_of(tombstone.of.queue)), tombstone.of.queue, tombstone.max_priority);
+}
+
 void QueueHostActor::retry_tombstones() {
-  for (const Tombstone tombstone : std::exchange(failed_tombstones_, {})) put_tombstone(tombstone, [](Errc) {});
+  for (const Tombstone& tombstone : std::exchange(failed_tombstones_, {})) put_tombstone(tombstone, [](Errc) {});
 }
 
 void QueueHostActor::drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority) {

@@ -134,7 +134,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   };
   /// What says in the state that a queue is deleted.
   struct Tombstone {
-    QueueId queue;
+    QueueGone of;
     std::uint8_t max_priority = 0;
   };
   struct PublishJob;
@@ -164,6 +164,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// The queue is gone at once; `done` when its definition is, too.
   void erase(Row& row, std::function<void(Errc)> done);
   void put_tombstone(Tombstone tombstone, std::function<void(Errc)> done);
+  /// For what rests on a queue's absence: `stored` when none of those that have gone can come back, or with an error.
+  void when_ends_are_stored(std::function<void(QueueErrc)> stored);
+  void finish_end(const Tombstone& tombstone);
   /// Each tick, and before anybody is told that a queue is gone or its name is another's.
   void retry_tombstones();
   void drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority);

@@ -103,7 +103,14 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
   for (Group& group : groups)
     append(job, *group.journal, group.rows, request.priority, group.durability,
            group.count == count ? request.batch : front_of(request.batch, group.count), group.count);
-  return behind == request.queues.size();
+  if (behind < request.queues.size()) return false;
+  if (job->reply.unknown.empty()) return true;
+  ++job->left;  // a queue that came back would lack what was confirmed
+  when_ends_are_stored([job](QueueErrc error) {
+    if (error != QueueErrc::none) job->reply.error = error;
+    job->finish_one();
+  });
+  return true;
 }
 
 Durability QueueHostActor::durability_of(const Row& row, const PublishToQueues& request) const {

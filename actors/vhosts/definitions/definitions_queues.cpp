@@ -222,7 +222,8 @@ void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, 
       this, services_.queues[place.loop], std::move(to_host),
       [this, held, name = request.name, stream = place.type == QueueType::stream,
        missing = view.no_queue(request.name)](const QueueDeclared& queue) {
-        if (queue.error != QueueErrc::none) return held->deliver({missing, {}, {}, 0, 0});
+        if (queue.error == QueueErrc::unknown_queue) return held->deliver({missing, {}, {}, 0, 0});
+        if (queue.error != QueueErrc::none) return held->deliver({storage_problem(queue.error), {}, {}, 0, 0});
         answer_later(
             std::move(*held),
             QueueDefined{
