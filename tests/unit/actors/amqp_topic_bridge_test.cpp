@@ -3,6 +3,7 @@
 // amq.topic, where AMQP, MQTT and topics meet: what is published on one side comes out on the other, once.
 #include "amqp_world.hpp"
 #include "mqtt_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
 
@@ -158,6 +159,23 @@ TEST_CASE("a stream that is declared while one of its name is being deleted has 
   const auto topic = world.services(0).directory.find("meters");
   REQUIRE(topic);
   CHECK(world.ask_partition<OffsetFound>(topic->partitions.at(0).id, FindOffset{}).offset.value == 1);
+}
+
+TEST_CASE("a second deletion of a stream is answered when the topic has gone") {
+  AmqpWorld world;
+  REQUIRE(world.queue("meters", [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); }) == "ok");
+  const amqp::DropQueue drop{"/", "meters"};
+  SECTION("the first is under way") {
+    tell_from_outside(world.services(0).amqp_definitions, amqp::DropQueue(drop));
+  }
+  SECTION("the disk has refused the first") {
+    world.machine.disk().fail(SimDisk::Operation::write, 1, 1000000);
+    REQUIRE(world.define<amqp::QueueDropped>(drop).refusal);
+    world.machine.disk().heal();
+  }
+  REQUIRE(world.wait([&] { return !world.vhost().find_queue("meters"); }));
+  CHECK(world.said(world.define<amqp::QueueDropped>(drop).refusal) == "ok");
+  CHECK_FALSE(world.services(0).directory.find("meters"));
 }
 
 TEST_CASE("a stream over a topic that was there leaves it there") {
