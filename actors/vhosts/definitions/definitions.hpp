@@ -192,12 +192,12 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   // definitions_streams.cpp
   void declare_stream(const Declaration& declaration, DeclareQueue to_host, Promise<QueueDefined> promise);
   void drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped);
-  /// Between these two no stream of that topic is declared: it would find a topic that is about to go.
+  /// Between these two no stream of that topic is declared or deleted: the topic is about to go, and has not gone.
   void begin_stream_end(const std::string& topic) { ++stream_ends_[topic].under_way; }
   void finish_stream_end(const std::string& topic);
   struct StreamEnd {
     std::size_t under_way = 0;
-    std::vector<std::function<void()>> declarations;
+    std::vector<std::function<void()>> waiting;
   };
 
   VhostServices& services_;

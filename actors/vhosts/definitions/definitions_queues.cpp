@@ -236,9 +236,13 @@ void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, 
 }
 
 void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> promise) {
-  const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), 0}); };
+  const auto held = std::make_shared<Promise<QueueDropped>>(std::move(promise));
+  const auto refuse = [&held](TopologyError error) { held->deliver({std::move(error), 0}); };
   const auto view = services_.amqp.find(request.vhost);
   if (!view) return refuse(no_vhost(request.vhost));
+  const std::string topic = stream_topic(request.vhost, request.name);
+  if (const auto ending = stream_ends_.find(topic); ending != stream_ends_.end())
+    return ending->second.waiting.push_back([this, request, held] { remove(request, std::move(*held)); });
   // Of a name that nothing has the host is asked all the same: it answers when earlier deletions are durable.
   const QueuePlace nowhere{
       .queue = QueueId(0),
@@ -251,15 +255,17 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
                    "cannot delete " + named(request.name, request.vhost) + ". queue.delete operations with " +
                        (request.if_unused ? "if-unused" : "if-empty") + " flag set are not supported by " +
                        (place->type == QueueType::quorum ? "quorum" : "stream") + " queues"});
-  if (place->type == QueueType::stream) begin_stream_end(stream_topic(request.vhost, request.name));
-  const auto held = std::make_shared<Promise<QueueDropped>>(std::move(promise));
+  // An earlier deletion may have failed between the queue and its topic.
+  const bool is_topic_left = place == &nowhere && own_topics_.contains(topic) && !services_.amqp.stream_owner(topic);
+  const QueueType type = is_topic_left ? QueueType::stream : place->type;
+  if (type == QueueType::stream) begin_stream_end(topic);
   ask(
       this, services_.queues[place->loop], DeleteQueue{place->queue, request.if_unused, request.if_empty},
-      [this, request, queue = place->queue, type = place->type, held](const QueueEmptied& answer) {
+      [this, request, queue = place->queue, type, held](const QueueEmptied& answer) {
         removed(request, queue, type, answer, std::move(*held));
       },
-      [this, request, type = place->type, held](const caf::error&) {
-        if (type == QueueType::stream) finish_stream_end(stream_topic(request.vhost, request.name));
+      [this, topic, type, held](const caf::error&) {
+        if (type == QueueType::stream) finish_stream_end(topic);
         held->deliver({host_is_gone(), 0});
       });
 }

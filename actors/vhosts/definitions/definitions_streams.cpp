@@ -50,7 +50,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
   const std::string topic_name = stream_topic(request.vhost, request.name);
   if (const auto ending = stream_ends_.find(topic_name); ending != stream_ends_.end()) {
     const auto waiting = std::make_shared<Promise<QueueDefined>>(std::move(promise));
-    ending->second.declarations.push_back([this, again = request, waiting] { declare(again, std::move(*waiting)); });
+    ending->second.waiting.push_back([this, again = request, waiting] { declare(again, std::move(*waiting)); });
     return;
   }
   const VhostView* owner = services_.amqp.stream_owner(topic_name);
@@ -58,6 +58,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
     return refuse(promise, {ReplyCode::precondition_failed,
                             "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
                                 topic_name + "' is that of a stream in vhost '" + owner->name() + "'"});
+  if (!owner) own_topics_.erase(topic_name);  // left by an earlier stream, and not this one's to delete
   if (const TopicRef topic = services_.directory.find(topic_name)) {
     if (topic->internal)
       return refuse(promise, {ReplyCode::access_refused, "topic '" + topic_name + "' is the broker's own"});
@@ -97,10 +98,12 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
   ask(
       this, services_.catalog, std::move(drop),
       [this, topic, dropped](const TopicsApplied& applied) {
-        finish_stream_end(topic);
         Errc error = applied.error;
         if (error == Errc::none && !applied.topics.empty()) error = applied.topics.front().error;
-        if (error == Errc::none || error == Errc::unknown_topic) return dropped({});
+        const bool has_gone = error == Errc::none || error == Errc::unknown_topic;
+        if (!has_gone) own_topics_.insert(topic);
+        finish_stream_end(topic);
+        if (has_gone) return dropped({});
         dropped(topic_problem(topic, error, applied.reason));
       },
       [this, topic, dropped](const caf::error&) {
@@ -112,9 +115,9 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
 void DefinitionsKeeper::finish_stream_end(const std::string& topic) {
   const auto ending = stream_ends_.find(topic);
   if (--ending->second.under_way > 0) return;
-  const auto declarations = std::move(ending->second.declarations);
+  const auto waiting = std::move(ending->second.waiting);
   stream_ends_.erase(ending);
-  for (const auto& again : declarations) again();
+  for (const auto& again : waiting) again();
 }
 
 }  // namespace braid::amqp
