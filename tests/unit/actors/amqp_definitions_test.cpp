@@ -337,6 +337,18 @@ TEST_CASE("a virtual host does not find the queues of an earlier one of its name
   CHECK_FALSE(world.vhost(0, "other").find_queue("q"));
 }
 
+TEST_CASE("nobody is told that a virtual host is not there while the catalog has not taken its deletion") {
+  AmqpWorld world;
+  const auto drop = [&](const std::string& name) {
+    return world.said(world.define<amqp::Defined>(amqp::DropVhost{name}).refusal);
+  };
+  REQUIRE_FALSE(world.define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal);
+  caf::anon_send_exit(world.services(0).catalog, caf::exit_reason::user_shutdown);
+  world.world.run_for(50);
+  for (int tries = 0; tries < 2; ++tries) CHECK(drop("other").starts_with("541"));
+  CHECK(drop("never").starts_with("530"));
+}
+
 TEST_CASE("random definitions leave all loops alike, before and after power failures") {
   const auto seed = test_seed();
   CAPTURE(seed);
