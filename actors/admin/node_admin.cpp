@@ -58,6 +58,16 @@ void define(AdminAgent* self, const Services& services, const Request& request, 
         reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
       });
 }
+
+/// False: it was not there. Only the keeper knows whether the catalog has taken an earlier deletion.
+template <class Request>
+void drop_definition(AdminAgent* self, const Services& services, const Request& request, bool is_there,
+                     const AdminReply<bool>& reply) {
+  define(self, services, request, true, [is_there, reply](const Result<bool, AdminError>& done) {
+    if (!is_there && !done && done.error().code == Errc::invalid_setting) return reply(false);
+    reply(done);
+  });
+}
 }  // namespace
 
 /// In the agent's context, since only an actor can ask others. An agent that has failed over one request is followed by
@@ -193,8 +203,7 @@ void NodeAdmin::set_vhost(const VhostInfo& vhost, AdminReply<bool> reply) {
 
 void NodeAdmin::delete_vhost(const std::string& name, AdminReply<bool> reply) {
   with_definitions(std::move(reply), [this, name](AdminAgent* self, const AdminReply<bool>& answer) {
-    if (!services_.amqp.find(name)) return answer(false);
-    define(self, services_, amqp::DropVhost{name}, true, answer);
+    drop_definition(self, services_, amqp::DropVhost{name}, services_.amqp.find(name) != nullptr, answer);
   });
 }
 
@@ -228,8 +237,8 @@ void NodeAdmin::delete_policy(const std::string& vhost, const std::string& name,
                               AdminReply<bool> reply) {
   with_definitions(std::move(reply), [=, this](AdminAgent* self, const AdminReply<bool>& answer) {
     const auto view = services_.amqp.find(vhost);
-    if (!view || !view->policies(of_operator).contains(name)) return answer(false);
-    define(self, services_, amqp::DropPolicy{vhost, name, of_operator}, true, answer);
+    const bool is_there = view && view->policies(of_operator).contains(name);
+    drop_definition(self, services_, amqp::DropPolicy{vhost, name, of_operator}, is_there, answer);
   });
 }
 

@@ -393,7 +393,9 @@ struct DefinitionsKeeper::VhostEnd {
 /// Its queues go at their hosts, and with them what they hold; whoever is connected finds it deleted.
 void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise) {
   const auto view = services_.amqp.find(request.name);
-  if (!view) return promise.deliver({no_vhost(request.name)});
+  if (!view)
+    return answer_later(std::move(promise), Defined{no_vhost(request.name)},
+                        amqp::store(DefineVhost{request.name}).key);
   if (request.name == default_vhost)
     return promise.deliver(
         {TopologyError{ReplyCode::precondition_failed, "vhost '/' stays: there AMQP meets topics and MQTT"}});

@@ -39,12 +39,12 @@ void DefinitionsKeeper::define(const DefinePolicy& request, Promise<Defined> pro
 }
 
 void DefinitionsKeeper::drop(const DropPolicy& request, Promise<Defined> promise) {
-  if (!services_.amqp.find(request.vhost)) return promise.deliver({no_vhost(request.vhost)});
-  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
   DefinePolicy gone;
   gone.vhost = request.vhost;
   gone.name = request.name;
   gone.of_operator = request.of_operator;
+  if (auto refused = services_.amqp.find(request.vhost) ? apply({request}) : Refusal(no_vhost(request.vhost)))
+    return answer_later(std::move(promise), Defined{std::move(refused)}, amqp::store(gone).key);
   next_.edits.push_back(forget(amqp::store(gone)));
   policies_changed(request.vhost, std::move(promise));
 }
