@@ -45,6 +45,20 @@ TEST_CASE("a session that comes back because the disk has refused its end has wh
   if (client.session_present) CHECK(client.wait_received(1));
 }
 
+TEST_CASE("a session that comes back because the disk has refused its end has what was published since") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  auto& client = world.client(kept("s"));
+  REQUIRE(client.subscribe("x", 1) == 1);
+  client.drop();
+  fail_to_end_session(world, client, "s");
+  auto& other = world.client();
+  insist_on_connecting(other, kept("other"));
+  other.publish_and_wait("x", "since");
+  world.restart(true);
+  client.connect(kept("s"));
+  if (client.session_present) CHECK(client.wait_received(1));
+}
+
 TEST_CASE("a session that was replaced does not come back, though the disk refuses its end again at the next start") {
   MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
   auto& client = world.client(kept("s"));
