@@ -179,9 +179,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   // clients_ending.cpp
   /// The session of `entry` is over. Whoever calls this goes on with the entry.
   void end(Entry& entry);
-  /// In the log. Until that has it the client is not told that it has no session.
-  void note_end(Entry& entry, const Lasting& session);
-  void store_end(Entry& entry, StateChange change);
+  /// In the log. Until that has it the client is not told that it has no session, and the session, which a crash would
+  /// bring back, gets its messages as one that is away.
+  void note_end(Entry& entry, const LastingRef& session);
+  void store_end(Entry& entry, const LastingRef& session);
   /// It is no more: its subscriptions go, from there on, and then its queue.
   void forget(const LastingRef& session, FilterSet::Walk from = {});
   /// Messages that wait for a member of shared subscriptions, on their way to others.
@@ -244,10 +245,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   };
   Acknowledger will_receipts_;
   std::unordered_map<Acknowledger::Receipt, WillUnderWay> wills_;
-  std::vector<std::unique_ptr<Shard>> shards_;                 ///< by number; null where another loop has it
-  std::size_t opening_ = 0;                                    ///< sessions on their way into the log
-  Fifo<std::string> waiting_;                                  ///< client identifiers whose sessions come behind those
-  std::vector<std::pair<Entry*, StateChange>> unstored_ends_;  ///< to be tried again
+  std::vector<std::unique_ptr<Shard>> shards_;                ///< by number; null where another loop has it
+  std::size_t opening_ = 0;                                   ///< sessions on their way into the log
+  Fifo<std::string> waiting_;                                 ///< client identifiers whose sessions come behind those
+  std::vector<std::pair<Entry*, LastingRef>> unstored_ends_;  ///< to be tried again
   std::unordered_map<std::uint64_t, std::shared_ptr<DeliveryQueue>> buried_;  ///< queues of sessions that are over
   struct PlaceOfEntry {
     std::uint32_t& operator()(Entry* entry) const { return entry->second.session->due_place; }
@@ -260,7 +261,6 @@ class Registry : public Pinned<ClientRegistry::base> {
   std::size_t reading_ = 0;               ///< shards
   std::deque<Entry*> restoring_;          ///< whose subscriptions are not in force yet
   FilterSet::Walk restored_so_far_ = {};  ///< of the last of them
-  std::vector<LastingRef> replaced_;      ///< older sessions of the same clients
   std::size_t missing_ = 0;               ///< answers
   std::vector<std::uint64_t> names_;
   std::size_t registries_restored_ = 0;

@@ -19,6 +19,13 @@ constexpr std::size_t kDrainedAtOnce = 100;
 constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000, kDropAgainMs = 1000;
 /// Subscriptions of a session that is over; it may have a hundred thousand.
 constexpr std::size_t kForgottenAtOnce = 1000;
+
+StateChange end_record(const std::string& client_id, std::uint64_t session, const FilterSet& filters) {
+  StateChange change{encode_session_key({'S', session}), std::nullopt};
+  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
+  if (has_shared_filters(filters)) change.value = encode_session({client_id});
+  return change;
+}
 }  // namespace
 
 void Registry::end(Entry& entry) {
@@ -31,30 +38,32 @@ void Registry::end(Entry& entry) {
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
   if (session->will) publish(session->will, entry.first);
   session->kept.set(this, 0, [] {});
-  note_end(entry, *session);
-  forget(session);
+  if (!session->is_away) rebind(*session, SubscriberActor(), [] {});
+  note_end(entry, session);
 }
 
-void Registry::note_end(Entry& entry, const Lasting& session) {
-  StateChange change{encode_session_key({'S', session.number}), std::nullopt};
-  // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
-  if (has_shared_filters(session.filters)) change.value = encode_session({entry.first});
-  keep_until_drained(entry.first, session);
-  if (services_.settings.mqtt_protocol.session_durability == Durability::memory)
-    return put(shard_of_session(session), {std::move(change)}, [](bool) {});
+void Registry::note_end(Entry& entry, const LastingRef& session) {
+  keep_until_drained(entry.first, *session);
+  if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
+    put(shard_of_session(*session), {end_record(entry.first, session->number, session->filters)}, [](bool) {});
+    return services_.clients_may_come.when_open(guard([this, session] { forget(session); }));
+  }
   if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
   ++entry.second.presence->ending;
-  store_end(entry, std::move(change));
+  store_end(entry, session);
 }
 
-void Registry::store_end(Entry& entry, StateChange change) {
-  put(*shard_of_client(entry.first), {change}, [this, &entry, change](bool stored) {
+void Registry::store_end(Entry& entry, const LastingRef& session) {
+  const StateChange change = end_record(entry.first, session->number, session->filters);
+  put(shard_of_session(*session), {change}, [this, &entry, session](bool stored) {
     Client& client = entry.second;
     if (stored) {
+      // A start may find one replaced before those are subscribed again who are to get what waits for it.
+      services_.clients_may_come.when_open(guard([this, session] { forget(session); }));
       --client.presence->ending;
       return go_on(entry);
     }
-    unstored_ends_.emplace_back(&entry, change);
+    unstored_ends_.emplace_back(&entry, session);
     if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(entry, *client.presence->next);
   });
 }

@@ -161,7 +161,7 @@ void Registry::adopt_shards() {
 
 void Registry::tick() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
-  for (auto& [entry, change] : std::exchange(unstored_ends_, {})) store_end(*entry, std::move(change));
+  for (const auto& [entry, session] : std::exchange(unstored_ends_, {})) store_end(*entry, session);
   look_after_logs(false);
   services_.publish_names.trim(services_.expiry_clock.now());
 }
@@ -274,14 +274,12 @@ void Registry::adopt(Shard& shard, Loading loading) {
   auto [at, fresh] = shard.clients.try_emplace(record.client_id);
   if (!fresh) {
     // Its client began anew, and the broker ended before the old session was forgotten.
-    const bool is_older = at->second.session->number > loading.session->number;
-    note_end(*at, is_older ? *loading.session : *at->second.session);
-    if (is_older) return replaced_.push_back(std::move(loading.session));
+    if (at->second.session->number > loading.session->number) return note_end(*at, std::move(loading.session));
     std::erase(restoring_, &*at);
     unschedule(*at);
     count_away(-1);
     at->second.session->kept.set(this, 0, [] {});
-    replaced_.push_back(std::move(at->second.session));
+    note_end(*at, std::move(at->second.session));
   } else {
     ++services_.lasting_sessions->all;
     ++services_.metrics.mqtt_sessions;
@@ -360,7 +358,6 @@ void Registry::restored(const SessionsRestored& told) {
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   services_.health->has_read("MQTT sessions");
   services_.clients_may_come.open(loop());
-  for (const auto& session : std::exchange(replaced_, {})) forget(session);
   arm();
 }
 
