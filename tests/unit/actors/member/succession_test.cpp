@@ -70,4 +70,15 @@ TEST_CASE_METHOD(Succeeding, "a data node says that its lease is over when it gi
   CHECK((succession.look(now, own, pulses, 10'000) == own));
 }
 
+TEST_CASE_METHOD(Succeeding, "a data node that serves again behind a failure of its disk has a lease", "[member]") {
+  now.serves = now.has_disk_failed = true;
+  CHECK(!succession.look(now, own, pulses, 10'000).has_value());
+  // It still makes way as soon as somebody can follow.
+  catalog.roster.rows.push_back({{noted.replica, "n2:1", {}}});
+  catalog.roster.rows.push_back({{{third, 100}, "n3:1", {}}});
+  CHECK(next_appointment(now) == noted);
+  catalog.peers[third] = 1;
+  CHECK(next_appointment(now).replica.node == third);
+}
+
 }  // namespace braid::member
