@@ -73,7 +73,7 @@ DataNode as_data_node(const Situation& now) {
   if (!successor) return next;
   const bool is_relieved = !is_welcome_to_lead(now, next.replica.node) && is_welcome_to_lead(now, successor->node);
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();
-  return now.makes_way || has_damage || is_relieved ? passed_to(*successor, next) : next;
+  return now.makes_way || now.has_disk_failed || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }
 
 DataNode as_catalog_leader(const Situation& now) {

@@ -18,11 +18,12 @@ struct Situation {
   std::optional<cluster::LaneStatus> lanes{};  ///< its own, of the noted generation
   bool serves = false;                         ///< its duty is `data`
   bool misses_data_node = false;               ///< for long enough
-  bool makes_way = false;                      ///< it stops, or its disk is bad
+  bool makes_way = false;                      ///< it stops
   std::uint64_t chance = 0;
   cluster::Wishes wishes{};
   std::size_t replicas = 3;
   std::optional<cluster::Followers> of_loans{};  ///< as their borrowers have said
+  bool has_disk_failed = false;                  ///< it serves only until another can
 };
 
 bool is_in_reach(const Situation& now, NodeId node);

@@ -222,8 +222,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const NodeId node = *data_node();
     const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && replica_ &&
                         is_lease_over(status_, node, pulsed_at_ms(replica_->pulses(), node), loop().now_ms());
-    return {status_,    *noted_,         lanes(), options_.duty == Duty::data, misses,
-            makes_way_, loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans};
+    return {status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
+            makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
+            has_disk_failed_};
   }
 
   Bytes owed_appointment() {
@@ -292,7 +293,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void look() {
     if (!is_at_work()) return;
     order_lanes();
-    if (!is_noted_for_data()) makes_way_ = is_confirmed_ = has_new_epoch_ = false;
+    if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
     dues_.look();
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
@@ -401,7 +402,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void look_at_lanes() override {
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
-      makes_way_ = true;
+      has_disk_failed_ = true;
       dues_.note_failed_disk();
     }
     look_soon();
@@ -425,8 +426,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     next_round_ = after(kRoundMs, [this] { hurry(); });
   }
   void give_up_loans() {
-    if (!round_.expired() || makes_way_) return;
-    const Bytes command = dues_.owed_for_loans();
+    const Bytes command = round_.expired() && !makes_way_ ? dues_.owed_for_loans() : Bytes();
     if (command.empty()) return;
     const Round round = std::make_shared<char>();
     round_ = round;
@@ -483,7 +483,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::vector<DamagedRange> suspects_;
   Succession succession_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, looks_soon_ = false;
+  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
   std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
   std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
   std::map<NodeId, std::int64_t> reached_at_ms_;
