@@ -63,8 +63,8 @@ class ColdLogs {
   /// As Journal::batch_for_timestamp, among the objects that begin before the local start.
   virtual void batch_for_timestamp(PartitionId, Offset from, Timestamp at,
                                    std::function<void(Errc, std::optional<Offset>)> done) = 0;
-  /// Of a partition that it has.
-  virtual void delete_before(PartitionId, Offset, std::function<void()> done) = 0;
+  /// Of a partition that it has. `done` when that is durable, or has failed.
+  virtual void delete_before(PartitionId, Offset, AppendDone done) = 0;
 
   /// So many bytes more of a tiered topic are committed.
   virtual void note_appended(PartitionId, std::size_t bytes) = 0;

@@ -40,7 +40,7 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   void read(const ReadRequest& request, std::function<void(ColdBatches)> reply) override;
   void batch_for_timestamp(PartitionId partition, Offset from, Timestamp at,
                            std::function<void(Errc, std::optional<Offset>)> reply) override;
-  void delete_before(PartitionId partition, Offset before, Then reply) override;
+  void delete_before(PartitionId partition, Offset before, AppendDone reply) override;
   void note_appended(PartitionId partition, std::size_t bytes) override;
   void write_ahead(PartitionId partition, AheadWriter writer) override;
   TierFigures figures() const override { return archive_.figures(loop().now_ms()); }

@@ -85,15 +85,16 @@ void Tier::move_start(PartitionId partition, Offset start, Offset loose_until, T
   });
 }
 
-void Tier::delete_before(PartitionId partition, Offset before, Then reply) {
+void Tier::delete_before(PartitionId partition, Offset before, AppendDone reply) {
   enter([&] {
-    if (folder_) return move_start(partition, before, before, std::move(reply));
+    if (folder_) return move_start(partition, before, before, [reply] { reply(Errc::none); });
     // The manifests are being made.
     later(100, [this, partition, before, reply] {
       if (has(partition)) return delete_before(partition, before, reply);
-      if (const auto shard = services.find_shard(partition))
-        services.log_of(*shard).set_log_start(partition, before, nullptr);
-      reply();
+      const auto shard = services.find_shard(partition);
+      if (!shard) return reply(Errc::unknown_partition);
+      const Errc taken = services.log_of(*shard).set_log_start(partition, before, reply);
+      if (taken != Errc::none) reply(taken);
     });
   });
 }

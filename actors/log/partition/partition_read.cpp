@@ -310,18 +310,15 @@ caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& reque
   ++reading_;
   auto later = promise->later();
   // Also where the start is there already: the request that has moved it may not be durable yet.
+  const AppendDone deleted = guard([this, promise](Errc result) {
+    --reading_;
+    promise->deliver(RecordsDeleted{result, log_start()});
+  });
   if (is_cold) {
-    services_.cold->delete_before(placement_.id, before, guard([this, promise] {
-                                    --reading_;
-                                    promise->deliver(RecordsDeleted{Errc::none, log_start()});
-                                  }));
+    services_.cold->delete_before(placement_.id, before, deleted);
     return later;
   }
-  const Errc taken =
-      log_.set_log_start(placement_.id, std::max(before, log_start()), guard([this, promise](Errc result) {
-                           --reading_;
-                           promise->deliver(RecordsDeleted{result, log_start()});
-                         }));
+  const Errc taken = log_.set_log_start(placement_.id, std::max(before, log_start()), deleted);
   if (taken != Errc::none) {
     --reading_;
     promise->deliver(RecordsDeleted{taken, Offset{-1}});
