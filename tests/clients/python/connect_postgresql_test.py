@@ -4,6 +4,7 @@
 import json
 import unittest
 
+from broker import eventually
 from connect_case import LONG, reading
 from databases import DatabaseCase, Postgres
 from sql_case import SqlSinkTests
@@ -44,6 +45,13 @@ class Sink(SqlSinkTests, DatabaseCase):
         self.read_again("late")
         self.assertCountEqual(self.numbers("late"), [1, 2, 3])
         self.assertEqual(self.status("late")["dead_letters"], 2)
+
+    def test_a_try_that_was_given_up_does_not_stay_at_the_server(self):
+        self.produce(self.topic("slow"), ['{"s": 600}'])
+        self.apply(self.sink_settings("slow", statement="SELECT pg_sleep(${payload.s})", timeout="1s"))
+        tries = lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'braid slow' AND wait_event = 'PgSleep'")
+        first = eventually(tries, pause_s=0.1)[0]
+        eventually(lambda: first not in tries(), tries, pause_s=0.1)
 
     def test_each_is_there_once_though_the_broker_is_killed(self):
         self.sql("CREATE TABLE crashed (n INT)")

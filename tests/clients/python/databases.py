@@ -6,10 +6,13 @@ import contextlib
 import glob
 import os
 import pathlib
+import select
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
+import threading
 import time
 
 from authority import Authority
@@ -153,6 +156,34 @@ class MySql(Database):
 
     def settings(self):
         return {"host": HOST, "port": self.port, "database": "shop", "user": "braid", "password": PASSWORD}
+
+
+class PowerCut:
+    """Stands before a server. Of the first client that says `word` the server hears no more, not even that it has gone."""
+
+    def __init__(self, target, word):
+        self.target, self.word, self.left_open = target, word, None
+        self.listener = socket.create_server((HOST, 0))
+        self.port = self.listener.getsockname()[1]
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        if self.left_open:
+            self.left_open.close()
+
+    def accept(self):
+        with self.listener, contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.pass_on, args=self.listener.accept()[:1], daemon=True).start()
+
+    def pass_on(self, client):
+        with client, contextlib.suppress(OSError), socket.create_connection((HOST, self.target)) as server:
+            while data := (speaker := select.select([client, server], [], [])[0][0]).recv(1 << 20):
+                if self.word in data and not self.left_open:
+                    self.left_open = server.dup()
+                    return
+                (server if speaker is client else client).sendall(data)
 
 
 class DatabaseCase(ConnectCase):

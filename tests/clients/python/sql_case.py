@@ -5,6 +5,7 @@ import json
 import time
 
 from connect_case import reading
+from databases import PowerCut
 
 HOSTILE = ["'); DROP TABLE texts; --", "\\'; --", 'a\tb\nc\\N', "\\.", "$1 ? ${key} %s", "grüße 🚀", "", "NULL"]
 
@@ -112,6 +113,16 @@ class SqlSinkTests:
         self.sink("frozen", ['{"n": 0}'], table="frozen", positions="positions", timeout="1s")
         self.assert_gives_up_on_frozen_server("frozen", '{"n": 1}', self.SILENCE)
         self.assertCountEqual(self.numbers("frozen"), [0, 1])
+
+    def test_the_locks_of_a_node_that_has_vanished_within_a_batch_do_not_stop_the_next_for_good(self):
+        for name, count in ("cut_insert", 1), ("cut_copy", 20):
+            cut = PowerCut(self.server.port, b"lights out")
+            self.addCleanup(cut.close)
+            self.sql(f"CREATE TABLE {name} (n INT, s TEXT)")
+            self.sink(name, [json.dumps({"n": n, "s": "lights out"}) for n in range(count)], table=name, positions="positions",
+                      port=cut.port, timeout="2s")
+            self.assertTrue(cut.left_open)
+            self.assertCountEqual(self.numbers(name), range(count))
 
     def test_kill_the_target(self):
         self.sql("CREATE TABLE loaded (n INT, id TEXT, t INT)")
