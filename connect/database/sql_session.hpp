@@ -39,6 +39,10 @@ class SqlSession {
   virtual std::vector<Column> columns_of(const std::string& table) = 0;
   /// What a statement's placeholders take, as far as the server says. It is not run.
   virtual std::vector<Column> parameters_of(const std::string& statement) = 0;
+  /// Around each batch. A server does not notice for hours that a node has lost its power or stands still, and keeps
+  /// the locks of its transaction. Here each dialect sees to it that they go after `timeout`.
+  virtual void enter_batch() = 0;
+  virtual void leave_batch() {}
 
   const Dialect dialect;
 };

@@ -87,6 +87,7 @@ class SqlSink final : public Sink {
     rejections_.clear();
     const std::vector<Change> changes = changes_of(items);
     const Statement commit{"COMMIT"};
+    session_->enter_batch();
     try {
       if (options_.text("positions").empty())
         run({"BEGIN"}, changes, {&commit, 1});
@@ -94,8 +95,10 @@ class SqlSink final : public Sink {
         write_once(items, changes);
     } catch (const Refused&) {
       run({"ROLLBACK"});
+      session_->leave_batch();
       throw;
     }
+    session_->leave_batch();
     return std::move(rejections_);
   }
 

@@ -86,7 +86,8 @@ class Connection final : public database::SqlSession {
   explicit Connection(const Options& options)
       : SqlSession(database::Dialect::mysql),
         handle_(client().mysql_init(nullptr), client().mysql_close),
-        prepared_(nullptr, client().mysql_stmt_close) {
+        prepared_(nullptr, client().mysql_stmt_close),
+        timeout_s_(static_cast<unsigned>(std::max<std::int64_t>(options.number("timeout") / 1000, 1))) {
     if (!handle_) throw std::bad_alloc();
     log_in(options);
     // Without strictness the server would cut a value that does not fit, and call it written.
@@ -126,6 +127,10 @@ class Connection final : public database::SqlSession {
     return std::vector<Column>(client().mysql_stmt_param_count(prepared_.get()));
   }
 
+  /// MySQL has no limit for transactions alone, and between two batches the session may rest as long as it likes.
+  void enter_batch() override { query("SET wait_timeout = " + std::to_string(timeout_s_)); }
+  void leave_batch() override { query("SET wait_timeout = DEFAULT"); }
+
  private:
   void log_in(const Options& options) {
     const auto set = [&](mysql_option option, const void* value) {
@@ -134,9 +139,8 @@ class Connection final : public database::SqlSession {
     const auto set_file = [&](mysql_option option, const char* name) {
       if (!options.text(name).empty()) set(option, options.text(name).c_str());
     };
-    const auto seconds = static_cast<unsigned>(std::max<std::int64_t>(options.number("timeout") / 1000, 1));
     for (const auto each : {MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT})
-      set(each, &seconds);
+      set(each, &timeout_s_);
     const unsigned never = 0, tcp = MYSQL_PROTOCOL_TCP;
     set(MYSQL_OPT_LOCAL_INFILE, &never);  // or the server could ask for any file of the broker's
     set(MYSQL_OPT_PROTOCOL, &tcp);
@@ -212,6 +216,7 @@ class Connection final : public database::SqlSession {
 
   std::unique_ptr<MYSQL, void (*)(MYSQL*)> handle_;
   std::unique_ptr<MYSQL_STMT, my_bool (*)(MYSQL_STMT*)> prepared_;
+  const unsigned timeout_s_;
   std::string prepared_text_;
   std::size_t most_packet_bytes_ = 0;
 };

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "connect/database/server_options.hpp"
 #include "connect/postgresql/types.hpp"
@@ -309,6 +310,23 @@ std::vector<Column> Connection::parameters_of(const std::string& statement) {
   for (int i = 0; i < pq().PQnparams(described.get()); ++i)
     parameters.push_back({{}, column_type(pq().PQparamtype(described.get(), i))});
   return parameters;
+}
+
+/// No limit of the server's ends a session that has gone silent within a COPY or a pipeline. So a new one ends those of
+/// its connector that have been given up, and who is held up by one comes again with a new one. Among them are its own
+/// earlier tries, which would wait on for a lock, and write when they have it.
+void Connection::enter_batch() {
+  if (std::exchange(has_had_batch_, true)) return;
+  try {
+    ask(
+        {"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user"
+         " AND datname = current_database() AND application_name = current_setting('application_name')"
+         " AND state <> 'idle' AND state_change < now() - interval '" +
+         std::to_string(task_.options.number("timeout")) + " milliseconds'"});
+  } catch (const std::runtime_error& error) {
+    // Not all who speak as PostgreSQL does have these, or allow them.
+    if (std::string_view(error.what()).find("(SQLSTATE ") == std::string_view::npos) throw;
+  }
 }
 
 void Connection::begin_stream(const std::string& command) {

@@ -25,6 +25,7 @@ class Connection final : public database::SqlSession {
   std::vector<Cells> ask(const Statement& query) override;
   std::vector<Column> columns_of(const std::string& table) override;
   std::vector<Column> parameters_of(const std::string& statement) override;
+  void enter_batch() override;
 
   /// An answer of any length, row by row until there is none.
   void begin_query(const Statement& query);
@@ -61,6 +62,7 @@ class Connection final : public database::SqlSession {
   const Task& task_;
   std::unique_ptr<pg_conn, void (*)(pg_conn*)> handle_;
   Result row_;
+  bool has_had_batch_ = false;
 };
 
 }  // namespace braid::connect::postgresql
