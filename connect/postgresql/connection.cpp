@@ -321,6 +321,7 @@ void Connection::enter_batch() {
     ask(
         {"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user"
          " AND datname = current_database() AND application_name = current_setting('application_name')"
+         " AND application_name LIKE 'braid %'"  // a pooler may have given all its clients one name
          " AND state <> 'idle' AND state_change < now() - interval '" +
          std::to_string(task_.options.number("timeout")) + " milliseconds'"});
   } catch (const std::runtime_error& error) {
