@@ -96,6 +96,16 @@ class Forming(ClusterCase):
         self.is_stopped_while_it_reads(one)
         self.assertEqual(self.records(one, "kept"), ["before"])
 
+    def test_no_connection_of_the_admin_port_spoils_a_stop(self):
+        """A browser opens some that it may never use."""
+        one, = self.start(self.node(1))
+        silent, slow = (self.enterContext(socket.create_connection((one.host, one.ports["http"]))) for _ in range(2))
+        slow.sendall(b"GET /healthz HTTP/1.1\r\n")
+        for _ in range(20):  # each loop has taken what came before
+            one.probe("/healthz")
+        self.assertEqual(one.stop(), 0, one.text())
+        self.assertEqual((silent.recv(12), slow.recv(12)), (b"", b"HTTP/1.1 503"))
+
     def test_a_node_whose_journals_are_taken_from_under_it_is_not_well(self):
         """It goes on writing to the files that it has open."""
         one, = self.start(self.node(1))

@@ -314,6 +314,14 @@ faults: [{at: 4808ms, do: stop, node: 1, for: 2s}]
         kinds = [event["event"] for event in events]
         self.assertEqual(kinds[kinds.index("fault") - 1:][:4], ["sent", "fault", "acknowledged", "disconnected"])
 
+    def test_a_data_node_that_starts_anew_leaves_no_admin_request_without_an_answer(self):
+        """The answer waits until all have the change, and the lead is passed on as soon as most have."""
+        events = self.events(CLIENTS + """faults:
+  - {at: 3990ms, do: hang_disk, node: 3, for: 2s}
+  - {at: 4s, do: request, node: 1, line: PUT /api/v1/nodes/1/drain}
+""")
+        self.assertIn([event["status"] for event in events if event.get("to") == "PUT /api/v1/nodes/1/drain"], ([200], [504]))
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
