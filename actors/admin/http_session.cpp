@@ -53,9 +53,19 @@ HttpSession::behavior_type HttpSession::make_behavior() {
   stream().set_marks(kLowMark, kHighMark);
   enter_phase(Phase::reading, port_.request_ms);
   return {[this](const DrainSession&) {
-    draining_ = true;
+    if (std::exchange(draining_, true)) return give_up();
     if (phase_ == Phase::idle || phase_ == Phase::streaming) end();
   }};
+}
+
+/// Told a second time: the node waits no more.
+void HttpSession::give_up() {
+  if (phase_ == Phase::answering)
+    respond(error_at(path_, 504, "timed_out", "this node stops or starts anew, and cannot wait for the outcome"));
+  else if (phase_ != Phase::ended && spoke_)
+    refuse(error_at(path_, 503, "unavailable", "this node stops or starts anew"));
+  phase_ = Phase::ended;
+  quit();
 }
 
 void HttpSession::on_exit() {

@@ -55,6 +55,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void send(std::vector<Bytes> chunks);
   void end();
   void late();
+  void give_up();
   void report(std::string_view reason);
 
   // http_request.cpp

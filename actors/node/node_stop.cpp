@@ -19,7 +19,7 @@ namespace {
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
 constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10;
-constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500;
+constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500, kLastCallMs = 2000;
 
 /// Sessions that have answers to give, or a will to store, end behind their commits. When for a while no loop has had a
 /// session end or anything to commit, those that are left wait for their peers.
@@ -36,6 +36,13 @@ void await_standstill(Services& services, std::size_t sessions_before, const std
   if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
   if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= kStandstillMs) return then();
   services.loop.after(kLookAtSessionsMs, [=, &services] { await_standstill(services, sessions, ending, then); });
+}
+
+/// A request of the admin port may take a minute, or wait for the very node that comes behind this one. Its session
+/// says so when it is told to end a second time.
+void make_last_call(Services& services) {
+  for (const auto& [id, entry] : services.sessions.all())
+    if (!entry.client) caf::anon_send(entry.session, DrainSession{});
 }
 
 /// Its member has told the data node (MemberRequests::hurry). Who is left behind takes them without being handed them.
@@ -103,9 +110,13 @@ void Node::stop(std::function<void(bool)> done) {
   const bool hurries = hands_over || has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,
                    everywhere([ending, hurries](Services& services, std::function<void()> finished) {
+                     services.loop.after(kLastCallMs, [&services] { make_last_call(services); });
                      if (!hurries) return services.sessions.drain(std::move(finished));
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
-                     await_standstill(services, SIZE_MAX, ending, finished);
+                     await_standstill(services, SIZE_MAX, ending, [&services, finished] {
+                       make_last_call(services);
+                       finished();
+                     });
                    }));
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
