@@ -313,6 +313,25 @@ TEST_CASE("a PUBACK waits for the sessions, however many messages came with it i
   CHECK(publisher.acks.back().reason == 0x80);
 }
 
+TEST_CASE("a publish that fails while the broker stops is not refused, so that its client sends it again") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  auto& subscriber = world.client(kept("s"));
+  subscriber.subscribe("y", 1);
+  subscriber.drop();
+  auto& publisher = world.client({.client_id = "p"});
+  world.run_for(3000);
+  hang_disk(world.machine(), true);
+  world.machine().disk().fail(SimDisk::Operation::write);
+  publisher.publish("y", "");
+  Services& services = world.node().services(0);
+  REQUIRE(publisher.wait([&] { return services.metrics.mqtt_published == 1; }));
+  world.world().on(world.machine().loop(0), [&] { services.sessions.end_all(); });
+  world.run_for(100);
+  hang_disk(world.machine(), false);
+  REQUIRE(publisher.wait([&] { return publisher.closed(); }));
+  CHECK(publisher.count(PacketType::puback) == 0);
+}
+
 TEST_CASE("a message that is too long to be retained hides no failed write from a client of MQTT 3") {
   MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_payload_bytes = 4; });
   auto& publisher = world.client({.client_id = "p", .version = 4});
