@@ -124,7 +124,8 @@ void Session::acknowledge_ready() {
     }
     // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
     if (failed) return;
-    if (is_failure(reason) && (!v5() || extensions_.has_lost_term)) {
+    const bool is_cut_short = extensions_.has_lost_term || (draining_ && reason == ReasonCode::unspecified_error);
+    if (is_failure(reason) && (!v5() || is_cut_short)) {
       // MQTT 3 has no word for it, nor MQTT 5 for "not now": without an acknowledgement the client sends the message
       // again, later.
       failed = true;
