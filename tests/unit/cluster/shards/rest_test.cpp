@@ -147,6 +147,20 @@ TEST_CASE_METHOD(Resting, "a leader takes no batch once its journal has halted o
   CHECK(leader.status.has_disk_failed);
 }
 
+TEST_CASE_METHOD(Resting, "what a deposed leader does not find is not called gone", "[shards]") {
+  Keeper& leader = shards.appointed();
+  shards.isolate(leader);
+  REQUIRE(shards.run_until([&] { return leader.lane->has_ending(); }));
+
+  // As if its successor had taken away a queue's log, or the end of it.
+  std::optional<Errc> error;
+  const ReadRequest request{queue_partition(session_queue(ShardId(0), 99), 0), Offset(0), Offset(1)};
+  shards.world.on(leader.node.loop(),
+                  [&] { leader.logs.front().read(request, [&](ReadResult read) { error = read.error; }); });
+  REQUIRE(shards.world.run_until([&] { return error.has_value(); }, 20'000));
+  CHECK(error == Errc::storage_failed);
+}
+
 TEST_CASE_METHOD(Resting, "history does not keep the whole frame that an entry came in", "[shards]") {
   const ShardId shard(0);
   Keeper &leader = shards.appointed(), &follower = shards.keepers.back();
