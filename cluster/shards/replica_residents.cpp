@@ -31,11 +31,13 @@ Offset ShardReplica::committed_end(PartitionId partition) const {
 }
 
 void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> done) {
-  journal_.read(request, [this, done = std::move(done)](ReadResult result) {
+  journal_.read(request, [this, wants_any = request.from < request.limit, done = std::move(done)](ReadResult result) {
     if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
       if (in_sync().size() > 1) lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
       if (!serves()) result.error = Errc::storage_failed;
     }
+    // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
+    if (lane_.has_ending() && wants_any && result.batches.empty()) result.error = Errc::storage_failed;
     done(std::move(result));
   });
 }
