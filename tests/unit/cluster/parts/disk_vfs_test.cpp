@@ -48,4 +48,22 @@ TEST_CASE("a catalog over Disk keeps what it has answered, at whichever write th
   }
 }
 
+TEST_CASE("a catalog that cannot be read for a moment is not called damaged", "[nodes]") {
+  SimDisk platter(test_seed());
+  const auto disk = platter.attach({}, {});
+  REQUIRE(disk->make_directories("/data"));
+  DiskVfs vfs(*disk);
+  const auto open = [&] { return CatalogStore::open({"/data/catalog.db", {}, vfs.name()}); };
+  REQUIRE(open());
+  for (std::uint64_t failing_read = 1; failing_read <= 60; ++failing_read) {
+    platter.fail(SimDisk::Operation::read, failing_read);
+    if (const auto store = open(); !store) {
+      INFO(store.error().what);
+      CHECK(store.error().code == Errc::storage_failed);
+    }
+    platter.heal();
+  }
+  CHECK(open());
+}
+
 }  // namespace braid
