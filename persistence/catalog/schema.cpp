@@ -70,6 +70,14 @@ CatalogError damaged(const std::string& path, std::string_view what) {
           "the catalog " + path + " is damaged: " + std::string(what) + "; restore the data directory from a copy"};
 }
 
+/// SQLite's check has only words, also for a page that the disk would not give. Nobody is to restore a copy for that.
+CatalogError finding_of_check(const std::string& path, std::string_view what) {
+  for (const std::string_view unread : {"unable to get the page", "failed to get page"})
+    if (what.find(unread) != std::string_view::npos)
+      return {Errc::storage_failed, "the catalog " + path + " cannot be read: " + std::string(what)};
+  return damaged(path, what);
+}
+
 std::optional<CatalogError> create_private(const std::string& path) {
   const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file < 0)
@@ -142,7 +150,7 @@ std::optional<CatalogError> open_catalog_file(sqlite::Database& database, const 
     // A replica's file becomes the base of its log and other nodes' snapshot, so its indexes are held against their
     // tables.
     sqlite::Statement check(database, vfs ? "PRAGMA integrity_check(1)" : "PRAGMA quick_check(1)");
-    if (check.step() && check.text(0) != "ok") return damaged(path, check.text(0));
+    if (check.step() && check.text(0) != "ok") return finding_of_check(path, check.text(0));
     check.reset();
   }
   if (database.failed()) return catalog_error(database.error(), path);
