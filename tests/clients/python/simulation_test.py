@@ -65,6 +65,9 @@ class Simulation(unittest.TestCase):
                          "\n".join(re.findall(r'.*"passed":false.*', done.stdout)) + done.stderr[-4000:])
         return done.stderr if code == 2 else done.stdout
 
+    def log(self, scenario, *options):
+        return subprocess.run([BINARY, "simulate", *options, "/dev/stdin"], input=scenario, capture_output=True, text=True, check=True).stderr
+
     def events(self, *arguments, **options):
         return [json.loads(line) for line in self.simulate(*arguments, **options).splitlines()]
 
@@ -91,9 +94,7 @@ class Simulation(unittest.TestCase):
     def test_tiny_portions_reach_the_broker(self):
         """No log of state is large enough for a snapshot otherwise."""
         def has_snapshots(portion):
-            done = subprocess.run([BINARY, "simulate", "--set=log.level=debug", "/dev/stdin"], input=f"{BUSY}portion: {portion}\n",
-                                  capture_output=True, text=True, check=True)
-            return "replaced by a snapshot" in done.stderr
+            return "replaced by a snapshot" in self.log(f"{BUSY}portion: {portion}\n", "--set=log.level=debug")
 
         self.assertEqual((has_snapshots(0), has_snapshots(2)), (False, True))
         self.assertIn("0, or at least 2", self.simulate(CLIENTS + "portion: 1\n", code=2))
@@ -321,6 +322,15 @@ faults: [{at: 4808ms, do: stop, node: 1, for: 2s}]
   - {at: 4s, do: request, node: 1, line: PUT /api/v1/nodes/1/drain}
 """)
         self.assertIn([event["status"] for event in events if event.get("to") == "PUT /api/v1/nodes/1/drain"], ([200], [504]))
+
+    def test_what_operators_do_to_a_sound_cluster_logs_no_error_and_no_false_warning(self):
+        scenario = BUSY.replace("22s", "12s") + """disk_delay: 30ms
+settings: {storage.checkpoint_interval: 1s, storage.tail_cache_bytes: 0}
+faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for: 1s}]
+"""
+        for seed in range(1, 7):
+            self.assertNotRegex(self.log(scenario, "--set=log.level=warn", f"--seed={seed}"),
+                                r" error |written: shutting down|cluster: the node is shutting down| 1\d{3} n.*is being read", seed)
 
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
