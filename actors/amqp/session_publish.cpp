@@ -241,7 +241,9 @@ void Session::send_batch(SealedBatch sealed) {
     const auto published = [this, one_less](const Published& reply) {
       if (reply.error != QueueErrc::none) {
         BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}, {"client", client_name_}},
-                          "messages were not stored (error {} of a queue host)", static_cast<unsigned>(reply.error));
+                          "messages {} (error {} of a queue host)",
+                          reply.error == QueueErrc::unknown_outcome ? "may or may not be stored" : "were not stored",
+                          static_cast<unsigned>(reply.error));
         return one_less(0);
       }
       std::uint32_t from = UINT32_MAX;

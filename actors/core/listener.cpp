@@ -34,7 +34,7 @@ void ProtocolListener::open_or_close() {
   constexpr std::int64_t open_again_ms = 100;
   if (is_to_be_closed_()) {
     if (std::exchange(listener_, nullptr) && loop().index().value == 0)
-      log::warning("cluster", "the listener {} is closed while this node is cut off", terms_.settings.name);
+      log::warning("cluster", "the listener {} is closed while this node cannot say who leads", terms_.settings.name);
   } else if (!listener_) {
     if (const auto bound = bind(port_); !bound)
       BRAID_LOG_LIMITED(error, "cluster", {}, "the listener {} stays closed: {}", terms_.settings.name, bound.error());

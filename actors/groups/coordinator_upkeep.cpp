@@ -68,8 +68,9 @@ void GroupCoordinatorActor::load(Shard& shard) {
 
 void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   if (error != Errc::none) {
-    log::error("group", {{"partition", shard.partition.value}}, "cannot read committed offsets: {}; trying again",
-               to_string(error));
+    if (error != Errc::not_leader)  // else the node is about to start anew, and says why
+      log::error("group", {{"partition", shard.partition.value}}, "cannot read committed offsets: {}; trying again",
+                 to_string(error));
     shard.state = Shard::State::failed;
     shard.retry = after(kRetryLoad_ms, [this, &shard] { load(shard); });
     return;

@@ -53,7 +53,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       follow(update);
       options_.link->carry(std::move(update), std::move(seen));
     }));
-    tell_problems();
+    // Not at once: every start has a problem at first.
+    next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
     return {[](const Wake&) {}};  // its work comes over the link
   }
   void on_exit() override {
@@ -172,6 +173,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void tell_problems() {
+    if (!options_.ended) return;  // to stop is no problem
     problems_.look_at(options_.link->status()->problems());
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }

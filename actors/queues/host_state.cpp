@@ -104,8 +104,9 @@ void QueueHostActor::load(Shard& shard) {
 
 void QueueHostActor::loaded(Shard& shard, Errc error) {
   if (error != Errc::none) {
-    log::error("queues", "the state of the queues of shard {} cannot be read: {}; trying again", shard.id.value,
-               to_string(error));
+    if (error != Errc::not_leader)
+      log::error("queues", "the state of the queues of shard {} cannot be read: {}; trying again", shard.id.value,
+                 to_string(error));
     shard.retry = after(kHostRetryMs, [this, &shard] { load(shard); });
     return;
   }

@@ -81,7 +81,8 @@ void RetainedKeeper::recover() {
       },
       [this](Errc error) {
         if (error != Errc::none) {
-          log::error("retained", "retained messages cannot be read: {}; trying again", to_string(error));
+          if (error != Errc::not_leader)
+            log::error("retained", "retained messages cannot be read: {}; trying again", to_string(error));
           retry_ = after(1000, [this] { recover(); });
           return;
         }

@@ -131,7 +131,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void let_in();
   void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);
-  void refuse(const Entry& entry, Claim& claim);
+  void refuse(Claim& claim);
   /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
   void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in = nullptr);
   void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);

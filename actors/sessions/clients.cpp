@@ -161,13 +161,12 @@ void Registry::opened(Entry& entry) {
   Client& client = entry.second;
   const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
   if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
-  if (opening->failed) refuse(entry, opening->claim);
+  if (opening->failed) refuse(opening->claim);
   undo(entry);
   go_on(entry);
 }
 
-void Registry::refuse(const Entry& entry, Claim& claim) {
-  BRAID_LOG_LIMITED(error, "mqtt", {{"client", entry.first}}, "refused: the session cannot be stored");
+void Registry::refuse(Claim& claim) {
   ClientClaimed refused;
   refused.failed = true;
   claim.granted.deliver(refused);

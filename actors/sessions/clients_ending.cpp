@@ -64,7 +64,7 @@ void Registry::store_end(Entry& entry, const LastingRef& session) {
       return go_on(entry);
     }
     unstored_ends_.emplace_back(&entry, session);
-    if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(entry, *client.presence->next);
+    if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(*client.presence->next);
   });
 }
 

@@ -181,8 +181,9 @@ void Registry::load(Shard& shard) {
       },
       [this, &shard](Errc error) {
         if (error == Errc::none) return loaded(shard);
-        log::error("mqtt", "the sessions of shard {} cannot be read: {}; trying again", shard.id.value,
-                   to_string(error));
+        if (error != Errc::not_leader)
+          log::error("mqtt", "the sessions of shard {} cannot be read: {}; trying again", shard.id.value,
+                     to_string(error));
         shard.retry = after(kRetryMs, [this, &shard] { load(shard); });
       });
 }

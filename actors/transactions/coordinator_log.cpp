@@ -61,8 +61,9 @@ void TransactionCoordinatorActor::load(Shard& shard) {
   };
   shard.log->recover(this, apply, lost, [this, &shard](Errc error) {
     if (error == Errc::none) return resume(shard, {});
-    log::error("transactions", {{"partition", shard.placement.id.value}}, "cannot be read: {}; trying again",
-               to_string(error));
+    if (error != Errc::not_leader)
+      log::error("transactions", {{"partition", shard.placement.id.value}}, "cannot be read: {}; trying again",
+                 to_string(error));
     shard.entries.clear();
     shard.load_again = after(kLoadAgainMs, [this, &shard] { load(shard); });
   });

@@ -218,7 +218,8 @@ void PartitionHostActor::checkpoint_regularly() {
   checkpoint_timer_ = after(until_next_round(loop(), services_.settings.storage.checkpoint_interval_ms), [this] {
     for (auto* journal : services_.journals)
       journal->checkpoint([journal, before = journal->statistics().memory_bytes](Errc error) {
-        if (error != Errc::none) log::warning("journal", "no checkpoint was written: {}", to_string(error));
+        if (error != Errc::none && error != Errc::shutting_down)
+          log::warning("journal", "no checkpoint was written: {}", to_string(error));
         // Batches that nobody reads have left its cache.
         return_freed_memory(before - std::min(before, journal->statistics().memory_bytes));
       });

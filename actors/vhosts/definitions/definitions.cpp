@@ -205,7 +205,7 @@ void DefinitionsKeeper::store(std::vector<DefinitionEdit> edits) {
       this, services_.catalog, AlterDefinitions{std::move(edits), fence_},
       [this](const DefinitionsAltered& altered) {
         if (altered.error != Errc::none) {
-          BRAID_LOG_LIMITED(error, "amqp", {}, "definitions were not stored and are kept for another try: {}",
+          BRAID_LOG_LIMITED(warning, "amqp", {}, "definitions were not stored and are kept for another try: {}",
                             altered.reason);
           storing_failed_ = true;
         }
