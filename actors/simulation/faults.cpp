@@ -115,6 +115,15 @@ std::vector<Machine*> Faults::all_but(const Machine& machine) {
   return others;
 }
 
+Faults::Undo Faults::count_among(Machine::Spells& spells, Undo undoing) {
+  ++spells.lasting;
+  return [this, &spells, undoing = std::move(undoing)] {
+    --spells.lasting;
+    spells.ended_ms = stage_.loop.now_ms();
+    undoing();
+  };
+}
+
 // -- processes --------------------------------------------------------------------------------------------------------
 
 Faults::Undo Faults::start_again(Machine& machine) {
@@ -134,7 +143,7 @@ Faults::Undo Faults::kill(Machine& machine) {
 }
 
 Faults::Undo Faults::stop(Machine& machine) {
-  machine.stop();
+  machine.stop(lasting_.empty() && cluster_.problem().empty());
   return start_again(machine);
 }
 
@@ -147,7 +156,7 @@ Faults::Undo Faults::blackout(Machine&) {
 
 Faults::Undo Faults::pause(Machine& machine) {
   machine.node.pause(true);
-  return [&machine] { machine.node.pause(false); };
+  return count_among(machine.standstills, [&machine] { machine.node.pause(false); });
 }
 
 Faults::Undo Faults::jump_clock(Machine& machine) {
@@ -204,27 +213,24 @@ Faults::Undo Faults::drop_clients(Machine& machine) {
 
 Faults::Undo Faults::hang_disk(Machine& machine) {
   braid::hang_disk(machine.node, true);
-  return [&machine] { braid::hang_disk(machine.node, false); };
+  return count_among(machine.standstills, [&machine] { braid::hang_disk(machine.node, false); });
 }
 
 Faults::Undo Faults::fail_disk(Machine& machine) {
   using enum SimDisk::Operation;
-  machine.is_excused = true;
   const auto operation = stage_.any_of(std::vector{write, write, sync, sync, read, name});
   machine.node.disk().fail_by_chance(operation, stage_.any_of(std::vector{50'000u, 300'000u, 1'000'000u}));
-  return [&machine] { machine.node.disk().heal(); };
+  return count_among(machine.refusals, [&machine] { machine.node.disk().heal(); });
 }
 
 Faults::Undo Faults::fill_disk(Machine& machine) {
-  machine.is_excused = true;
   SimDisk& disk = machine.node.disk();
   disk.limit_bytes(disk.used_bytes() + static_cast<std::uint64_t>(stage_.below(20'000)));
-  return [&disk] { disk.heal(); };
+  return count_among(machine.refusals, [&disk] { disk.heal(); });
 }
 
 /// Behind a kill, which leaves the note of the last sync: without that, damage at the very end is a torn write.
 Faults::Undo Faults::damage(Machine& machine) {
-  machine.is_excused = true;
   machine.kill();
   SimDisk& disk = machine.node.disk();
   const std::string_view ending = stage_.below(4) == 0 ? "/catalog.log" : ".journal";
@@ -246,7 +252,6 @@ Faults::Undo Faults::wipe(Machine& machine) {
 
 /// Only the start behind the copy tells it from the node's own directory, so the others have to hear of that first.
 Faults::Undo Faults::put_back(Machine& machine) {
-  machine.is_excused = true;
   machine.kill();
   std::map<std::string, std::string> copy;
   for (const std::string& path : machine.node.disk().paths()) copy[path] = machine.node.disk().content(path);

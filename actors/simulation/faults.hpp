@@ -40,6 +40,7 @@ class Faults {
   Machine& find_victim(std::int32_t node);
   std::vector<Machine*> all_but(const Machine& machine);
   Undo start_again(Machine& machine);
+  Undo count_among(Machine::Spells& spells, Undo undoing);
   Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
   void put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since);
 

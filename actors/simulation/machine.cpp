@@ -10,6 +10,8 @@ namespace braid::simulation {
 namespace {
 
 constexpr std::int64_t kRestartMs = 1000, kMostOpeningMs = 100;
+/// A stop waits for loans, for groups and for successors, and so for some rounds of wires and disks.
+constexpr std::int64_t kMostStoppingMs = 3000, kRoundsOfAStop = 20;
 
 /// Thrown on the broker's thread, out of its waiting.
 struct Killed {};
@@ -80,6 +82,7 @@ void Machine::start() {
   if (is_running()) return;
   node.restart();
   is_woken_ = is_killed_ = is_stopping_ = is_signalled_ = false;
+  started_ms_ = stage_.loop.now_ms();
   stage_.record({.kind = Event::Kind::started, .node = id});
   thread_ = std::thread([this] { run_thread(); });
   resume_broker();
@@ -98,10 +101,12 @@ void Machine::cut_power() {
   node.disk().crash();
 }
 
-void Machine::stop() {
+void Machine::stop(bool is_all_well) {
   is_wanted_ = false;
   if (!is_running() || std::exchange(is_stopping_, true)) return;
   is_signalled_ = true;
+  signalled_ms_ = stage_.loop.now_ms();
+  faults_when_well_ = is_all_well ? std::optional(stage_.count_of(Event::Kind::fault)) : std::nullopt;
   deliver_signal();
 }
 
@@ -120,14 +125,24 @@ void Machine::end_process() {
 
 void Machine::supervise(const std::string& how) {
   stage_.record({.kind = Event::Kind::ended, .text = how, .node = id});
-  if (!is_stopping_ && !is_excused)
-    stage_.checker.violate("broken", fmt::format("node {} has ended at {} ms: {}; log.level=error says why", id,
-                                                 stage_.loop.now_ms(), how));
+  judge_end(how);
   end_process();
   node.restart();
   stage_.after(kRestartMs, [this] {
     if (is_wanted_) start();
   });
+}
+
+void Machine::judge_end(const std::string& how) {
+  if (refusals.any_since(started_ms_)) return;
+  const std::int64_t now_ms = stage_.loop.now_ms(), took_ms = now_ms - signalled_ms_;
+  if (!is_stopping_ || (exit_code_ != 0 && !standstills.any_since(signalled_ms_)))
+    return stage_.checker.violate(
+        "broken", fmt::format("node {} has ended at {} ms: {}; log.level=warn says why", id, now_ms, how));
+  const Scenario& scenario = stage_.scenario;
+  if (faults_when_well_ == stage_.count_of(Event::Kind::fault) &&
+      took_ms > kMostStoppingMs + kRoundsOfAStop * (scenario.delay_ms + scenario.disk_delay_ms))
+    stage_.checker.violate("stuck", fmt::format("node {} has taken {} ms to stop, until {} ms", id, took_ms, now_ms));
 }
 
 std::shared_ptr<const cluster::MemberStatus> Machine::status() const {

@@ -21,16 +21,23 @@ class Machine final : Process {
 
   const std::int32_t id;
   SimNode& node;
-  /// Its disk has failed it at some time, or it was removed: it has a reason to end by itself.
-  bool is_excused = false;
+  /// Faults of some kinds, which may overlap.
+  struct Spells {
+    int lasting = 0;
+    std::int64_t ended_ms = -1;
+    bool any_since(std::int64_t ms) const { return lasting > 0 || ended_ms >= ms; }
+  };
+  /// A process that its disk has refused anything may end as it likes. One that was held up, by its disk or a pause,
+  /// may not stop in time.
+  Spells refusals, standstills;
 
   /// Nothing if it runs; if it is on its way out, again afterwards.
   void start();
   // After each of these it stays down until `start`.
   void kill();
   void cut_power();
-  /// SIGTERM.
-  void stop();
+  /// SIGTERM. If all is well, and stays so, it has to be quick.
+  void stop(bool is_all_well);
 
   bool is_running() const { return thread_.joinable(); }
   /// As its member sees things; null unless its node listens.
@@ -59,6 +66,7 @@ class Machine final : Process {
   void end_process();
   /// It has ended, and nobody has killed it.
   void supervise(const std::string& how);
+  void judge_end(const std::string& how);
   void deliver_signal();
 
   Stage& stage_;
@@ -69,6 +77,8 @@ class Machine final : Process {
   bool is_brokers_turn_ = false, is_woken_ = false, is_killed_ = false;
   std::optional<int> exit_code_;
   bool is_wanted_ = false, is_stopping_ = false, is_signalled_ = false;
+  std::int64_t started_ms_ = 0, signalled_ms_ = 0;
+  std::optional<std::int64_t> faults_when_well_;  ///< how many there had been, if all was well at the signal
   std::function<void()> signal_;
   std::weak_ptr<cluster::MemberLink> link_;
 };
