@@ -82,6 +82,44 @@ TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored onc
   }
 }
 
+TEST_CASE("a QoS 2 publish that is sent again and again to a disk that takes nothing leaves nothing in memory") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  world.create_topic("kept", 1);
+  const SimConnect unchanging{.client_id = "p", .version = 4, .clean = false};  // so it is let in without a write
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  publisher.connect(unchanging);
+  Services& services = world.node().services(0);
+  const auto notes = [&] {
+    std::int64_t sum = 0;
+    for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value)
+      sum += services.log_of(shard).state(queue_partition(session_queue(shard, 0), 0)).end.value;
+    return sum;
+  };
+  const auto send = [&](bool again) {
+    publisher.publish("kept/x", "once", 2, false, {}, 1, again);
+    REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == 1; }));
+    world.run_for(3000);
+  };
+  world.run_for(3000);
+  world.machine().disk().fail(SimDisk::Operation::write, 2, 1'000'000);  // behind that of its name
+  send(false);
+  REQUIRE(publisher.closed());
+  const std::int64_t before = notes();
+  for (int i = 0; i < 10; ++i) {
+    publisher.dial(unchanging);
+    REQUIRE(publisher.wait([&] { return publisher.connack.has_value() || publisher.closed(); }));
+    if (publisher.connack == 0) send(true);
+  }
+  CHECK(notes() == before);
+  world.machine().disk().heal();
+  world.run_for(3000);
+  publisher.connect(unchanging);
+  send(true);
+  CHECK(publisher.count(PacketType::pubrec) == 1);
+  CHECK(services.metrics.records_appended == 1);
+}
+
 TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between them the log ends") {
   const int restarts = GENERATE(0, 1, 2);
   const bool has_one_loop = GENERATE(false, true);  // whose request then fails in one journal, and not in another
