@@ -192,7 +192,7 @@ std::string Session::peer() {
 
 void Session::publish_read() {
   if (!lasting_ || is_stranded_) return flush_publisher();
-  if (!lasting_->noting && !lasting_->begun.empty()) note_begun();
+  if (!lasting_->noting && !(lasting_->begun.empty() && lasting_->resent.empty())) note_begun();
   if (!lasting_->noting) flush_publisher();
 }
 

@@ -308,9 +308,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::size_t retained_bytes = 0;    ///< of those that are on their way there
     // QoS 2 publishes of the client:
     std::vector<std::pair<PacketId, std::uint64_t>> begun;
-    std::vector<PacketId> released;   ///< refused ones, which nobody waits for
-    std::vector<PacketId> completed;  ///< PUBREL came: PUBCOMP goes out when that is stored
-    std::size_t completing = 0;       ///< more of those, which the registry has been told
+    std::vector<std::pair<PacketId, std::uint64_t>> resent;  ///< begun before, and perhaps stored in part
+    std::vector<PacketId> released;                          ///< refused ones, which nobody waits for
+    std::vector<PacketId> completed;                         ///< PUBREL came: PUBCOMP goes out when that is stored
+    std::size_t completing = 0;                              ///< more of those, which the registry has been told
     /// A refusal frees an identifier: it waits until the log knows that, and so do those behind it.
     std::vector<Acknowledger::Ready> withheld;
     bool noting = false;        ///< publishes of a read wait until their names are stored

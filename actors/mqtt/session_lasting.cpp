@@ -361,6 +361,7 @@ void Session::note_begun() {
       // They were not published: the client sends them again, as if for the first time.
       for (const auto& ids : {begun, std::exchange(lasting_->begun, {})})
         for (const auto& [id, name] : ids) state_.unreleased.erase(id);
+      lasting_->resent.clear();  // these keep their names
       if (access_.publisher()) access_.publisher()->discard();
       if (access_.delays()) access_.delays()->discard();
       end(ReasonCode::unspecified_error, "a publish could not be stored");
@@ -374,6 +375,7 @@ void Session::note_begun() {
     flush();
     put_back_pressure();
   };
+  for (const auto& each : std::exchange(lasting_->resent, {})) request.begun.push_back(each);
   ask(
       this, access_.registry(), std::move(request), [noted](const IdsNoted& reply) { noted(reply.stored); },
       [noted](caf::error) { noted(false); });

@@ -45,6 +45,9 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
       // After a restart only those who store it know how far it came. DUP does not matter [MQTT-4.3.3-10].
       *known = {known->name};
       once_ = {known->name, true};
+      // Its name is stored once more, so that it gets no further while the disk takes nothing: each try would leave
+      // notes in memory (actors/log/publish_names.hpp).
+      if (lasting_ && once_.name != 0) lasting_->resent.emplace_back(publish.packet_id, once_.name);
       return acknowledger_.open(publish.packet_id, publish.qos);
     }
   }
