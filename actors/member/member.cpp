@@ -7,6 +7,7 @@
 #include "actors/door/follower.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
+#include "actors/member/awaited.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/kafka_dues.hpp"
@@ -146,21 +147,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   std::string awaited() const {
     if (waits_for_disk()) return "this node has to start again from its journals, and still reads the catalog";
-    if (options_.duty == Duty::catalog && is_noted_for_data() && is_only_voter_broken(*noted_, lanes()))
-      return "this node alone votes in the shards, and its journals have lost entries: `braid node remove --force` "
-             "this node, and another goes on with its copy; or remove the others, and this one goes on with what it "
-             "has";
-    if (options_.duty == Duty::catalog && is_noted_for_data())
-      return "this node is to lead the shards, and waits for a majority of their replicas";
+    if (options_.duty == Duty::catalog && is_noted_for_data()) return awaited_for_promotion(*noted_, lanes());
     if (options_.duty != Duty::waiting) return {};
-    if (!status_.sentence.empty()) return status_.sentence;
-    if (status_.phase == cluster::Phase::member && !status_.leader)
-      return "waiting for a majority of the cluster's voters";
-    if (status_.leader && status_.roster.with_role(&cluster::Traits::is_journal).empty())
-      return "waiting for a node that has the role journal";
-    if (status_.leader && !is_start_due() && !is_founder())
-      return fmt::format("waiting for the first start of node {}, which is to have the messages", data_node()->value);
-    return "the catalog is being read";
+    return awaited_for_start(status_, is_start_due() || is_founder() ? std::nullopt : data_node());
   }
 
   void end(const std::string& why) {
