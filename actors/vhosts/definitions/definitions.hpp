@@ -170,6 +170,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
     QueueType type = QueueType::classic;
     RulesRef rules = {};                 ///< of a new queue
     std::uint64_t policies_version = 0;  ///< that they are from
+    QueueId found{0};                    ///< what had the name in the directory
   };
   static void add_default_type(const VhostView& view, DefineQueue& request);
   void declare(const DefineQueue& request, Promise<QueueDefined> promise);

@@ -88,6 +88,7 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
     to_host.name = host_name(request.vhost, request.name);
     to_host.passive = true;
     declaration.type = place->type;
+    declaration.found = place->queue;
     if (rules && rules->type == QueueType::stream && place->type == QueueType::stream)
       return declare_stream(declaration, std::move(to_host), std::move(promise));
     return declare_at_host(declaration, std::move(to_host), std::move(promise));
@@ -160,8 +161,8 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     const auto again = [this, request, held = std::make_shared<Promise<QueueDefined>>(std::move(promise))] {
       declare(request, std::move(*held));
     };
-    const QueuePlace* place = view ? view->find_queue(request.name) : nullptr;
-    return place ? forget_queue(request.vhost, request.name, place->queue, again) : again();
+    // The answer has waited for the disk, so the name may be another's already.
+    return forget_queue(request.vhost, request.name, declaration.found, again);
   }
   if (answer.error != QueueErrc::none) return refuse(storage_problem(answer.error));
   if (!view) {  // deleted meanwhile
