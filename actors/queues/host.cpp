@@ -429,8 +429,12 @@ void QueueHostActor::when_ends_are_stored(std::function<void(QueueErrc)> stored)
 /// The logs go, and what the owner keeps for the queue, only when it cannot come back. Should the power fail between,
 /// they go at the next start.
 void QueueHostActor::finish_end(const Tombstone& tombstone) {
-  if (const auto& listener = listeners_[static_cast<std::size_t>(tombstone.of.owner)]) send(listener, tombstone.of);
+  tell_owner(tombstone.of);
   drop_logs(shards_.at(shard_of(tombstone.of.queue)), tombstone.of.queue, tombstone.max_priority);
+}
+
+void QueueHostActor::tell_owner(const QueueGone& gone) {
+  if (const auto& listener = listeners_[static_cast<std::size_t>(gone.owner)]) send(listener, gone);
 }
 
 void QueueHostActor::retry_tombstones() {

@@ -167,6 +167,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// For what rests on a queue's absence: `stored` when none of those that have gone can come back, or with an error.
   void when_ends_are_stored(std::function<void(QueueErrc)> stored);
   void finish_end(const Tombstone& tombstone);
+  void tell_owner(const QueueGone& gone);
   /// Each tick, and before anybody is told that a queue is gone or its name is another's.
   void retry_tombstones();
   void drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority);

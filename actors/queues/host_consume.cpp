@@ -120,8 +120,11 @@ void QueueHostActor::take_back(QueueId id, const ConsumerKey& key, bool counted,
 
 void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
   row.active->consumers.erase(key);
-  if (row.active->consumers.empty() && row.had_consumers && row.queue.settings.auto_delete)
+  if (row.active->consumers.empty() && row.had_consumers && row.queue.settings.auto_delete) {
+    // Nobody waits for this end, and its client may declare and bind again before the disk has it.
+    if (row.is_stored()) tell_owner({row.id, row.queue.name, row.queue.owner});
     return erase(row, [](Errc) {});
+  }
   used(row);
   if (row.active->consumers.empty()) watch_expiry(row);
   // Without a consumer the position says again how far it has got.
