@@ -65,3 +65,19 @@ TEST_CASE("a durable queue that goes with its last consumer takes its exchange a
   CHECK(world.wait([&] { return !world.vhost().topology().find_exchange("x"); }));
   hang_disk(world.machine, false);
 }
+
+TEST_CASE("a consumer is cancelled only when the end of its queue is stored, as the directory is told") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  const amqp::QueuePlace place = *world.vhost().find_queue("q");
+  const auto consumer = world.consume("q");
+  const QueueHost host = world.services(0).queues[place.loop];
+
+  hang_disk(world.machine, true);
+  tell_from_outside(host, DeleteQueue{place.queue});
+  for (int asked = 0; !world.call<QueuesDescribed>(world.own(), host, DescribeQueues{{place.queue}}).queues.empty();)
+    REQUIRE(++asked < 1000);
+  CHECK(consumer->cancelled.empty());
+  hang_disk(world.machine, false);
+  CHECK(world.wait([&] { return consumer->cancelled.size() == 1; }));
+}
