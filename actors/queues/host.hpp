@@ -136,6 +136,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   struct Tombstone {
     QueueGone of;
     std::uint8_t max_priority = 0;
+    std::set<ConsumerKey> consumers = {};
   };
   struct PublishJob;
   struct SessionBatch;
