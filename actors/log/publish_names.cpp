@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::int64_t kMarkMs = 60'000;
 constexpr std::uint64_t kMarkNames = 4096;
-constexpr int kReadTries = 10;
+constexpr int kReadTries = 5;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
@@ -23,13 +23,6 @@ std::vector<QueueId> take_queues(ByteReader& in) {
   std::vector<QueueId> queues;
   while (in.remaining() >= sizeof(std::uint64_t)) queues.emplace_back(in.u64());
   return queues;
-}
-
-void read_patiently(ShardLog& log, const ReadRequest& request, int tries, const std::function<void(ReadResult)>& done) {
-  log.read(request, [=, &log](ReadResult read) {
-    read.error == Errc::storage_failed&& tries > 1 ? read_patiently(log, request, tries - 1, done)
-                                                   : done(std::move(read));
-  });
 }
 
 }  // namespace
@@ -115,30 +108,35 @@ void PublishNames::trim(Timestamp now) {
   if (now.value - known_since_.value > whole_.kept_ms) known_ = std::vector<std::uint64_t>();
 }
 
-void PublishNames::load(ShardLog& log, Timestamp now, std::function<void(std::vector<std::uint64_t>)> finished) {
-  read_on(std::make_shared<Reading>(Reading{log, now, std::move(finished)}), whole_,
+void PublishNames::load(ShardLog& log, Timestamp now, Later later,
+                        std::function<void(std::vector<std::uint64_t>)> finished) {
+  read_on(std::make_shared<Reading>(Reading{log, now, std::move(later), std::move(finished)}), whole_,
           log.state(whole_.of(log)).log_start);
 }
 
-void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from) {
+void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from, int failures) {
   ShardLog& log = reading->log;
   const PartitionId partition = logs.of(log);
   const Offset end = log.state(partition).end;
   if (from >= end)
     return &logs == &whole_ ? read_on(reading, partial_, log.state(partial_.of(log)).log_start) : finish(*reading);
-  read_patiently(log, {.partition = partition, .from = from, .limit = end, .with_base_offsets = true}, kReadTries,
-                 [this, reading, &logs, partition, from](ReadResult read) {
-                   Offset next = from;
-                   for (std::size_t i = 0; i < read.batches.size(); ++i) {
-                     take(*reading, read.batches[i], reading->log.state(partition).log_start);
-                     // Notes that the journal has moved are several in one batch.
-                     const auto header = read_batch_header(read.batches[i]);
-                     next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
-                   }
-                   // What cannot be read any more is passed over: these messages may come twice.
-                   if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
-                   read_on(reading, logs, next);
-                 });
+  ReadRequest request{.partition = partition, .from = from, .limit = end, .with_base_offsets = true};
+  if (failures > 0) request.max_bytes = 1;  // so that nothing is given up but what is really unreadable
+  log.read(request, [this, reading, &logs, partition, from, failures](ReadResult read) {
+    if (read.error == Errc::storage_failed && failures < kReadTries)
+      return reading->later([this, reading, &logs, from, failures] { read_on(reading, logs, from, failures + 1); });
+    Offset next = from;
+    for (std::size_t i = 0; i < read.batches.size(); ++i) {
+      take(*reading, read.batches[i], reading->log.state(partition).log_start);
+      // Notes that the journal has moved are several in one batch.
+      const auto header = read_batch_header(read.batches[i]);
+      next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
+    }
+    // What cannot be read any more is passed over: these messages may come twice.
+    if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
+    // Notes are many, so behind one that was given up the next are not waited for: no client comes meanwhile.
+    read_on(reading, logs, next, read.error == Errc::storage_failed ? failures : 0);
+  });
 }
 
 /// All is written anew as one note without a place: other messages will lie there.

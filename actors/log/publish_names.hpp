@@ -67,8 +67,11 @@ class PublishNames {
     return at != whole_.shards.end() && !at->second.marks.empty();
   }
 
+  /// Has the loop do that in a second or so.
+  using Later = std::function<void(std::function<void()>)>;
   /// Reads what was noted in a shard before this start. `finished` runs on the loop, at once when all is in memory.
-  void load(ShardLog& log, Timestamp now, std::function<void(std::vector<std::uint64_t>)> finished);
+  /// A disk that fails to read is asked again `later`, as often as for a StateLog.
+  void load(ShardLog& log, Timestamp now, Later later, std::function<void(std::vector<std::uint64_t>)> finished);
   /// Of any loop.
   void know(std::span<const std::uint64_t> names, Timestamp now);
   /// Whether the message was stored there before this start.
@@ -104,10 +107,11 @@ class PublishNames {
   struct Reading {
     ShardLog& log;
     Timestamp now;
+    Later later;
     std::function<void(std::vector<std::uint64_t>)> finished;
     std::vector<std::uint64_t> names = {};
   };
-  void read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from);
+  void read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from, int failures = 0);
   void finish(Reading& reading);
   static void take(Reading& reading, const Bytes& batch, Offset log_start);
 

@@ -263,7 +263,8 @@ void Registry::adopt_some(Shard& shard) {
 }
 
 void Registry::load_names(ShardId shard, std::function<void()> then) {
-  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(),
+  const auto later = guard([this](const std::function<void()>& again) { loop().after(kRetryMs, guard(again)); });
+  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later,
                                guard([this, then = std::move(then)](const std::vector<std::uint64_t>& names) {
                                  names_.insert(names_.end(), names.begin(), names.end());
                                  then();

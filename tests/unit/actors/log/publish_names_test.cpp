@@ -23,11 +23,17 @@ struct NamedLog : JournalFixture {
     open();
     shard.emplace(ShardId(1), *journal);
   }
-  Names load() {
-    Names found;
-    names->load(*shard, now, [&](Names all) { found = std::move(all); });
+  /// The disk is well again behind so many pauses.
+  Names load(int pauses = 0) {
+    std::optional<Names> found;
+    const auto later = [&](const std::function<void()>& again) {
+      if (--pauses == 0) disk.heal();
+      again();
+    };
+    names->load(*shard, now, later, [&](Names all) { found = std::move(all); });
     loop.run();
-    return found;
+    REQUIRE(found);
+    return *found;
   }
   bool publish(std::uint64_t name) {
     bool is_stored = false;
@@ -77,6 +83,16 @@ TEST_CASE("names outlast a start at which the disk refuses them, and one without
   log.disk.fail(operation, 1, failures);
   CHECK(log.load() == NamedLog::Names{1});
   CHECK(log.names_behind_next_start() == NamedLog::Names{1});
+}
+
+TEST_CASE("names outlast a start at which the disk cannot read for some seconds, and do not hold it up for good") {
+  const int pauses = GENERATE(1, 5, 6);
+  CAPTURE(pauses);
+  NamedLog log;
+  for (const std::uint64_t name : {1, 2, 3}) REQUIRE(log.publish(name));
+  log.restart();
+  log.disk.fail_by_chance(SimDisk::Operation::read, 1'000'000);
+  CHECK(log.load(pauses) == (pauses <= 5 ? NamedLog::Names{1, 2, 3} : NamedLog::Names{}));
 }
 
 TEST_CASE("a name that is noted later is written as soon as the disk takes anything") {
