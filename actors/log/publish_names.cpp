@@ -63,8 +63,8 @@ void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_vi
   const Offset end = log.state(partition).end;
   Bytes batch = builder.finish();
   stamp_batch(batch, end, LeaderEpoch(0));
-  // With the message behind it, it is as durable as that. What insists is bounded by the senders: while the disk takes
-  // nothing their sessions cannot store a name, and pass nothing on.
+  // With the message behind it, it is as durable as that. Only the senders bound what insists: while their sessions
+  // cannot store a name they pass nothing on. docs/operations.md says when that does not hold.
   const Errc taken = log.append({.partition = partition,
                                  .batch = std::move(batch),
                                  .base_offset = end,

@@ -135,7 +135,7 @@ void Machine::supervise(const std::string& how) {
 
 void Machine::judge_end(const std::string& how) {
   const Scenario& scenario = stage_.scenario;
-  // Clients that wait to be let in are, before they end: in small portions that takes any time.
+  // A known fault (docs/cluster.md): clients in line are let in before they end. Small portions make that take long.
   if (refusals.any_since(started_ms_) || (is_stopping_ && scenario.portion != 0)) return;
   const std::int64_t now_ms = stage_.loop.now_ms(), took_ms = now_ms - signalled_ms_;
   if (!is_stopping_ || (exit_code_ != 0 && !standstills.any_since(signalled_ms_)))
