@@ -388,6 +388,7 @@ struct DefinitionsKeeper::VhostEnd {
   std::shared_ptr<VhostView> view;
   Promise<Defined> promise;
   std::uint32_t queue = 0, binding = 0, exchange = 0;  ///< the next of each
+  std::vector<std::string> topics = {};                ///< of its streams
 };
 
 /// Its queues go at their hosts, and with them what they hold; whoever is connected finds it deleted.
@@ -422,7 +423,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
     if (place.queue.value == 0) continue;
     if (left-- == 0) return false;
     if (place.type == QueueType::stream)
-      drop_own_topic(stream_topic(view.name(), topology.queue_name(number)), [](const Refusal&) {});
+      begin_stream_end(end.topics.emplace_back(stream_topic(view.name(), topology.queue_name(number))));
     // Nobody waits for the answer, and CAF takes the longer to find an answer's place the more are missing.
     tell_from_outside(services_.queues[place.loop], DeleteQueue{place.queue});
   }
@@ -437,7 +438,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
   topology.watch({});
   ++told_ends_;
   next_.edits.push_back(forget(amqp::store(DefineVhost{view.name()})));
-  answer_later(std::move(end.promise), Defined{});
+  finish_vhost_streams(std::move(end.topics), std::move(end.promise));
   return true;
 }
 

@@ -83,14 +83,14 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   Refusal apply(DefinitionChange change);
   /// `answer` when all that was applied so far is everywhere.
   void when_everywhere(Answer answer);
+  static Refusal not_stored() { return TopologyError{ReplyCode::internal_error, "the definition could not be stored"}; }
   /// A refusal if the catalog has not taken all of that; with `only`, if not the definition of that key (empty: of
   /// none). So while the catalog takes nothing, clients still connect, and declare what is there.
   template <class Reply>
   void answer_later(Promise<Reply> promise, Reply reply, std::optional<Bytes> only = {}) {
     when_everywhere([this, only, held = std::make_shared<Promise<Reply>>(std::move(promise)),
                      answer = std::make_shared<Reply>(std::move(reply))](bool stored) {
-      if (!stored && (!only || unstored_.contains(only->view())))
-        answer->refusal = TopologyError{ReplyCode::internal_error, "the definition could not be stored"};
+      if (!stored && (!only || unstored_.contains(only->view()))) answer->refusal = not_stored();
       held->deliver(std::move(*answer));
     });
   }
@@ -192,6 +192,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 
   // definitions_streams.cpp
   void declare_stream(const Declaration& declaration, DeclareQueue to_host, Promise<QueueDefined> promise);
+  void declare_behind_end(const DefineQueue& request, Promise<QueueDefined> promise);
+  void finish_vhost_streams(std::vector<std::string> topics, Promise<Defined> promise);
   void drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped);
   /// Between these two no stream of that topic is declared or deleted: the topic is about to go, and has not gone.
   void begin_stream_end(const std::string& topic) { ++stream_ends_[topic].under_way; }

@@ -48,18 +48,15 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
     to.deliver({std::move(error), {}, {}, 0, 0});
   };
   const std::string topic_name = stream_topic(request.vhost, request.name);
-  if (const auto ending = stream_ends_.find(topic_name); ending != stream_ends_.end()) {
-    const auto waiting = std::make_shared<Promise<QueueDefined>>(std::move(promise));
-    ending->second.waiting.push_back([this, again = request, waiting] { declare(again, std::move(*waiting)); });
-    return;
-  }
+  if (stream_ends_.contains(topic_name)) return declare_behind_end(request, std::move(promise));
   const VhostView* owner = services_.amqp.stream_owner(topic_name);
   if (owner && owner->name() != request.vhost)
     return refuse(promise, {ReplyCode::precondition_failed,
                             "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
                                 topic_name + "' is that of a stream in vhost '" + owner->name() + "'"});
-  if (!owner) own_topics_.erase(topic_name);  // left by an earlier stream, and not this one's to delete
-  if (const TopicRef topic = services_.directory.find(topic_name)) {
+  // The deletion of one that an earlier stream has left may yet be committed, but not behind a later command.
+  const bool is_left = !owner && own_topics_.contains(topic_name);
+  if (const TopicRef topic = services_.directory.find(topic_name); topic && !is_left) {
     if (topic->internal)
       return refuse(promise, {ReplyCode::access_refused, "topic '" + topic_name + "' is the broker's own"});
     return declare_at_host(declaration, std::move(to_host), std::move(promise));
@@ -69,7 +66,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
   ask(
       this, services_.catalog, std::move(create),
-      [this, declaration, to_host = std::move(to_host), held, refuse](const TopicsApplied& applied) {
+      [this, declaration, topic_name, to_host = std::move(to_host), held, refuse](const TopicsApplied& applied) {
         Errc error = applied.error;
         std::string reason = applied.reason;
         if (error == Errc::none && !applied.topics.empty()) {
@@ -78,6 +75,8 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
         }
         if (error != Errc::none && error != Errc::topic_exists)
           return refuse(*held, topic_problem(declaration.request.name, error, reason));
+        if (stream_ends_.contains(topic_name)) return declare_behind_end(declaration.request, std::move(*held));
+        if (!services_.amqp.stream_owner(topic_name)) own_topics_.erase(topic_name);  // not this one's to delete
         Declaration made = declaration;
         made.wanted.owns_topic = error == Errc::none;
         DeclareQueue queue = to_host;
@@ -87,6 +86,12 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
       [held, refuse](const caf::error&) {
         refuse(*held, {ReplyCode::internal_error, "the node is shutting down"});
       });
+}
+
+void DefinitionsKeeper::declare_behind_end(const DefineQueue& request, Promise<QueueDefined> promise) {
+  const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
+  StreamEnd& ending = stream_ends_.at(stream_topic(request.vhost, request.name));
+  ending.waiting.push_back([this, request, held] { declare(request, std::move(*held)); });
 }
 
 /// Its queue is gone; with it goes the topic that was made for it.
@@ -110,6 +115,31 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
         finish_stream_end(topic);
         dropped(TopologyError{ReplyCode::internal_error, "the node is shutting down"});
       });
+}
+
+/// Only behind the end of their virtual host: until the catalog has that, a start may bring the queues back.
+void DefinitionsKeeper::finish_vhost_streams(std::vector<std::string> topics, Promise<Defined> promise) {
+  struct Ends {
+    std::vector<std::string> topics;
+    Promise<Defined> promise;
+    Refusal refusal = {};
+    std::size_t missing = 1;
+  };
+  const auto ends = std::make_shared<Ends>(Ends{std::move(topics), std::move(promise)});
+  const auto one_less = [ends](const Refusal& refusal) {
+    if (refusal) ends->refusal = refusal;
+    if (--ends->missing == 0) ends->promise.deliver({ends->refusal});
+  };
+  when_everywhere([this, ends, one_less](bool stored) {
+    const auto finish = [this, ends, one_less, stored](std::size_t index) {
+      if (stored) {
+        ++ends->missing;
+        drop_own_topic(ends->topics[index], one_less);
+      }
+      finish_stream_end(ends->topics[index]);
+    };
+    in_parts(0, ends->topics.size(), finish, [one_less, stored] { one_less(stored ? Refusal() : not_stored()); });
+  });
 }
 
 void DefinitionsKeeper::finish_stream_end(const std::string& topic) {
