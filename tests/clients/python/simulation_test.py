@@ -332,6 +332,24 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
             self.assertNotRegex(self.log(scenario, "--set=log.level=warn", f"--seed={seed}"),
                                 r" error |written: shutting down|cluster: the node is shutting down| 1\d{3} n.*is being read", seed)
 
+    def test_a_deposed_data_node_does_not_take_the_topic_of_a_stream_that_its_successor_has_declared_again(self):
+        """It has deleted the queue, and stands still before the deletion of the topic leaves it."""
+        stream = '{"durable": true, "arguments": {"x-queue-type": "stream"}}'
+        faults = [{"at": "4s", "do": "pause", "node": 1, "for": "7s"}, {"at": "15s", "do": "request", "node": 2, "line": "GET /api/v1/topics"}]
+        streams = {f"s{ms}": ms for ms in range(3900, 4000, 4)}
+        for name, ms in streams.items():
+            faults += [{"at": at, "do": "request", "node": node, "line": f"PUT /api/queues/%2F/{name}", "body": stream} for at, node in (("3s", 1), ("9s", 2))]
+            faults += [{"at": f"{ms}ms", "do": "request", "node": 1, "line": f"DELETE /api/queues/%2F/{name}"}]
+        declared = 0
+        for seed in range(1, 13):
+            events = self.events(f"{CLIENTS.replace('8s', '16s')}faults: {json.dumps(faults)}\n", f"--seed={seed}")
+            answers = [event for event in events if event["event"] == "answered" and event["ms"] >= 9000]
+            again = {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("PUT") and each["status"] < 300}
+            topics, = (json.loads(each["value"])["topics"] for each in answers if each["to"].startswith("GET"))
+            self.assertEqual(again - {each["name"] for each in topics}, set(), seed)
+            declared += len(again)
+        self.assertGreaterEqual(declared, 6 * len(streams))
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
