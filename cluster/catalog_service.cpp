@@ -95,7 +95,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
         [this](const CreateTopics& request) { return create(request); },
-        [this](const DeleteTopics& request) { return submit<TopicsApplied>(request); },
+        [this](const DeleteTopics& request) { return remove(request); },
         [this](const CreatePartitions& request) { return grow(request); },
         [this](const AlterTopicConfig& request) { return alter(request); },
         [this](const SetClusterSettings& request) { return set_settings(request); },
@@ -153,6 +153,12 @@ class CatalogService : public Pinned<CatalogActor::base> {
     }
     for (auto& topic : request.topics)
       if (topic.id.is_zero()) topic.id = new_topic_id(loop());
+    return submit<TopicsApplied>(request);
+  }
+
+  /// An older node would delete what the others refuse to.
+  caf::result<TopicsApplied> remove(DeleteTopics request) {
+    if (version_.is_before(cluster::version_of_fenced_deletions)) request.expected.clear();
     return submit<TopicsApplied>(request);
   }
 

@@ -2,7 +2,8 @@
 //
 // A data node reads AMQP's definitions once, and keeps them from then on. A change that its predecessor has proposed
 // may be committed seconds later, and would be in force only behind the next failover. So each notes a mark of its own
-// before it reads them, and its changes are taken only while that stands: a fencing token.
+// before it reads them, and its changes are taken only while that stands: a fencing token. So are its deletions of
+// streams' topics.
 #pragma once
 
 #include "persistence/catalog/commands.hpp"

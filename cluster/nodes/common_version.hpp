@@ -25,6 +25,8 @@ inline constexpr std::uint16_t version_of_loans = 8;
 inline constexpr std::uint16_t version_of_guests = 9;
 /// What a node notes of itself is a fact of its own, and no longer in a list of all (cluster/facts.hpp).
 inline constexpr std::uint16_t version_of_rows = 10;
+/// A deletion of topics says what it expects of the catalog.
+inline constexpr std::uint16_t version_of_fenced_deletions = 11;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

@@ -136,6 +136,7 @@ Applier::Verdict Applier::apply(const catalog_wire::CreateTopics& command, Apply
   return command.validate_only() ? Verdict::undo : Verdict::keep;
 }
 Applier::Verdict Applier::apply(const catalog_wire::DeleteTopics& command, ApplyResult& result) {
+  if (!is_as_expected(command, result)) return Verdict::undo;
   for (const auto* topic : *command.topics()) result.topics.push_back(remove(*topic));
   return Verdict::keep;
 }

@@ -73,7 +73,9 @@ class Applier {
   ChangeOutcome alter(const catalog_wire::ResourceConfigChange& change, ResourceConfigs& resources);
   std::optional<std::string> store_setting(std::string_view key, std::optional<std::string_view> value);
   void topic_defaults_changed(const ClusterSettings& before, ApplyResult& result);
-  bool is_as_expected(const catalog_wire::AlterDefinitions& command);
+  /// Else `result` has the refusal.
+  template <class Command>
+  bool is_as_expected(const Command& command, ApplyResult& result);
   std::size_t count_state_shards();
   void add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement);
   std::string room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const;

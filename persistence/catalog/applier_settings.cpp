@@ -163,7 +163,8 @@ ChangeOutcome Applier::alter(const catalog_wire::ResourceConfigChange& change, R
   return {};
 }
 
-bool Applier::is_as_expected(const catalog_wire::AlterDefinitions& command) {
+template <class Command>
+bool Applier::is_as_expected(const Command& command, ApplyResult& result) {
   if (!command.expected()) return true;
   for (const auto* expected : *command.expected()) {
     std::optional<Bytes> found;
@@ -171,18 +172,18 @@ bool Applier::is_as_expected(const catalog_wire::AlterDefinitions& command) {
       found = Bytes::copy(read_definition_.blob(0));
       read_definition_.reset();
     }
-    if (found.has_value() != (expected->value() != nullptr)) return false;
-    if (found && !std::ranges::equal(found->span(), span(*expected->value()))) return false;
+    const auto* value = expected->value();
+    if (found ? value && std::ranges::equal(found->span(), span(*value)) : !value) continue;
+    result.error = Errc::overloaded;
+    result.reason = "somebody else has changed that at the same time; try again";
+    return false;
   }
   return true;
 }
+template bool Applier::is_as_expected(const catalog_wire::DeleteTopics&, ApplyResult&);
 
 Applier::Verdict Applier::apply(const catalog_wire::AlterDefinitions& command, ApplyResult& result) {
-  if (!is_as_expected(command)) {
-    result.error = Errc::overloaded;
-    result.reason = "somebody else has changed that at the same time; try again";
-    return Verdict::undo;
-  }
+  if (!is_as_expected(command, result)) return Verdict::undo;
   for (const auto* edit : *command.edits()) {
     const auto key = span(*edit->key());
     if (edit->kind() >= kDefinitionKinds || key.empty() || key.size() > max_definition_bytes ||

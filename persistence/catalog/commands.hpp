@@ -42,6 +42,8 @@ struct TopicKey {
 };
 struct DeleteTopics {
   std::vector<TopicKey> topics;
+  /// As of AlterDefinitions; for all topics together.
+  std::vector<DefinitionEdit> expected{};
 };
 
 /// A topic's new number of partitions: more than it has.

@@ -41,6 +41,16 @@ auto edits(FlatBufferBuilder& builder, const std::vector<ConfigEdit>& changes) {
   return builder.CreateVector(entries);
 }
 
+auto definition_list(FlatBufferBuilder& builder, const std::vector<DefinitionEdit>& all) {
+  Offsets<catalog_wire::DefinitionEdit> list;
+  for (const auto& edit : all) {
+    const auto key = builder.CreateVector(edit.key.data(), edit.key.size());
+    const auto value = edit.value ? builder.CreateVector(edit.value->data(), edit.value->size()) : 0;
+    list.push_back(catalog_wire::CreateDefinitionEdit(builder, static_cast<std::uint8_t>(edit.kind), key, value));
+  }
+  return builder.CreateVector(list);
+}
+
 Offset<catalog_wire::NewTopic> write(FlatBufferBuilder& builder, const NewTopic& topic) {
   const auto name = text(builder, topic.name);
   const auto id = uuid(topic.id);
@@ -74,7 +84,9 @@ Bytes encode(const DeleteTopics& command) {
     topics.push_back(catalog_wire::CreateTopicKey(builder, name, topic.id.is_zero() ? nullptr : &id));
   }
   const auto list = builder.CreateVector(topics);
-  return finish(builder, catalog_wire::Payload::DeleteTopics, catalog_wire::CreateDeleteTopics(builder, list));
+  const auto expected = command.expected.empty() ? 0 : definition_list(builder, command.expected);
+  return finish(builder, catalog_wire::Payload::DeleteTopics,
+                catalog_wire::CreateDeleteTopics(builder, list, expected));
 }
 
 Bytes encode(const CreatePartitions& command) {
@@ -143,17 +155,8 @@ Bytes encode(const AlterResourceConfigs& command) {
 
 Bytes encode(const AlterDefinitions& command) {
   FlatBufferBuilder builder;
-  const auto list_of = [&](const std::vector<DefinitionEdit>& all) {
-    Offsets<catalog_wire::DefinitionEdit> edits;
-    for (const auto& edit : all) {
-      const auto key = builder.CreateVector(edit.key.data(), edit.key.size());
-      const auto value = edit.value ? builder.CreateVector(edit.value->data(), edit.value->size()) : 0;
-      edits.push_back(catalog_wire::CreateDefinitionEdit(builder, static_cast<std::uint8_t>(edit.kind), key, value));
-    }
-    return builder.CreateVector(edits);
-  };
-  const auto edits = list_of(command.edits);
-  const auto expected = command.expected.empty() ? 0 : list_of(command.expected);
+  const auto edits = definition_list(builder, command.edits);
+  const auto expected = command.expected.empty() ? 0 : definition_list(builder, command.expected);
   return finish(builder, catalog_wire::Payload::AlterDefinitions,
                 catalog_wire::CreateAlterDefinitions(builder, edits, expected));
 }

@@ -100,6 +100,7 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
   begin_stream_end(topic);
   DeleteTopics drop;
   drop.topics.push_back({topic, {}});
+  drop.expected = fence_;  // a successor may have declared the stream again, over this very topic
   ask(
       this, services_.catalog, std::move(drop),
       [this, topic, dropped](const TopicsApplied& applied) {

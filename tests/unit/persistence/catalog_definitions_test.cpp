@@ -65,6 +65,20 @@ TEST_CASE("definitions change only from what was expected, and followers hear on
   CHECK(applied->results[1].error == Errc::overloaded);
 }
 
+TEST_CASE("topics are deleted only while definitions are as that deletion expects") {
+  auto store = initialized(":memory:");
+  REQUIRE(run_single(*store, create("meters", 1)).error == Errc::none);
+  REQUIRE(run(*store, AlterDefinitions{{put("mark", "2")}}).error == Errc::none);
+  DeleteTopics deletion = drop("meters");
+  for (const DefinitionEdit& past : {drop_definition("mark"), put("mark", "1"), put("other", "2")}) {
+    deletion.expected = {past};
+    CHECK(run(*store, deletion).error == Errc::overloaded);
+    CHECK(load(*store).size() == 1);
+  }
+  deletion.expected = {put("mark", "2"), drop_definition("other")};
+  CHECK(run_single(*store, deletion).event == TopicEvent::deleted);
+}
+
 TEST_CASE("a definition of no known kind or without a key takes the whole command with it") {
   auto store = initialized(":memory:");
   REQUIRE(run(*store, AlterDefinitions{{put("a", "1")}}).error == Errc::none);
