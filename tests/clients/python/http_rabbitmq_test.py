@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import resource
 import shutil
 import subprocess
 import tempfile
@@ -12,7 +13,7 @@ import pika
 
 from broker import HOST, eventually
 from http_calls import HttpCase
-from secured import PASSWORD, PATIENCE_S
+from secured import PASSWORD, PATIENCE_S, basic
 
 
 def rabbitmqadmin():
@@ -110,6 +111,25 @@ class RabbitmqTest(HttpCase):
         self.assertEqual(page, {"filtered_count": 4, "item_count": 2, "page": 2, "page_count": 2, "page_size": 2, "total_count": 5,
                                 "items": [{"name": "q3"}, {"name": "q4"}]})
         self.assertEqual(self.refusal("GET", "/api/queues?page=9"), (400, "bad_request"))
+
+    def test_nothing_is_called_missing_while_its_deletion_is_not_stored(self):
+        """A limit on the size of files stands for the full disk."""
+        limit = lambda most: resource.prlimit(self.broker.process.pid, resource.RLIMIT_FSIZE, (most, resource.RLIM_INFINITY))
+        self.admin("PUT", "/api/queues/%2F/q", {"durable": True})
+        self.admin("PUT", "/api/exchanges/%2F/x", {"type": "direct", "durable": True})
+        self.admin("POST", "/api/bindings/%2F/e/x/q/q", {"routing_key": "k"})
+        channel = self.channel()
+        consumer = channel.basic_consume(channel.queue_declare("brief", durable=True, auto_delete=True).method.queue, print)
+        binding = "/api/bindings/%2F/e/x/q/q/k"
+        paths = ["/api/queues/%2F/brief", binding, binding, "/api/exchanges/%2F/x", binding]
+        limit(1)
+        channel.basic_cancel(consumer)
+        eventually(lambda: self.http("GET", paths[0], None, basic("admin"))[0] == 404)
+        answers = [self.refusal("DELETE", path)[0] for path in paths]
+        shown = self.refusal("GET", binding)[0]
+        limit(resource.RLIM_INFINITY)
+        self.assertEqual((answers, shown), ([503] * len(paths), 404))
+        eventually(lambda: all(self.refusal("DELETE", path)[0] == 404 for path in paths))
 
     def test_bindings_that_differ_in_their_arguments_are_told_apart(self):
         self.admin("PUT", "/api/queues/%2F/q")
