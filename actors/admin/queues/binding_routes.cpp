@@ -119,25 +119,41 @@ BindingEnds ends_of_path(const AdminCall& call) {
   return {exchange_named(names[1]), to_exchange ? exchange_named(names[2]) : names[2], to_exchange};
 }
 
+/// Answers that what the path names is not there.
+using SayMissing = void (*)(AdminCall&);
+void say_missing(AdminCall& call) {
+  call.fail(404, "not_found", {});
+}
+/// Only the keeper knows whether the catalog has taken an earlier deletion.
+void say_missing_for_good(AdminCall& call) {
+  call.inquire<amqp::Defined>(
+      call.services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost), true},
+      [&call](const amqp::Defined& stored) { stored.refusal ? refuse(call, *stored.refusal) : say_missing(call); });
+}
+
 /// False: one of the ends is denied or not there, and that is answered.
-bool find_ends(AdminCall& call, amqp::VhostView& vhost, const BindingEnds& ends) {
+bool find_ends(AdminCall& call, amqp::VhostView& vhost, const BindingEnds& ends, SayMissing missing) {
   const Kind kind = ends.to_exchange == true ? Kind::exchange : Kind::queue;
   if ((ends.source && !allow_to_see(call, Kind::exchange, vhost.name(), *ends.source)) ||
       (ends.destination && !allow_to_see(call, kind, vhost.name(), *ends.destination)))
     return false;
-  if (ends.destination && kind == Kind::queue && !find_queue(call, vhost, *ends.destination)) return false;
-  if ((!ends.source || vhost.topology().find_exchange(*ends.source)) &&
-      (kind == Kind::queue || vhost.topology().find_exchange(*ends.destination)))
+  const auto has_destination = [&] {
+    if (kind == Kind::exchange) return vhost.topology().find_exchange(*ends.destination).has_value();
+    const amqp::QueuePlace* place = vhost.find_queue(*ends.destination);
+    return place && is_for_clients(*place);
+  };
+  if ((!ends.source || vhost.topology().find_exchange(*ends.source)) && (!ends.destination || has_destination()))
     return true;
-  call.fail(404, "not_found", {});
+  missing(call);
   return false;
 }
 
 /// With those that the default exchange implies.
-void gather_bindings(AdminCall& call, const std::function<void(std::shared_ptr<BindingRows>)>& then) {
-  find_vhosts(call, vhost_named(call), [&call, then](const std::vector<VhostRef>& vhosts) {
+void gather_bindings(AdminCall& call, SayMissing missing,
+                     const std::function<void(std::shared_ptr<BindingRows>)>& then) {
+  find_vhosts(call, vhost_named(call), [&call, missing, then](const std::vector<VhostRef>& vhosts) {
     const BindingEnds ends = ends_of_path(call);
-    if (call.names.size() > 1 && !find_ends(call, *vhosts[0], ends)) return;
+    if (call.names.size() > 1 && !find_ends(call, *vhosts[0], ends, missing)) return;
     const auto rows = call.share<BindingRows>();
     const auto add = [&call, rows, bytes = std::make_shared<std::uint64_t>()](const BindingView& it) {
       *bytes += sizeof(BindingRow) + it.source.size() + it.destination.size() + it.key.size() + it.arguments.size();
@@ -153,7 +169,7 @@ void gather_bindings(AdminCall& call, const std::function<void(std::shared_ptr<B
 }
 
 void list_bindings(AdminCall& call) {
-  gather_bindings(call, [&call](const std::shared_ptr<BindingRows>& rows) {
+  gather_bindings(call, say_missing, [&call](const std::shared_ptr<BindingRows>& rows) {
     answer_listing(call, {rows->size(),
                           [rows](std::size_t i) {
                             return std::pair<std::string_view, std::string_view>((*rows)[i].vhost, (*rows)[i].source);
@@ -163,8 +179,8 @@ void list_bindings(AdminCall& call) {
 }
 
 /// The one that the path names; people give the bare routing key, too.
-void with_binding(AdminCall& call, const std::function<void(const BindingRow&)>& then) {
-  gather_bindings(call, [&call, then](const std::shared_ptr<BindingRows>& rows) {
+void with_binding(AdminCall& call, SayMissing missing, const std::function<void(const BindingRow&)>& then) {
+  gather_bindings(call, missing, [&call, missing, then](const std::shared_ptr<BindingRows>& rows) {
     const auto found = std::make_shared<const BindingRow*>();
     call.elsewhere(
         [rows, found, said = call.names[3]] {
@@ -172,12 +188,12 @@ void with_binding(AdminCall& call, const std::function<void(const BindingRow&)>&
             if (properties_key(row.key, row.arguments) == said || (!*found && row.arguments.empty() && row.key == said))
               *found = &row;
         },
-        [&call, then, found] { *found ? then(**found) : call.fail(404, "not_found", {}); });
+        [&call, missing, then, found] { *found ? then(**found) : missing(call); });
   });
 }
 
 void show_binding(AdminCall& call) {
-  with_binding(call, [&call](const BindingRow& row) { answer_columns(call, binding_json(row)); });
+  with_binding(call, say_missing, [&call](const BindingRow& row) { answer_columns(call, binding_json(row)); });
 }
 
 void delete_binding(AdminCall& call) {
@@ -186,7 +202,7 @@ void delete_binding(AdminCall& call) {
     // Who may only look is told so, whatever there is.
     if (!call.allow(Verb::write, {*ends.to_exchange ? Kind::exchange : Kind::queue, call.names[2], vhost.name()}))
       return;
-    with_binding(call, [&call, &access](const BindingRow& row) {
+    with_binding(call, say_missing_for_good, [&call, &access](const BindingRow& row) {
       define(call, access,
              amqp::DropBinding{row.vhost, row.to_exchange, row.source, row.destination, row.key,
                                Bytes::copy(row.arguments)},

@@ -187,11 +187,16 @@ void change_queue(AdminCall& call, Request request) {
     request.who = amqp::connection_number(call.id());
     const auto keeper = access.define(request);
     if (!keeper) return refuse(call, keeper.error());
-    const auto place = find_queue(call, vhost, request.name);
-    if (!place) return;
-    if (call.caller.may(Verb::alter, kCluster)) request.who = place->exclusive_to;
-    call.inquire<amqp::QueueDropped>(**keeper, request, [&call](const amqp::QueueDropped& done) {
-      done.refusal ? refuse(call, *done.refusal) : call.answer(Json(), 204);
+    // Of one that is not there the keeper is asked all the same: an earlier deletion may not be stored.
+    const bool was_there = vhost.find_queue(request.name) != nullptr;
+    if (was_there) {
+      const auto place = find_queue(call, vhost, request.name);
+      if (!place) return;
+      if (call.caller.may(Verb::alter, kCluster)) request.who = place->exclusive_to;
+    }
+    call.inquire<amqp::QueueDropped>(**keeper, request, [&call, was_there](const amqp::QueueDropped& done) {
+      if (done.refusal) return refuse(call, *done.refusal);
+      was_there ? call.answer(Json(), 204) : call.fail(404, "not_found", {});
     });
   });
 }

@@ -270,6 +270,7 @@ std::size_t DefinitionsKeeper::own_objects(const VhostView& view) {
 
 void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise) {
   if (!services_.amqp.find(request.name)) return promise.deliver({no_vhost(request.name)});
+  if (request.needs_all_stored) return answer_later(std::move(promise), Defined{});
   answer_later(std::move(promise), Defined{}, amqp::store(services_.amqp.find(request.name)->definition()).key);
 }
 

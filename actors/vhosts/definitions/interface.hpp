@@ -158,6 +158,7 @@ class VhostDirectory {
 /// 530 when there is no such virtual host; else `services.amqp.find` has it and all that is in it.
 struct OpenVhost {
   std::string name;
+  bool needs_all_stored = false;  ///< 541 while the catalog lacks any change: what is missing there may come back
 };
 /// exchange.declare without passive, which the session answers from its loop (Vhost::check_exchange).
 struct DefineExchange {
