@@ -120,6 +120,69 @@ TEST_CASE("a QoS 2 publish that is sent again and again to a disk that takes not
   CHECK(services.metrics.records_appended == 1);
 }
 
+TEST_CASE("a sender whose session does not wait for the disk leaves only so many notes while that takes nothing") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.loops = 1;
+    settings.mqtt_protocol.session_durability = Durability::memory;
+  });
+  world.create_topic("kept", 1);
+  const SimConnect sender{.client_id = "p", .version = 4, .clean = false};
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  const auto send = [&](bool again) {
+    publisher.connect(sender);
+    publisher.publish("kept/x", "once", 2, false, {}, 1, again);
+    REQUIRE(publisher.wait([&] { return publisher.closed() || publisher.count(PacketType::pubrec) == 1; }));
+  };
+  world.run_for(3000);
+  world.machine().disk().fail(SimDisk::Operation::write, 1, 1'000'000);
+  for (int i = 0; i < 800; ++i) {
+    send(i > 0);
+    REQUIRE(publisher.closed());
+  }
+  Services& services = world.node().services(0);
+  std::int64_t notes = 0;
+  for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value)
+    notes += services.log_of(shard).state(queue_partition(session_queue(shard, 0), 0)).end.value;
+  CHECK(notes < 1100);
+  world.machine().disk().heal();
+  world.run_for(3000);
+  send(true);
+  CHECK(publisher.count(PacketType::pubrec) == 1);
+  CHECK(services.metrics.records_appended == 1);
+}
+
+TEST_CASE("a QoS 2 publish that is answered before sessions have it is not lost for want of room for its note") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.loops = 1;
+    settings.mqtt_protocol.session_durability = Durability::memory;
+    settings.storage.sync_interval_ms = 3'600'000;
+  });
+  auto& subscriber = world.client(kept("s"));
+  subscriber.subscribe("live", 2);
+  subscriber.drop();
+  auto& publisher = world.client(kept("p"));
+  const auto publish = [&](int from, int to) {
+    for (const std::string& payload : count_up(from, to)) {
+      const std::uint16_t id = publisher.publish("live", payload, 2);
+      REQUIRE(publisher.wait([&] { return publisher.acknowledged(PacketType::pubcomp, id); }));
+    }
+    world.run_for(100);
+  };
+  publish(0, 600);
+  Services& services = world.node().services(0);
+  Journal& journal = *services.journals.front();
+  world.machine().disk().fail_by_chance(SimDisk::Operation::sync, 1'000'000);
+  world.world().on(services.loop, [&] { journal.sync(); });
+  REQUIRE(publisher.wait([&] { return journal.statistics().failed_syncs > 0; }));
+  world.machine().disk().heal();
+  world.run_for(100);
+  publish(600, 610);
+  subscriber.connect(kept("s"));
+  REQUIRE(subscriber.wait_received(610));
+  CHECK(subscriber.payloads() == count_up(0, 610));
+}
+
 TEST_CASE("a QoS 2 publish that is several entries comes once, wherever between them the log ends") {
   const int restarts = GENERATE(0, 1, 2);
   const bool has_one_loop = GENERATE(false, true);  // whose request then fails in one journal, and not in another

@@ -104,3 +104,35 @@ TEST_CASE("a name that is noted later is written as soon as the disk takes anyth
   log.loop.run();
   CHECK(log.names_behind_next_start() == NamedLog::Names{1, 2});
 }
+
+TEST_CASE("notes do not pile up while the disk refuses them, and what is to be noted later waits for it") {
+  const auto operation = GENERATE(SimDisk::Operation::write, SimDisk::Operation::sync);
+  CAPTURE(operation);
+  NamedLog log;
+  REQUIRE(log.publish(1));
+  log.disk.fail(operation, 1, 1'000'000);
+  NamedLog::Names stored{1};
+  for (std::uint64_t name = 2; name < 3000; ++name) {
+    const std::uint64_t cut_off = ~name;
+    log.names->note(*log.shard, {&cut_off, 1}, log.now, {kThird, Offset(0)});
+    log.names->note_later(*log.shard, stored.emplace_back(name));
+    log.names->trim(log.now);
+    if (name % 50 != 0) continue;
+    log.journal->sync();
+    log.loop.run();
+  }
+  CHECK(log.shard->state(queue_partition(session_queue(ShardId(1), 0), 0)).end.value < 1500);
+  log.disk.heal();
+  REQUIRE(log.append(kSecond, plain_batch(2)) == Errc::none);
+  log.names->trim(log.now);
+  CHECK(log.names_behind_next_start() == stored);
+}
+
+TEST_CASE("notes do not pile up behind a disk that is slow") {
+  NamedLog log;
+  log.options.max_pending_bytes = 10'000;
+  log.restart();
+  for (std::uint64_t name = 1; name < 1000; ++name)
+    log.names->note(*log.shard, {&name, 1}, log.now, {kFirst, Offset(0)});
+  CHECK(log.journal->statistics().appended_bytes < 11'000);
+}
