@@ -38,9 +38,17 @@ std::vector<std::uint64_t> PublishNames::spread(std::span<const std::uint64_t> n
   return all;
 }
 
-/// The key is the place of the message, and behind it the queues of a partial note.
-void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+Errc PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
                         std::span<const QueueId> queues) {
+  if (names.empty()) return Errc::none;
+  const Errc refused = log.refusal_to_insist();
+  if (refused == Errc::none) write_placed(log, names, now, message, queues);
+  return refused;
+}
+
+/// The key is the place of the message, and behind it the queues of a partial note.
+void PublishNames::write_placed(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+                                std::span<const QueueId> queues) {
   if (names.empty()) return;
   ByteWriter key(16 + queues.size_bytes());
   key.u64(message.partition.value);
@@ -52,7 +60,27 @@ void PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
 void PublishNames::note_later(ShardLog& log, std::uint64_t name) {
   Owed& owed = owed_[log.shard()];
   owed.log = &log;
-  if (owed.names.size() < whole_.most_names) owed.names.push_back(name);
+  // While there is no room nothing is stored under a note, so those that matter are the first.
+  if (owed.names.size() < (owed.has_found_no_room ? partial_ : whole_).most_names) owed.names.push_back(name);
+}
+
+void PublishNames::write_owed(Timestamp now) {
+  std::uint64_t written = 0;
+  for (auto at = owed_.begin(); at != owed_.end() && written < whole_.most_names;) {
+    Owed& owed = at->second;
+    if (owed.log->refusal_to_insist() != Errc::none) {
+      owed.has_found_no_room = true;
+      ++at;
+      continue;
+    }
+    for (std::size_t from = 0; from < owed.names.size(); from += kMarkNames) {
+      const auto some =
+          std::span(owed.names).subspan(from, std::min<std::size_t>(kMarkNames, owed.names.size() - from));
+      write(whole_, *owed.log, std::nullopt, some, some.size(), now);
+    }
+    written += owed.names.size();
+    at = owed_.erase(at);
+  }
 }
 
 void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_view> key,
@@ -63,8 +91,7 @@ void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_vi
   const Offset end = log.state(partition).end;
   Bytes batch = builder.finish();
   stamp_batch(batch, end, LeaderEpoch(0));
-  // With the message behind it, it is as durable as that. Only the senders bound what insists: while their sessions
-  // cannot store a name they pass nothing on. docs/operations.md says when that does not hold.
+  // With the message behind it, it is as durable as that.
   const Errc taken = log.append({.partition = partition,
                                  .batch = std::move(batch),
                                  .base_offset = end,
@@ -85,18 +112,14 @@ void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_vi
 
 void PublishNames::revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now,
                           std::span<const QueueId> queues) {
-  note(log, names, now, Place{whole_.of(log), kNowhere}, queues);
+  write_placed(log, names, now, Place{whole_.of(log), kNowhere}, queues);
 }
 
 void PublishNames::trim(Timestamp now) {
-  for (const auto& [shard, owed] : std::exchange(owed_, {}))
-    for (std::size_t from = 0; from < owed.names.size(); from += kMarkNames) {
-      const auto some =
-          std::span(owed.names).subspan(from, std::min<std::size_t>(kMarkNames, owed.names.size() - from));
-      write(whole_, *owed.log, std::nullopt, some, some.size(), now);
-    }
+  write_owed(now);
   for (Logs* logs : {&whole_, &partial_})
     for (auto& [shard, noted] : logs->shards) {
+      if (logs == &partial_ && owed_.contains(shard)) continue;  // they stand for what is owed
       Offset start{0};
       while (!noted.marks.empty() && (now.value - noted.marks.front().at.value > logs->kept_ms ||
                                       noted.names - noted.marks.front().names > logs->most_names)) {

@@ -14,7 +14,8 @@
 // known for longer is noted *later*, when all entries are answered: the places' names if none has failed.
 //
 // Notes are never taken back, whatever the disk does: a start trims those that it has written anew, and a place that
-// was revoked is given to the next message, without waiting for either.
+// was revoked is given to the next message, without waiting for either. So they stay in memory while the disk does not
+// take them, and when these are many no further one is begun.
 //
 // What a loop has of it is its own; after the start every loop knows the names of all shards.
 #pragma once
@@ -52,10 +53,11 @@ class PublishNames {
     PartitionId partition;
     Offset offset;
   };
-  /// In front of what is appended next, which is the message. With `queues` the note is partial.
-  void note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+  /// In front of what is appended next, which is the message. With `queues` the note is partial. After an error nothing
+  /// is noted, and nothing is to be revoked.
+  Errc note(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
             std::span<const QueueId> queues = {});
-  /// Of what is stored. It is written by the next `trim`.
+  /// Of what is stored. It is written by the next `trim` that finds room in the log.
   void note_later(ShardLog& log, std::uint64_t name);
   /// The message was not stored after all; another one will have its place.
   void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, std::span<const QueueId> queues = {});
@@ -100,7 +102,11 @@ class PublishNames {
   struct Owed {
     ShardLog* log = nullptr;
     std::vector<std::uint64_t> names;
+    bool has_found_no_room = false;
   };
+  void write_placed(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
+                    std::span<const QueueId> queues);
+  void write_owed(Timestamp now);
   /// Without a key the names count whatever becomes of the log behind them.
   void write(Logs& logs, ShardLog& log, std::optional<std::string_view> key, std::span<const std::uint64_t> names,
              std::uint64_t counted, Timestamp now);

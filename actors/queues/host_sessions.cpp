@@ -149,8 +149,13 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   for (const QueueId queue : entry.queues) targets.push_back({queue_partition(queue, 0)});
   const PartitionId first = targets.front().partition;
   ShardLog& log = services_.log_of(shard_of(entry.queues.front()));
-  services_.publish_names.note(log, entry.names, services_.expiry_clock.now(), {first, log.state(first).end},
-                               entry.queues);
+  ++job->left;
+  if (const Errc refused = services_.publish_names.note(log, entry.names, services_.expiry_clock.now(),
+                                                        {first, log.state(first).end}, entry.queues);
+      refused != Errc::none) {
+    if (services_.waits_for_sessions()) return job->finish_one(refused);
+    entry.names.clear();  // its sender is not told, and would not send it again: rather without a note than lost
+  }
   const auto arriving = arriving_.emplace(arriving_.end());
   const auto ended = [this, job, &log, names = std::move(entry.names)](Errc error, std::span<const QueueId> queues) {
     if (error == Errc::none) return job->tell_stored(log.shard(), names, queues);
@@ -178,7 +183,6 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
         }
         job->finish_one(error);
       }));
-  ++job->left;
   if (taken != Errc::none) {
     arriving_.erase(arriving);
     ended(taken, entry.queues);

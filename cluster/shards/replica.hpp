@@ -54,6 +54,7 @@ class ShardReplica final : public Quorum {
   Offset committed_end(PartitionId) const override;
   void read(ReadRequest, std::function<void(ReadResult)> done) override;
   Errc append(AppendRequest, AppendDone done) override;
+  Errc refusal_to_insist() const override;
   Errc set_log_starts(std::span<const LogStart>, AppendDone done) override;
   Errc drop(PartitionId, AppendDone done) override;
   /// The lane serves, and has room.

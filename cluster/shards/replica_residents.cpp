@@ -67,6 +67,11 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
   return Errc::none;
 }
 
+/// A disk that refuses ends the term, so only the tail can grow.
+Errc ShardReplica::refusal_to_insist() const {
+  return lane_.tail_bytes > lane_.options().tail_bytes ? Errc::overloaded : Errc::none;
+}
+
 void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
   // What was on its way to a queue that has ended. Behind the drop it would be there on some nodes only.
   std::erase_if(batch.targets, [this](const ShardBatch::Target& it) { return dropping_.contains(it.partition); });

@@ -178,6 +178,7 @@ class FileJournal final : public Journal {
   std::vector<PartitionId> partitions_of(ShardId shard) const override {
     return store_.partitions.partitions_of(shard);
   }
+  Errc refusal_to_insist() const override { return writer_.refusal_to_insist(); }
   bool is_halted() const override { return writer_.is_halted(); }
 
   void sync() override { writer_.sync(); }

@@ -117,7 +117,7 @@ struct AppendRequest {
   bool visible_at_once = false;
   /// For small notes that what follows depends on. Like a log start it is never refused for load and never taken back:
   /// after an error it is written as soon as the disk takes anything, before all that came behind it. The caller has to
-  /// bound it, and to ask for it with every append to that log.
+  /// bound it (`refusal_to_insist`), and to ask for it with every append to that log.
   bool insists = false;
 };
 /// One batch for the ends of several logs: a message that is routed to many queues is stored once. Its bytes are the
@@ -219,6 +219,9 @@ class Journal {
   /// Completions of one partition come in append order. Durability::memory never reaches the disk.
   /// Refuses at once, with a return value other than none, when max_pending_bytes is reached or the disk is failing.
   virtual Errc append(AppendRequest, AppendDone done) = 0;
+  /// Why nothing should be begun now that takes appends which insist, or none. overloaded: max_pending_bytes is
+  /// reached. storage_failed: much that the disk has refused is kept, until a sync succeeds.
+  virtual Errc refusal_to_insist() const = 0;
 
   /// The same for several partitions at once; all of them get the batch, or none. One completion, in the order of the
   /// appends of each of the partitions.

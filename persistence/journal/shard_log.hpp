@@ -28,6 +28,7 @@ class Quorum {
   /// What cannot be read here and may be on another node is storage_failed, not damaged: it is not to be passed over.
   virtual void read(ReadRequest, std::function<void(ReadResult)> done) = 0;
   virtual Errc append(AppendRequest, AppendDone done) = 0;
+  virtual Errc refusal_to_insist() const = 0;
   virtual Errc set_log_starts(std::span<const LogStart>, AppendDone done) = 0;
   virtual Errc drop(PartitionId, AppendDone done) = 0;
 
@@ -62,6 +63,7 @@ class ShardLog {
     if (quorum_) return quorum_->append(std::move(request), std::move(done));
     return journal_.append(std::move(request), std::move(done));
   }
+  Errc refusal_to_insist() const { return quorum_ ? quorum_->refusal_to_insist() : journal_.refusal_to_insist(); }
   Errc set_log_start(PartitionId partition, Offset offset, AppendDone done) {
     const LogStart start{partition, offset};
     return set_log_starts({&start, 1}, std::move(done));

@@ -24,6 +24,8 @@ constexpr std::uint32_t kGroupBytes = 8u << 20;
 constexpr std::uint64_t kUnsyncedBytes = 32u << 20;
 /// Up to a few microseconds each.
 constexpr std::size_t kAnswersAtOnce = 2000;
+/// Each further failure lays all of them out anew.
+constexpr std::size_t kMostSalvaged = 1024;
 /// Less dead than that is not worth a new file.
 constexpr std::uint64_t kWorthMovingBytes = 1u << 20;
 
@@ -120,6 +122,11 @@ Errc Writer::append(std::uint32_t row_number, AppendRequest request, AppendDone 
   if (request.visible_at_once) pending.used_until = row.end;
   schedule_flush();
   return Errc::none;
+}
+
+Errc Writer::refusal_to_insist() const {
+  if (salvaged_ >= portion(kMostSalvaged, 8)) return Errc::storage_failed;
+  return pending_bytes_ > store_.options.max_pending_bytes ? Errc::overloaded : Errc::none;
 }
 
 Writer::Pending& Writer::wait_in_memory(std::uint32_t row_number, Offset base_offset, bool visible_at_once) {
@@ -446,6 +453,7 @@ void Writer::synced(std::uint32_t id, std::uint32_t position, std::size_t covere
     if (!writing_) fail_unsynced();
     return;
   }
+  salvaged_ = 0;
   Callbacks callbacks;
   for (std::size_t i = 0; i < covered; ++i) {
     Pending& pending = written_.front();

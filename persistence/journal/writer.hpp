@@ -40,6 +40,7 @@ class Writer {
 
   Errc append(std::uint32_t row, AppendRequest, AppendDone);
   Errc append_shared(const SharedAppendRequest&, AppendDone);
+  Errc refusal_to_insist() const;
   /// The log starts that these rows of one shard have now.
   void write_log_starts(std::span<const std::uint32_t> rows, AppendDone);
   /// Without a shard if none has an entry of the partition: then this is not one either.
@@ -214,6 +215,7 @@ class Writer {
   bool sync_failed_ = false;
   std::uint32_t failed_file_ = 0;
   bool salvaging_ = false;
+  std::size_t salvaged_ = 0;           ///< entries, by the last failure; 0 when a sync has succeeded since
   bool held_ = false;                  ///< what is left after a failure waits for somebody to ask for something
   std::vector<std::string> given_up_;  ///< files to remove when their content is safe elsewhere
   std::vector<CommitBarrier> commit_barriers_;

@@ -71,6 +71,7 @@ void Writer::give_up(std::uint32_t file, std::uint32_t end, std::vector<Failed> 
     if (header.kind != EntryKind::record_batch) note_control(pending, header.kind);
   }
   salvaging_ = false;
+  salvaged_ = salvage.size();
   // Of a log whose readers were ahead of the disk the offsets stay used: what comes next is not taken for what failed.
   for (const Failed& entry : failed)
     if (Row* row = row_of(entry.pending); row && !entry.pending.acknowledged)

@@ -205,7 +205,8 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
       !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
       return put_off(header), refuse(promise, refused, to_string(refused));
-  note_names(request.once, pending.base_offset);
+  if (const Errc refused = note_names(request.once, pending.base_offset); refused != Errc::none)
+    return put_off(header), refuse(promise, refused, to_string(refused));
   const Errc taken = log_.append({.partition = placement_.id,
                                   .batch = entry ? *entry : batch,
                                   .base_offset = pending.base_offset,
@@ -215,7 +216,7 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
                                   .durability = durability},
                                  guard([this, number = appends_ + 1](Errc result) { completed(number, result); }));
   if (taken != Errc::none) {
-    note_names(request.once, std::nullopt);
+    revoke_names(request.once);
     if (taken != Errc::batch_too_large) put_off(header);
     return refuse(promise, taken, to_string(taken));
   }
@@ -276,7 +277,7 @@ void Partition::finish_front(Errc result) {
   if (result == Errc::none) return answer_retry(pending.published, pending.transactional, pending.promise, answer);
   if (pending.transactional) find_first_unstable();
   if (!pending.duplicate_of_pending) {
-    note_names(pending.published.once, std::nullopt);
+    revoke_names(pending.published.once);
     if (const auto header = peek_batch_header(pending.published.batch.span())) put_off(*header);
   }
   answer.base_offset = Offset{-1};
@@ -411,14 +412,13 @@ std::vector<std::uint64_t> Partition::names_here(const OnceNames& once) const {
   return names;
 }
 
-void Partition::note_names(const OnceNames& once, std::optional<Offset> offset) {
-  if (once.names.empty()) return;
-  const std::vector<std::uint64_t> names = names_here(once);
-  if (offset)
-    services_.publish_names.note(log_, names, services_.expiry_clock.now(),
-                                 PublishNames::Place{placement_.id, *offset});
-  else
-    services_.publish_names.revoke(log_, names, services_.expiry_clock.now());
+Errc Partition::note_names(const OnceNames& once, Offset offset) {
+  if (once.names.empty()) return Errc::none;
+  return services_.publish_names.note(log_, names_here(once), services_.expiry_clock.now(), {placement_.id, offset});
+}
+
+void Partition::revoke_names(const OnceNames& once) {
+  if (!once.names.empty()) services_.publish_names.revoke(log_, names_here(once), services_.expiry_clock.now());
 }
 
 // -- life -------------------------------------------------------------------------------------------------------------

@@ -107,8 +107,10 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Of a message that came again: whether it is in the log already.
   bool is_stored(const AppendBatch& request) const;
   std::vector<std::uint64_t> names_here(const OnceNames& once) const;
-  /// Of a batch that will lie at `offset`; without one it was not stored after all.
-  void note_names(const OnceNames& once, std::optional<Offset> offset);
+  /// Of a batch that will lie at `offset`, unless this fails.
+  Errc note_names(const OnceNames& once, Offset offset);
+  /// It was not stored after all.
+  void revoke_names(const OnceNames& once);
 
   // partition_transactions.cpp
   /// Why a transaction does not let the batch in; null when nothing speaks against it.

@@ -37,7 +37,7 @@ struct NamedLog : JournalFixture {
   }
   bool publish(std::uint64_t name) {
     bool is_stored = false;
-    names->note(*shard, {&name, 1}, now, {kFirst, shard->state(kFirst).end});
+    if (names->note(*shard, {&name, 1}, now, {kFirst, shard->state(kFirst).end}) != Errc::none) return false;
     const auto ended = [&](Errc error) {
       is_stored = error == Errc::none;
       if (!is_stored) names->revoke(*shard, {&name, 1}, now);
