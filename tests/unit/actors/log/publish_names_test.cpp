@@ -3,7 +3,10 @@
 // A name counts if its message is stored, and only then, whichever operations of the disk fail.
 #include "actors/log/publish_names.hpp"
 
+#include <ctime>
+
 #include "support/seed.hpp"
+#include "unit/actors/turns.hpp"
 #include "unit/persistence/journal_fixture.hpp"
 
 using namespace braid;
@@ -135,4 +138,31 @@ TEST_CASE("notes do not pile up behind a disk that is slow") {
   for (std::uint64_t name = 1; name < 1000; ++name)
     log.names->note(*log.shard, {&name, 1}, log.now, {kFirst, Offset(0)});
   CHECK(log.journal->statistics().appended_bytes < 11'000);
+}
+
+TEST_CASE("a start reads many revocations behind many names in one short turn") {
+  NamedLog log;
+  NamedLog::Names stored;
+  for (std::uint64_t name = 1; name <= 30'000; ++name) log.names->note_later(*log.shard, stored.emplace_back(name));
+  log.names->trim(log.now);
+  for (std::uint64_t name = 40'000; name < 41'000; ++name) {
+    log.names->note(*log.shard, {&name, 1}, log.now, {kFirst, Offset(0)});
+    log.names->revoke(*log.shard, {&name, 1}, log.now);
+  }
+  REQUIRE(log.publish(stored.emplace_back(40'500)));  // what comes behind its revocation counts
+  log.restart();
+  const auto cpu_us = [] {
+    timespec now{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return std::int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1000;
+  };
+  NamedLog::Names found;
+  std::int64_t longest_us = 0, before_us = cpu_us();
+  log.names->load(*log.shard, log.now, nullptr, [&](NamedLog::Names all) { found = std::move(all); });
+  do {
+    const std::int64_t now_us = cpu_us();
+    longest_us = std::max(longest_us, now_us - std::exchange(before_us, now_us));
+  } while (log.loop.step());
+  CHECK(longest_us < test::most_us);
+  CHECK(found == stored);
 }
