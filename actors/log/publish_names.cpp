@@ -166,6 +166,11 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& 
 void PublishNames::finish(Reading& reading) {
   ShardLog& log = reading.log;
   std::vector<std::uint64_t>& names = reading.names;
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (const auto revoked = reading.revoked.find(names[i]); revoked == reading.revoked.end() || i >= revoked->second)
+      names[kept++] = names[i];
+  names.resize(kept);
   if (names.size() > whole_.most_names) names.erase(names.begin(), names.end() - std::ptrdiff_t(whole_.most_names));
   const LogState whole = log.state(whole_.of(log)), partial = log.state(partial_.of(log));
   if (!names.empty()) write(whole_, log, std::nullopt, names, names.size(), reading.now);
@@ -187,8 +192,7 @@ void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) 
       const Offset offset(in.i64());
       if (in.remaining() > 0) names = spread(names, take_queues(in));
       if (offset == kNowhere) {
-        std::ranges::sort(names);
-        std::erase_if(reading.names, [&](std::uint64_t name) { return std::ranges::binary_search(names, name); });
+        for (const std::uint64_t name : names) reading.revoked[name] = reading.names.size();
         continue;
       }
       // A log that had records and is gone was dropped behind the message, and other queues of its entry have that.

@@ -116,6 +116,8 @@ class PublishNames {
     Later later;
     std::function<void(std::vector<std::uint64_t>)> finished;
     std::vector<std::uint64_t> names = {};
+    /// Of each name that was revoked: it does not count among so many of the first `names`.
+    std::unordered_map<std::uint64_t, std::size_t> revoked = {};
   };
   void read_on(const std::shared_ptr<Reading>& reading, const Logs& logs, Offset from, int failures = 0);
   void finish(Reading& reading);
