@@ -2,6 +2,7 @@
 //
 // Idempotent producers over the wire: the window of five, gaps, wrap, epochs, identities, and what of it survives.
 #include <limits>
+#include <set>
 
 #include "persistence/testing/sim_disk.hpp"
 #include "unit/actors/kafka_log.hpp"
@@ -199,6 +200,33 @@ TEST_CASE("identities of producers: fresh ones in every version, whole ones or n
     request.producer_epoch = 0;
     CHECK(client.call<InitProducerIdResponse>(request, version).error_code == ErrorCode::invalid_request);
   }
+}
+
+TEST_CASE("a crowd of producers get their identities out of the same blocks, though the first to ask have gone") {
+  KafkaWorld world;
+  InitProducerIdRequest request;
+  request.transactional_id.reset();
+  constexpr std::int32_t crowd = 12'000;
+  std::vector<Bytes> frames;
+  for (std::int32_t id = 1; id <= crowd; ++id) {
+    auto frame = encode_request(request, 4, id, Text("test-client"));
+    REQUIRE(frame);
+    for (const Bytes& chunk : *frame) frames.push_back(chunk);
+  }
+  auto& client = world.client();
+  std::vector<KafkaClient*> leaving;
+  for (int i = 0; i < 6; ++i) leaving.push_back(&world.client());
+  for (KafkaClient* each : leaving) each->send_last(request, 4);
+  client.write(std::move(frames));
+  REQUIRE(client.wait(crowd));
+  std::set<std::int64_t> ids;
+  for (std::int32_t id = 1; id <= crowd; ++id) {
+    const auto answer = client.read<InitProducerIdResponse>(id, 4);
+    REQUIRE(answer.error_code == ErrorCode::none);
+    ids.insert(answer.producer_id);
+  }
+  CHECK(std::ssize(ids) == crowd);
+  CHECK(*ids.rbegin() - *ids.begin() < crowd + 3000);  // the other loop has a block too
 }
 
 }  // namespace braid::test
