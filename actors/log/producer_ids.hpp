@@ -1,13 +1,13 @@
 // Braid, Apache-2.0.
 //
 // Producer ids, unique in the cluster for ever, without asking the catalog for each: a loop takes them from it in
-// blocks. What is left of a block when the broker stops is lost, and that is fine: there are 2^63.
+// blocks. What is left of a block when the broker stops is lost, and that is fine: there are 2^63. Who comes
+// while a block is asked for waits for the same.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <vector>
+#include <utility>
 
 #include "cluster/catalog_service.hpp"
 #include "model/errors.hpp"
@@ -24,22 +24,20 @@ class ProducerIds {
   /// a Pinned actor of this loop.
   template <class Self>
   void take(Self* self, const CatalogActor& catalog, Done done) {
-    if (next_ < end_) return done(Errc::none, ProducerId{next_++});
-    ask(
-        self, catalog, AllocateProducerIds{kBlock},
-        [this, done](const ProducerIdsAllocated& block) {
-          if (block.error != Errc::none || block.count < 1)
-            return done(block.error == Errc::none ? Errc::storage_failed : block.error, ProducerId{-1});
-          // Who asked at the same time got a block too: one of them is kept, the rest of the other is lost.
-          next_ = block.first.value + 1;
-          end_ = block.first.value + block.count;
-          done(Errc::none, block.first);
-        },
-        [done](const caf::error&) { done(Errc::shutting_down, ProducerId{-1}); });
+    if (!line_ && next_ < end_) return done(Errc::none, ProducerId{next_++});
+    // As with any answer that it is owed, `self` stays until then, and so does what its request is counted as.
+    wait(self->loop(), catalog,
+         self->guard([kept = caf::strong_actor_ptr(self->ctrl()), done = std::move(done)](Errc error, ProducerId id) {
+           done(error, id);
+         }));
   }
 
  private:
+  class Line;
+  void wait(Loop& loop, const CatalogActor& catalog, Done done);
+
   std::int64_t next_ = 0, end_ = 0;
+  Line* line_ = nullptr;  ///< while anybody waits
 };
 
 }  // namespace braid
