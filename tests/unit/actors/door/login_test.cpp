@@ -3,6 +3,8 @@
 // What needs another machine than the broker's, or a clock that can be trusted.
 #include <catch2/catch.hpp>
 
+#include "actors/node/node.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "security/crypto.hpp"
 #include "unit/actors/kafka_world.hpp"
 
@@ -36,6 +38,26 @@ TEST_CASE("a broker that others reach needs a log-in, not as guest, and a delete
   REQUIRE(log_in(ada, "ada") == ErrorCode::none);
   admin.send(AlterUserScramCredentialsRequest{{{"ada", 1}}, {}}, 0);
   CHECK(ada.wait_closed(1000));
+}
+
+TEST_CASE("a broker that stops does not wait for the password of a client of Kafka to be checked") {
+  KafkaWorld world([](Settings& settings) {
+    settings.mqtt.bind = "0.0.0.0";
+    settings.security.admin_password = "secret";
+  });
+  KafkaClient& client = world.client();
+  REQUIRE(client.call<SaslHandshakeResponse>(SaslHandshakeRequest{"PLAIN"}, 1).error_code == ErrorCode::none);
+  const auto requests = [&] {
+    return world.node().services(0).metrics.kafka_requests + world.node().services(1).metrics.kafka_requests;
+  };
+  const std::uint64_t before = requests();
+  hang_disk(world.machine(), true);  // and with it the threads that compute
+  client.send(SaslAuthenticateRequest{Bytes::copy(std::string_view("\0admin\0secret", 13))}, 1);
+  REQUIRE(world.world().run_until([&] { return requests() > before; }, 30000));
+  for (std::size_t i = 0; i < 2; ++i)
+    world.world().on(world.machine().loop(i), [&] { world.node().services(i).sessions.end_all(); });
+  CHECK(client.wait_closed(1000));
+  hang_disk(world.machine(), false);
 }
 
 }  // namespace braid::test
