@@ -119,6 +119,12 @@ void Session::drain() {
     return put_back_pressure();
   }
   end(ReasonCode::server_shutting_down, "the broker stops");
+  if (phase_ != Phase::claiming) return;
+  // Thousands may stand in line, and each would be let in before it ends. One that ends for another reason keeps its
+  // place: so the line is never longer than there are connections.
+  auto departure = std::make_shared<Departure>();
+  departure->withdraws = true;
+  send(access_.registry(), ReleaseClient{access_.whole_id(), id(), nullptr, std::move(departure)});
 }
 
 void Session::closed(CloseReason reason) {

@@ -219,6 +219,13 @@ void Registry::release(const ReleaseClient& told) {
   Client& client = entry->second;
   if (!client.presence) return;
   Presence& presence = *client.presence;
+  const auto is_its = [&](const Claim& claim) { return claim.request.connection == told.connection; };
+  if (told.departure && told.departure->withdraws) {
+    // A session that is on its way to the claimer comes back from there, with all that it has taken along.
+    if (!client.waits() || !is_its(*presence.next)) return;
+    refuse(*presence.next);
+    return go_on(*entry);
+  }
   if (presence.connection == told.connection) {
     presence.connection = 0;
     presence.owner = nullptr;
@@ -226,7 +233,6 @@ void Registry::release(const ReleaseClient& told) {
     return go_on(*entry);
   }
   // It failed before it had the identifier.
-  const auto is_its = [&](const Claim& claim) { return claim.request.connection == told.connection; };
   if (presence.opening && is_its(presence.opening->claim)) presence.opening->claim = Claim{};
   if (presence.next && is_its(*presence.next)) presence.next.reset();
   go_on(*entry);

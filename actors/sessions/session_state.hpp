@@ -116,6 +116,8 @@ struct Departure {
   bool will_waits = false;  ///< its will is to come when its delay has passed
   Fifo<RetainedCursor> retained;
   UnreleasedIds unreleased;
+  /// None of that: it still waits for the answer to its claim, which is to be a refusal if nothing was done for it yet.
+  bool withdraws = false;
 };
 
 bool has_shared_filters(const FilterSet& filters);
