@@ -78,6 +78,7 @@ void Session::step_sasl(const Call& call, std::string_view message) {
   if (!step.claim) return answer_sasl(call, step.reply, 0);
   login_.exchange.reset();
   hold_requests();
+  set_patient(call, message.size());  // behind a fleet, or behind somebody's wrong passwords
   access_.log_in(this, std::move(*step.claim), [this, call, reply = std::move(step.reply)](Login login) {
     // Clients give up for good when they are told that it failed, and try again when the connection just ends.
     if (login == Login::unavailable) return disconnect("its log-in cannot be checked now");
