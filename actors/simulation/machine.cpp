@@ -134,13 +134,12 @@ void Machine::supervise(const std::string& how) {
 }
 
 void Machine::judge_end(const std::string& how) {
-  const Scenario& scenario = stage_.scenario;
-  // A known fault (docs/cluster.md): clients in line are let in before they end. Small portions make that take long.
-  if (refusals.any_since(started_ms_) || (is_stopping_ && scenario.portion != 0)) return;
+  if (refusals.any_since(started_ms_)) return;
   const std::int64_t now_ms = stage_.loop.now_ms(), took_ms = now_ms - signalled_ms_;
   if (!is_stopping_ || (exit_code_ != 0 && !standstills.any_since(signalled_ms_)))
     return stage_.checker.violate(
         "broken", fmt::format("node {} has ended at {} ms: {}; log.level=warn says why", id, now_ms, how));
+  const Scenario& scenario = stage_.scenario;
   if (faults_when_well_ == stage_.count_of(Event::Kind::fault) &&
       took_ms > kMostStoppingMs + kRoundsOfAStop * (scenario.delay_ms + scenario.disk_delay_ms))
     stage_.checker.violate("stuck", fmt::format("node {} has taken {} ms to stop, until {} ms", id, took_ms, now_ms));
