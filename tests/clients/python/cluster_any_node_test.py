@@ -184,6 +184,31 @@ class AnyNode(ShardsCase):
         eventually(lambda: alone.probe("/readyz") == 503)
         self.assertEqual(declares(alone).getresponse().status, 503)
 
+    def test_a_node_that_stops_passes_on_the_answer_to_a_request_that_is_under_way(self):
+        nodes = self.formed("node.loops=1", "cluster.spread_leaders=false")
+
+        def is_answered():
+            entrance = next(node for node in nodes if node is not self.serving(*nodes))
+            port = http.client.HTTPConnection(HOST, entrance.ports["http"], PATIENCE_S)
+            self.addCleanup(port.close)
+            eventually(lambda: entrance.probe("/api/v1/queues") == 200)
+            eventually(lambda: entrance.figure("relayed_connections") == 0)
+            idle = raw_mqtt(entrance)
+            port.request("PUT", "/api/queues/%2F/work", None, {"Content-Type": "application/json", "Content-Length": "2"})
+            eventually(lambda: entrance.figure("relayed_connections") == 2)
+            entrance.process.terminate()
+            status = None
+            with idle, contextlib.suppress(ConnectionError):
+                idle.recv(1)  # its end: the sessions have been told
+                port.send(b"{}")
+                status = port.getresponse().status
+            self.assertEqual(entrance.process.wait(PATIENCE_S), 0)
+            self.start(entrance)
+            self.whole(*nodes)
+            return status in (201, 204)
+
+        self.assertTrue(any(is_answered() for _ in range(3)), "it waits for a second: a machine may stall, but not each time")
+
     def tries_to_connect(self, node):
         try:
             return raw_mqtt(node)
