@@ -127,8 +127,9 @@ void Relay::tick() {
   const auto status = link_.status();
   const bool is_late = last_words_until_ms_ && services_.loop.now_ms() >= *last_words_until_ms_;
   for (const auto& [route, trunk] : trunks_) {
-    const bool is_wanted = route == outgoing_ ? !trunk->is_empty() && route.first == find_target()
-                                              : status->replica.peers.contains(route.first);
+    const bool is_wanted = route == outgoing_ && !last_words_until_ms_
+                               ? !trunk->is_empty() && route.first == find_target()
+                               : status->replica.peers.contains(route.first);
     is_wanted && !is_late ? trunk->tick() : trunk->end();
   }
   std::erase_if(trunks_, [](const auto& each) { return each.second->is_over(); });
