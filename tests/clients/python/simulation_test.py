@@ -303,6 +303,24 @@ faults: [{{at: 4s, do: stop, node: 1, for: 6s}}]
                 self.assertEqual([event["text"] for event in events if event["event"] == "ended"], ["exit code 0"])
                 self.assertEqual([event for event in events if event["event"] == "refused"], [])
 
+    def test_a_node_that_stops_waits_for_no_loan_once_it_has_given_the_catalog_up(self):
+        """Node 1 leads what node 2 had borrowed, and then finds no leader of the catalog to say so."""
+        for at in (3000, 3750, 4250):
+            said = self.log(f"""
+shards: 8
+duration: 9s
+settings: {{cluster.spread_after: 1s}}
+topics: {{orders: 8}}
+clients: [{{name: shop, protocol: kafka, publish: orders, count: 10}}]
+faults:
+  - {{at: {at}ms, do: pause, node: 2}}
+  - {{at: {at + 400}ms, do: pause, node: 3}}
+  - {{at: {at + 600}ms, do: stop, node: 1}}
+""", "--seed=1", "--set=log.level=debug")
+            given_up_ms, gone_on_ms = (int(re.search(rf"(\d+) n1 .*{words}", said)[1])
+                                       for words in ("the node is shutting down", "shutdown: give notice to groups"))
+            self.assertLess(gone_on_ms, given_up_ms + 100, at)
+
     def test_a_node_that_stops_confirms_the_publish_that_it_has_waited_for(self):
         events = self.events("""
 nodes: 1
