@@ -107,8 +107,9 @@ std::optional<Refusal> Mesh::refusal_of_double(const NodeCard& card) const {
     const NodeCard& known = link->peer()->card;
     if (known.mark.nonce != card.mark.nonce &&
         (known.replica.node == card.replica.node || known.address == card.address))
-      return Refusal{fmt::format("node {} at {} is still connected: no second process can take its id or address",
-                                 known.replica.node.value, known.address)};
+      return Refusal{
+          fmt::format("node {} at {} is still connected from another start: this one gets in when that has ended",
+                      known.replica.node.value, known.address)};
   }
   return std::nullopt;
 }
