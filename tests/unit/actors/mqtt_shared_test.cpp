@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "mqtt_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -132,6 +133,29 @@ TEST_CASE("a member that does not keep up gets less than those that do") {
   CHECK(fast.received.size() > 300);
   slow.drop();
   REQUIRE(fast.wait([&] { return tally({&fast}).size() == 400; }));
+}
+
+TEST_CASE("what waits on the log for a slow client outlasts seconds in which the disk cannot read") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.mqtt_protocol.queue_memory_bytes = 4096;
+    settings.storage.tail_cache_bytes = 0;
+  });
+  auto& slow = world.client();
+  slow.acknowledges = false;
+  slow.connect({.client_id = "slow", .receive_maximum = 1});
+  slow.subscribe("jobs", 1);
+  auto& publisher = world.client({.client_id = "p"});
+  for (int i = 0; i < 200; ++i) publisher.publish_and_wait("jobs", std::string(4000, 'x'));
+  REQUIRE(slow.wait([&] { return !slow.received.empty(); }));
+  SimDisk& disk = world.machine().disk();
+  disk.fail_by_chance(SimDisk::Operation::read, 1'000'000);
+  const std::uint64_t reads = disk.count(SimDisk::Operation::read);
+  slow.acknowledges = true;
+  slow.acknowledge(PacketType::puback, slow.received.front().id);
+  REQUIRE(slow.wait([&] { return disk.count(SimDisk::Operation::read) > reads; }));
+  world.run_for(2000);
+  disk.heal();
+  CHECK(slow.wait([&] { return slow.received.size() == 200; }));
 }
 
 TEST_CASE("share names and No Local on shared subscriptions are refused as the specification says") {

@@ -293,6 +293,23 @@ TEST_CASE("Reads that fail for a moment are no damage") {
   }
 }
 
+TEST_CASE("A disk that stops reading during recovery refuses the start, or has cost nothing") {
+  const bool has_checkpoint = GENERATE(false, true);
+  for (std::uint64_t nth = 1; nth <= 20; ++nth) {
+    CAPTURE(has_checkpoint, nth);
+    auto fixture = ten_batches();
+    has_checkpoint ? fixture->shut() : fixture->kill();
+    fixture->disk.fail(SimDisk::Operation::read, nth, UINT64_MAX);
+    fixture->view = fixture->loop.attach(fixture->disk);
+    if (const auto opened = Journal::open(*fixture->view, fixture->options))
+      CHECK((*opened)->state(kFirst).end == Offset(5));
+    fixture->kill();
+    fixture->disk.heal();
+    CHECK(fixture->open().damages.empty());
+    CHECK(fixture->read_all(kFirst).size() == 5);
+  }
+}
+
 TEST_CASE("Entries of one file mean nothing in another, nor at another place") {
   auto fixture = ten_batches();
   fixture->shut();

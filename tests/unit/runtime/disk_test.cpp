@@ -138,6 +138,29 @@ TEST_CASE_METHOD(DiskTest, "Blocking calls and errors") {
   CHECK(disk().list(root)->empty());
 }
 
+TEST_CASE_METHOD(DiskTest, "A blocking read outlasts a moment in which the system fails it") {
+  const std::string path = root + "/one";
+  const auto file = disk().open(path, Disk::Open::create_new);
+  REQUIRE(file);
+  REQUIRE((*file)->write_now(0, Bytes::copy("hello")));
+  int number = -1;
+  std::error_code gone;
+  for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
+    if (std::filesystem::read_symlink(each, gone) == path) number = std::stoi(each.path().filename().string());
+  // Its descriptor is one that cannot read, until the loop puts the first one back.
+  const int sound = ::dup(number), blind = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  REQUIRE(::dup2(blind, number) == number);
+  std::promise<int> restored;
+  auto is_restored = restored.get_future();
+  runtime.run_on(0, [&] { runtime.loop(0).after(200, [&] { restored.set_value(::dup2(sound, number)); }); });
+  const auto read = (*file)->read_now(0, 100);
+  CHECK(is_restored.get() == number);
+  ::close(sound);
+  ::close(blind);
+  REQUIRE(read);
+  CHECK(read->view() == "hello");
+}
+
 TEST_CASE_METHOD(DiskTest, "The parent of a new directory is opened to be synced, and that of an old one is not") {
   // A sync itself leaves no trace.
   const int watcher = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
