@@ -17,6 +17,10 @@ std::string to_text(const IoError& error) {
 std::string later_version_text(const std::string& path) {
   return path + " was written by a later version of this program: start that one, or restore the data directory";
 }
+std::string unreadable_text(const std::string& path) {
+  return path + " cannot be read, and nothing was given up: start again when the disk is well. If it stays so, put " +
+         "a copy of what can be read in its place (ddrescue)";
+}
 std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end) {
   return file_name(id) + ": bytes " + std::to_string(begin) + " to " + std::to_string(end);
 }
@@ -54,7 +58,7 @@ class Recovery {
     if (auto failed = list_directory()) return Unexpected{*failed};
     if (auto failed = check_file_headers()) return Unexpected{*failed};
     read_synced_note();
-    load_checkpoint();
+    if (auto failed = load_checkpoint()) return Unexpected{*failed};
     if (auto failed = open_known_files()) return Unexpected{*failed};
     std::vector<std::uint32_t> ids(files_.lower_bound(head_.position.file), files_.end());
     auto chain = build_chain(disk_, options_.directory, ids, head_.position.file, from_checkpoint_);
@@ -150,7 +154,9 @@ class Recovery {
     return std::move(*bytes);
   }
 
-  void load_checkpoint() {
+  /// One that cannot be read is done without only if another takes its place.
+  std::optional<std::string> load_checkpoint() {
+    std::optional<std::string> unread;
     for (auto sequence = checkpoints_.rbegin(); sequence != checkpoints_.rend(); ++sequence) {
       const std::string path = options_.directory + "/" + checkpoint_name(*sequence);
       const auto bytes = result_.kept.size() < 2 ? read_whole(path) : std::nullopt;
@@ -158,6 +164,7 @@ class Recovery {
         leftovers_.push_back(path);
         continue;
       }
+      if (!bytes) unread = unreadable_text(path);
       CheckpointHead head;
       if (bytes && !from_checkpoint_) {
         auto candidate = std::make_unique<Store>(disk_, options_);
@@ -179,6 +186,7 @@ class Recovery {
     }
     std::reverse(result_.kept.begin(), result_.kept.end());
     if (!result_.store) result_.store = std::make_unique<Store>(disk_, options_);
+    return from_checkpoint_ ? std::nullopt : unread;
   }
 
   /// Files that the checkpoint speaks of and that need no replay.
@@ -227,6 +235,8 @@ class Recovery {
       const bool goes_on = replay_footer(replay, file, source) || replay_entries(replay, file, k);
       report_.bytes_scanned += source.scan->bytes_read();
       if (source.scan->met_later_version()) return later_version_text(file.path);
+      for (const ChainFile& each : chain_.files)  // later ones tell damage from a torn tail
+        if (each.scan->has_disk_failed()) return unreadable_text(options_.directory + "/" + file_name(each.id));
       file.shards_at_end = store().shards.positions();
       file.written = file.synced = file.end;
       file.extent = std::max(file.end, source.size);

@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::uint32_t kWindowBytes = 1u << 20;
 constexpr std::uint32_t kPageBytes = 4096;
+/// Of one window.
+constexpr std::uint32_t kMostBadBytes = 64u << 10;
 
 }  // namespace
 
@@ -40,12 +42,17 @@ Bytes FileScan::read_tolerantly(std::uint32_t position, std::uint32_t length) {
   // A bad sector must not hide what lies around it.
   BlockRef block = BlockRef::make(length);
   std::memset(block->data(), 0, length);
-  for (std::uint32_t done = 0; done < length;) {
+  std::uint32_t bad_bytes = 0;
+  for (std::uint32_t done = 0; done < length && !has_disk_failed_;) {
     const std::uint32_t piece = std::min(length - done, kPageBytes - (position + done) % kPageBytes);
-    if (auto read = read_patiently(file_, position + done, piece); read && read->size() == piece)
+    if (auto read = read_patiently(file_, position + done, piece); read && read->size() == piece) {
       std::memcpy(block->data() + done, read->data(), piece);
-    else
+    } else {
       unreadable_.emplace_back(position + done, position + done + piece);
+      bad_bytes += piece;
+      has_disk_failed_ =
+          bad_bytes > kMostBadBytes || (bad_bytes == length && !read_patiently(file_, 0, kFileHeaderBytes));
+    }
     done += piece;
   }
   const std::uint8_t* data = block->data();

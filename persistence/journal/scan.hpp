@@ -16,6 +16,7 @@
 namespace braid::journal {
 
 /// What recovery cannot read is damage, and may be given up for good; so an error has to come so often to count.
+/// A real disk takes five seconds for the first try.
 inline constexpr int kRecoveryTries = 10;
 template <class Operation>
 auto patiently(const Operation& operation) {
@@ -50,6 +51,8 @@ class FileScan {
   std::uint32_t highest_synced(std::uint32_t position, std::uint32_t limit);
 
   bool has_unreadable(std::uint32_t begin, std::uint32_t end) const;
+  /// More has failed than bad sectors explain, and nothing is known of what lies there.
+  bool has_disk_failed() const { return has_disk_failed_; }
   bool met_later_version() const { return met_later_version_; }
   std::uint64_t bytes_read() const { return bytes_read_; }
 
@@ -64,6 +67,7 @@ class FileScan {
   Bytes window_;
   std::uint32_t window_position_ = 0;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> unreadable_;
+  bool has_disk_failed_ = false;
   bool met_later_version_ = false;
   std::uint64_t bytes_read_ = 0;
 };

@@ -13,9 +13,12 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <cstring>
+#include <thread>
 #include <utility>
 
 #include "runtime/uv/uv_loop.hpp"
@@ -25,6 +28,9 @@ namespace {
 
 /// Four for each of the threads that the pool has for a loop, so that these need not wait for its turns.
 constexpr std::size_t kReadsInPool = 16;
+/// Who reads blocking has no timer to ask again by, so the five seconds that a failing disk is given are waited here.
+constexpr int kReadPauses = 50;
+constexpr std::chrono::milliseconds kReadPause(100);
 
 IoError io_error(const char* operation, const std::string& path, int error) {
   IoErrc code = IoErrc::failed;
@@ -178,7 +184,13 @@ class UvFile final : public File {
     const auto size = size_now();
     if (!size) return Unexpected{size.error()};
     if (position >= *size) return Bytes{};
-    return descriptor_->read(position, static_cast<std::size_t>(std::min<std::uint64_t>(length, *size - position)));
+    length = static_cast<std::size_t>(std::min<std::uint64_t>(length, *size - position));
+    for (int pauses = 0;; ++pauses) {
+      auto bytes = descriptor_->read(position, length);
+      if (bytes || has_waited_in_vain_) return bytes;
+      has_waited_in_vain_ = pauses + 1 == kReadPauses;
+      std::this_thread::sleep_for(kReadPause);
+    }
   }
   Outcome<IoError> write_now(std::uint64_t position, const Bytes& bytes) override {
     return descriptor_->write(position, {bytes});
@@ -211,6 +223,7 @@ class UvFile final : public File {
   }
   UvLoop& loop_;
   std::shared_ptr<Descriptor> descriptor_;
+  std::atomic<bool> has_waited_in_vain_ = false;  ///< bad sectors come in numbers, and are not waited for one by one
 };
 
 }  // namespace
