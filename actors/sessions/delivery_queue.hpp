@@ -55,7 +55,7 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   std::uint64_t take_lost() { return std::exchange(lost_, 0); }
 
   /// Nothing that was asked for is unanswered, and nothing waits to be written.
-  bool quiet() const { return !taking_ && spill_.empty() && (!log_ || log_->idle()); }
+  bool quiet() const { return !taking_ && !pausing_ && spill_.empty() && (!log_ || log_->idle()); }
 
   /// Writes and reads what is due. `changed` is called, later, when something came of it.
   template <class Self>
@@ -84,6 +84,9 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   };
   static constexpr std::size_t kGoodBatchBytes = 256u << 10;
   static constexpr std::uint32_t kReadBytes = 256u << 10;
+  /// A disk that fails to read is given five seconds, as by a StateLog.
+  static constexpr unsigned kReadTries = 5;
+  static constexpr std::int64_t kReadAgainMs = 1000;
 
   void put(Delivery delivery, Offset offset);
   /// Takes an item out of the account of what is in memory.
@@ -111,6 +114,7 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   std::uint64_t unwritten_bytes_ = 0;
   std::optional<LogFifo> log_;
   bool taking_ = false;    ///< a partition was asked for
+  bool pausing_ = false;   ///< behind a read that the disk has failed
   unsigned failures_ = 0;  ///< reads that failed, one behind the other
   std::uint64_t messages_ = 0, bytes_ = 0;
   std::uint64_t shared_on_log_ = 0;
@@ -158,18 +162,25 @@ void DeliveryQueue::work(Self* self, LogServices& services, std::function<void()
     }
   }
   if (!log_) return;
-  if (log_->readable() && memory_bytes_ <= limits_.memory_bytes / 2) {
+  if (log_->readable() && !pausing_ && memory_bytes_ <= limits_.memory_bytes / 2) {
     log_->read(
         self, services.partitions, kReadBytes,
         [this](const BatchWalker& walker, const RecordView& record) { came_back(walker, record); },
         [this, alive, self, &services, changed](Errc error) {
           failures_ = error == Errc::none ? 0 : failures_ + 1;
-          if (failures_ == 3 || error == Errc::damaged || error == Errc::offset_out_of_range) {
+          if (failures_ > kReadTries || error == Errc::damaged || error == Errc::offset_out_of_range) {
             // What cannot be read is lost, not the session.
             const std::uint64_t gone = std::min(messages_, log_->stored());
             lose(gone, messages_ == 0 ? 0 : bytes_ * gone / messages_);
             log_->skip_to_end();
             failures_ = 0;
+          } else if (error == Errc::storage_failed) {
+            pausing_ = true;
+            // Its owner has it work again, unless that is leaving and only waits for it to be quiet.
+            self->loop().after(kReadAgainMs, self->guard([this, alive, changed] {
+              pausing_ = false;
+              changed();
+            }));
           }
           work(self, services, changed);
           changed();
