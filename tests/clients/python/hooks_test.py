@@ -500,3 +500,15 @@ class FirstVersion(ExtensionCase):
             device.publish_all(("in/1", each) for each in values)
             self.assertEqual(self.values("out", count), [f"{each} in the past" for each in "abcde"[:count]])
             self.admin("DELETE", "/api/v1/topics/in")
+
+    def test_it_follows_a_topic_that_has_lost_its_end_and_passes_nothing_over(self):
+        self.start(loading("past"))
+        self.topic("out")
+        self.topic("in", durability="memory")
+        sent = ""
+        # Its position lies behind the end, and then where other records are by now.
+        for values in ("abc", "d", "efghij"):
+            self.device().publish_all(("in/1", each) for each in values)
+            sent += values
+            self.assertEqual(self.values("out", len(sent)), [f"{each} in the past" for each in sent])
+            self.broker.restart(by_force=True)
