@@ -64,6 +64,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
     std::vector<Bytes> memory = {};  ///< that they show
     std::size_t bytes = 0;           ///< of that
     Offset first{0}, end{0};         ///< of the partition
+    LeaderEpoch epoch{-1};           ///< of the last batch before `next`
   };
   using ReadDone = std::function<void(const std::shared_ptr<const RecordsRead>&)>;
   void read_topic(std::string topic, std::int32_t partition, Offset from, ReadDone then);

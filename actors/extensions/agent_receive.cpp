@@ -44,6 +44,7 @@ void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t p
       if (into.records.size() >= enough_records || into.bytes >= kEnoughInflatedBytes) return;
       const BatchHeader& header = batches.header();
       const Offset from = std::exchange(into.next, std::max(into.next, header.next_offset()));
+      into.epoch = header.partition_leader_epoch;
       if (header.is_control() || is_aborted(read.aborted, header)) continue;
       const auto records = batch_records(batches.batch(), header, most_bytes);
       if (!records && is_fetch && records.error() == BatchError::inflates_too_large) {

@@ -55,6 +55,7 @@ class ShardState {
 
   // shard_follow.cpp
   void find_partitions(Followed& followed);
+  void resume_following(Followed& followed, std::int32_t partition, PartitionId log);
   void read_next(Followed& followed, std::int32_t partition, Offset from);
   void work_through(Followed& followed, const Records& read, std::size_t first);
   void try_again(Followed& followed, std::int32_t partition, const ext::Status& status);

@@ -1,6 +1,10 @@
 // Braid, Apache-2.0.
 //
 // Reading a topic exactly once: what some records have brought about is committed with the position behind them.
+//
+// A topic that is not synced may lose its end in a crash, and give those offsets to other records. So the leader epoch
+// of what was read is kept beside the position, and reading resumes where that epoch ends now, if that is earlier
+// (KIP-320).
 #include "actors/extensions/shard.hpp"
 
 namespace braid {
@@ -10,6 +14,11 @@ namespace {
 constexpr std::int64_t kFillUs = 3000;
 constexpr std::size_t kMostRecordsOfTransaction = 5000;
 constexpr std::int64_t kFollowAgainMs = 1000;
+
+/// The epoch, plus one, is kept as the position in a partition that no topic has.
+std::int32_t place_of_epoch(std::int32_t partition) {
+  return -1 - partition;
+}
 
 }  // namespace
 
@@ -23,7 +32,20 @@ void ShardState::find_partitions(Followed& followed) {
   const TopicRef topic = it_.services.directory.find(followed.topic);
   for (std::size_t i = it_.place_.index; topic && i < topic->partitions.size(); i += it_.place_.count)
     if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.emplace(partition, topic->id).second)
-      read_next(followed, partition, Offset(position(followed.topic, partition)));
+      resume_following(followed, partition, topic->partitions[i].id);
+}
+
+void ShardState::resume_following(Followed& followed, std::int32_t partition, PartitionId log) {
+  const Offset from(position(followed.topic, partition));
+  const LeaderEpoch epoch(static_cast<std::int32_t>(position(followed.topic, place_of_epoch(partition)) - 1));
+  if (epoch.value < 0) return read_next(followed, partition, from);
+  it_.services.partitions.request(&it_, log, FindEpochEnd{epoch},
+                                  [this, &followed, partition, from](const EpochEndFound& answer) {
+                                    if (answer.error != Errc::none)
+                                      return try_again(followed, partition, status_from(answer.error));
+                                    const Offset end = answer.found.end;
+                                    read_next(followed, partition, end.value < 0 ? from : std::min(from, end));
+                                  });
 }
 
 void ShardState::read_next(Followed& followed, std::int32_t partition, Offset from) {
@@ -47,6 +69,8 @@ void ShardState::work_through(Followed& followed, const Records& read, std::size
     } while (++*behind < most && it_.loop().now_us() < until_us);
     transaction.advance(followed.topic, partition,
                         *behind < read->records.size() ? read->records[*behind].offset : read->next.value);
+    if (position(followed.topic, place_of_epoch(partition)) != read->epoch.value + 1)
+      transaction.advance(followed.topic, place_of_epoch(partition), read->epoch.value + 1);
   };
   commit(fill, [=, this, &followed](const ext::Status& status) {
     if (!status) return try_again(followed, partition, status);
