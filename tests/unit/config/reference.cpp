@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 #include <fstream>
 #include <iterator>
+#include <set>
 
 #include "config/table.hpp"
 #include "support/source_tree.hpp"
@@ -15,6 +16,39 @@ TEST_CASE("docs/settings.md is what the table says: run braid settings reference
   std::ifstream file(source_tree() / "docs/settings.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   CHECK(page == settings_reference());
+}
+
+TEST_CASE("what the documents name like a setting is one, or a group of them") {
+  // The catalog has limits with such names, which nobody can set.
+  std::set<std::string> sections{"catalog."};
+  // Files; and settings of Kafka's clients and of connectors.
+  std::set<std::string> known{"catalog.db", "catalog.log", "catalog.votes", "security.protocol",
+                              "tls.ca",     "tls.enabled", "tls.verify"};
+  for (const auto& setting : settings_table()) {
+    const std::string name(setting.name);
+    sections.insert(name.substr(0, name.find('.')) + '.');
+    known.insert(name);
+    for (auto dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1))
+      known.insert(name.substr(0, dot));
+  }
+  sections.erase("extensions.");  // each has its own
+  std::size_t named = 0;
+  for (std::filesystem::recursive_directory_iterator at(source_tree()), end; at != end; ++at) {
+    const std::string leaf = at->path().filename().string();
+    if (leaf.starts_with('.') || leaf == "build" || leaf == "node_modules") at.disable_recursion_pending();
+    if (!leaf.ends_with(".md")) continue;
+    std::ifstream file(at->path());
+    for (std::string text; std::getline(file, text, '`');) {
+      const std::string name = text.substr(0, text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_."));
+      if (text.size() > name.size() && text[name.size()] != '=') continue;
+      if (!sections.contains(name.substr(0, name.find('.') + 1))) continue;
+      if (name.ends_with('.') || name.ends_with("pp") || name.ends_with(".py")) continue;
+      if (leaf == "kafka.md" && name.starts_with("log.")) continue;  // Kafka's own
+      ++named;
+      if (!known.contains(name)) FAIL_CHECK(at->path().string() << " names " << name);
+    }
+  }
+  CHECK(named > 100);
 }
 
 TEST_CASE("the reference names every setting with its default and its limits") {
