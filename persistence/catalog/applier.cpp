@@ -151,11 +151,10 @@ Applier::Verdict Applier::apply(const catalog_wire::AlterTopicConfig& command, A
 
 std::string Applier::room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const {
   if (topic_partitions > settings_.max_partitions_per_topic)
-    return "a topic may have at most " + std::to_string(settings_.max_partitions_per_topic) +
-           " partitions (catalog.max_partitions_per_topic)";
+    return "a topic may have at most " + std::to_string(settings_.max_partitions_per_topic) + " partitions";
   if (state_.partitions + new_partitions > settings_.max_partitions)
     return "the cluster may have at most " + std::to_string(settings_.max_partitions) + " partitions and has " +
-           std::to_string(state_.partitions) + " (catalog.max_partitions)";
+           std::to_string(state_.partitions);
   return {};
 }
 
@@ -202,9 +201,8 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
   if (wanted.partitions() < 1)
     return refused(std::move(outcome), Errc::invalid_partitions, "a topic has at least one partition");
   if (state_.topics >= settings_.max_topics)
-    return refused(
-        std::move(outcome), Errc::invalid_partitions,
-        "the cluster may have at most " + std::to_string(settings_.max_topics) + " topics (catalog.max_topics)");
+    return refused(std::move(outcome), Errc::invalid_partitions,
+                   "the cluster may have at most " + std::to_string(settings_.max_topics) + " topics");
   if (auto problem = room_problem(wanted.partitions(), wanted.partitions()); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_partitions, std::move(problem));
   if (wanted.placement() && wanted.placement()->size() > static_cast<std::size_t>(wanted.partitions()))

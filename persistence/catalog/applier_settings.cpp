@@ -97,8 +97,7 @@ ChangeOutcome Applier::alter(const catalog_wire::QuotaChange& change, ClientQuot
   for (const auto* edit : *change.edits())
     set_quota(after, *entity, GetStringView(edit->key()), edit->remove() ? std::nullopt : std::optional(edit->value()));
   if (is_new && !after.empty() && static_cast<std::int64_t>(quotas.size()) >= settings_.max_client_quotas)
-    return refused("the cluster may have at most " + std::to_string(settings_.max_client_quotas) +
-                   " quotas (catalog.max_client_quotas)");
+    return refused("the cluster may have at most " + std::to_string(settings_.max_client_quotas) + " quotas");
 
   const std::string stored = encode_quota_entity(*entity);
   for (const auto* edit : *change.edits()) {
@@ -147,7 +146,7 @@ ChangeOutcome Applier::alter(const catalog_wire::ResourceConfigChange& change, R
   const std::size_t most = of_group ? static_cast<std::size_t>(settings_.max_configured_groups) : max_subscriptions;
   if (before.empty() && !after.empty() && all.size() >= most)
     return refused("the cluster may have at most " + std::to_string(most) +
-                   (of_group ? " groups with settings (catalog.max_configured_groups)" : " subscriptions"));
+                   (of_group ? " groups with settings" : " subscriptions"));
 
   const std::int64_t number = change.kind();
   delete_resource_.bind(1, number).bind(2, name).run();
