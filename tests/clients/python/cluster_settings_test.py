@@ -106,6 +106,15 @@ class SharedUsers(ClusterCase):
         three.kill()
         self.whole(one, two, *self.start(three))
 
+    def test_a_reset_that_the_disk_does_not_give_is_kept_and_not_asked_for_again(self):
+        three = self.formed()[2]
+        three.kill()
+        (three.data / "administrator.reset").mkdir()
+        self.assertIn("Is a directory", three.on_data("cluster", "recover", "--force").stderr)
+        self.start(three)
+        three.says("the administrator is reset by the first start that can read it")
+        self.assertNotIn("`braid user reset` again", three.text())
+
     def test_what_one_node_is_told_holds_on_the_connections_of_another(self):
         one, two, three = self.formed()
         unnamed = Mqtt(one.ports["mqtt"])
