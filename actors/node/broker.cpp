@@ -287,7 +287,9 @@ class Broker {
     // The node's loops go whenever it starts anew, and a signal that nobody watches for kills.
     watch_signals_on(loop, member_->signals);
     if (running_->signals) run_on()(0, [this] { running_->signals.reset(); });
-    member::MemberOptions options{place, duty, link_, directory_->noted_reset(loop.disk()), {}, {}, {}, {}};
+    const auto reset = directory_->noted_reset(loop.disk());
+    if (!reset) log::error("access", "{}", reset.error());
+    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}};
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
     };

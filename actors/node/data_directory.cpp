@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/node/data_directory.hpp"
 
+#include <cerrno>
 #include <filesystem>
 
 #include "actors/door/follower.hpp"
@@ -65,15 +66,16 @@ Outcome<std::string> DataDirectory::note_reset(Disk& disk, const member::Adminis
   return ok;
 }
 
-std::optional<member::Administrator> DataDirectory::noted_reset(Disk& disk) const {
+Result<std::optional<member::Administrator>, std::string> DataDirectory::noted_reset(Disk& disk) const {
+  using Noted = std::optional<member::Administrator>;
   const auto text = reset_file(disk).read();
-  if (text && text->empty()) return std::nullopt;
+  if (!text && text.error().system_error != EACCES)
+    return Unexpected{text.error().what + "; the administrator is reset by the first start that can read it"};
+  if (text && text->empty()) return Noted();
   const Json note = text ? parse_json(text->view()).value_or({}) : Json();
   if (auto user = note.find("user") ? security::read_stored_user(*note.find("user")) : std::nullopt)
-    return member::Administrator{note.text("name"), std::move(*user)};
-  log::error("access", "{} cannot be read: run `braid user reset` again, as the broker's user",
-             reset_file(disk).path());
-  return std::nullopt;
+    return Noted(member::Administrator{note.text("name"), std::move(*user)});
+  return Unexpected{reset_file(disk).path() + " cannot be read: run `braid user reset` again, as the broker's user"};
 }
 
 void DataDirectory::forget_reset(Disk& disk) const {
@@ -99,11 +101,12 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings) {
   const auto directory = lock_stopped(disk, settings);
   if (!directory) return Unexpected{directory.error()};
   if (!directory->address()) return Unexpected{settings.storage.path + " is in no cluster"};
+  const auto reset = directory->noted_reset(disk);
+  if (!reset) return Unexpected{reset.error()};
   if (const auto left = cluster::ReplicaFiles(disk, settings.storage.path, {}).secede(); !left)
     return Unexpected{left.error().what};
-  const auto reset = directory->noted_reset(disk);
   directory->forget_reset(disk);
-  return reset ? store_administrator(*directory, *reset) : ok;
+  return *reset ? store_administrator(*directory, **reset) : ok;
 }
 
 Outcome<std::string> skip_lost_ids(const Settings& settings) {

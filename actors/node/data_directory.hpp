@@ -23,7 +23,7 @@ class DataDirectory {
 
   /// A stopped node cannot change a cluster's catalog, so `braid user reset` leaves a note for its next start.
   Outcome<std::string> note_reset(Disk& disk, const member::Administrator& administrator) const;
-  std::optional<member::Administrator> noted_reset(Disk& disk) const;
+  Result<std::optional<member::Administrator>, std::string> noted_reset(Disk& disk) const;
   void forget_reset(Disk& disk) const;
 
  private:
