@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Groups and committed offsets over the wire, in every version, and over a restart of the node.
+#include "actors/groups/coordinator.hpp"
+#include "actors/node/node.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_group_support.hpp"
@@ -340,6 +342,28 @@ TEST_CASE("members that do not come back after a restart are out after their ses
   CHECK(commit(world, client, "g", 7) == ErrorCode::none);  // nobody is in the group
   world.restart();
   CHECK(commit(world, world.client(), "g", 8, gone, 1) != ErrorCode::none);
+}
+
+TEST_CASE("the sessions of members do not run while a start keeps clients out") {
+  KafkaWorld world;
+  world.set_loops(1);
+  world.restart();
+  const std::string member = alone(world.client(), "g");
+  // A coordinator that has read its groups long before the sessions of MQTT are back.
+  Services& services = world.node().services(0);
+  caf::anon_send_exit(services.coordinators.front(), caf::exit_reason::user_shutdown);
+  world.world().run_for(50);
+  world.world().on(services.loop, [&] {
+    services.clients_may_come = StartGate();
+    services.coordinators.front() = spawn_group_coordinator(services);
+  });
+  world.world().run_for(20'000);
+  world.world().on(services.loop, [&] { services.clients_may_come.open(services.loop); });
+  HeartbeatRequest beat;
+  beat.group_id = Text("g");
+  beat.generation_id = 1;
+  beat.member_id = Text(member);
+  CHECK(world.client().call<HeartbeatResponse>(beat, 3).error_code == ErrorCode::none);
 }
 
 TEST_CASE("an assignment is handed out only when the generation would survive") {

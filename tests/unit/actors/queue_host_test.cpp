@@ -221,6 +221,22 @@ TEST_CASE("a queue goes with its last consumer, or when it was not used for its 
   CHECK(world.find(names[1]).error == QueueErrc::unknown_queue);
 }
 
+TEST_CASE("the time in which a start keeps clients out does not count against a queue") {
+  QueueWorld world;
+  const auto names = world.neighbours(2);
+  QueueSettings settings;
+  settings.expires_ms = 3000;
+  for (const auto& name : names) world.declare(name, settings);
+  world.keeps_clients_out = true;
+  world.restart();
+  world.world.run_for(11'500);
+  world.let_clients_in();
+  world.world.run_for(2000);
+  CHECK(world.find(names[0]).error == QueueErrc::none);
+  world.world.run_for(2000);
+  CHECK(world.find(names[1]).error == QueueErrc::unknown_queue);
+}
+
 TEST_CASE("dead letters and expired messages reach the listener, before and after a restart") {
   QueueWorld world;
   auto dead = std::make_shared<Dead>();

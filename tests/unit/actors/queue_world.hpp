@@ -277,7 +277,12 @@ class QueueWorld {
     return services_[loop_of(queue)]->journal_of(queue_shard(*services_[0], queue));
   }
 
+  void let_clients_in() {
+    for (auto& services : services_) world.on(services->loop, [&] { services->clients_may_come.open(services->loop); });
+  }
+
   static constexpr std::size_t kLoops = 2;
+  bool keeps_clients_out = false;  ///< from the next start on, until they are let in
   SimWorld world;
   SimNode& machine;
 
@@ -294,6 +299,7 @@ class QueueWorld {
     for (std::size_t i = 0; i < kLoops; ++i) {
       services_.push_back(std::make_unique<Services>(machine.loop(i), kLoops, settings_, routes_, budget_));
       services_[i]->directory.apply(everything);
+      if (!keeps_clients_out) services_[i]->clients_may_come.open(machine.loop(i));
       auto journal =
           Journal::open(machine.loop(i).disk(), {.directory = "data/" + std::to_string(i), .file_bytes = 1 << 20});
       REQUIRE(journal);
