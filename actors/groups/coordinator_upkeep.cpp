@@ -82,8 +82,9 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   shard.state = Shard::State::ready;
   log::debug("group", {{"partition", shard.partition.value}}, "{} groups read", shard.table.groups().size());
   shard.restored.emplace();
-  // In a turn of its own: the last record may have had ten thousand members.
-  loop().post(guard([this, &shard] { restore_groups(shard); }));
+  // In a turn of its own: the last record may have had ten thousand members. Their sessions begin when they can come.
+  services_.clients_may_come.when_open(
+      [&home = loop(), restore = guard([this, &shard] { restore_groups(shard); })] { home.post(restore); });
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},
               "{} records of an older version of Braid are written anew, as Kafka has them", shard.old_records);

@@ -49,6 +49,7 @@ void QueueHostActor::on_exit() {
 QueueHostActor::behavior_type QueueHostActor::make_behavior() {
   // What a session settled before its end may still be waiting.
   set_down_handler([this](const caf::down_msg& down) { gate_.when_open(this, down, &QueueHostActor::ended); });
+  services_.clients_may_come.when_open(guard([this] { clients_came_ms_ = loop().now_ms(); }));
   adopt_shards();
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
   services_.when_disk_is_low.push_back(guard([this] {
@@ -364,6 +365,7 @@ void QueueHostActor::delete_if_unused(QueueId queue) {
   if (parse_delay_queue_name(row->queue.name) &&
       (describe(*row).ready > 0 || (row->active && !row->active->queue.idle())))
     used(*row);
+  row->used_ms = std::max(row->used_ms, clients_came_ms_.value_or(loop().now_ms()));
   if (loop().now_ms() - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
   erase(*row, [](Errc) {});
 }

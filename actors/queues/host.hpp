@@ -281,8 +281,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   QueueServices& services_;
   std::map<ShardId, Shard> shards_;
-  std::size_t starts_missing_ = 1;  ///< start() itself, and the corrections that it has put
-  RequestGate gate_;                ///< open when the state has been read
+  std::size_t starts_missing_ = 1;               ///< start() itself, and the corrections that it has put
+  RequestGate gate_;                             ///< open when the state has been read
+  std::optional<std::int64_t> clients_came_ms_;  ///< no queue was unused before anybody could use it
 
   std::unordered_map<QueueId, std::unique_ptr<Row>> rows_;
   std::unordered_map<std::string_view, Row*> by_name_;  ///< keys lie in the rows
