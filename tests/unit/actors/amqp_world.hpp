@@ -316,8 +316,9 @@ class AmqpWorld {
       services_.back()->clients_may_come.open(machine.loop(i));  // there are no sessions of MQTT
       all.push_back(services_.back().get());
       all.back()->directory.apply(everything);
-      auto journal =
-          Journal::open(machine.loop(i).disk(), {.directory = "data/" + std::to_string(i), .file_bytes = 1 << 20});
+      auto journal = Journal::open(machine.loop(i).disk(), {.directory = "data/" + std::to_string(i),
+                                                            .file_bytes = 1 << 20,
+                                                            .tail_cache_bytes = settings_.storage.tail_cache_bytes});
       REQUIRE(journal);
       journals_.push_back(std::move(*journal));
     }

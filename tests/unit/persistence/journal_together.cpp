@@ -144,3 +144,19 @@ TEST_CASE("Of many readers of many small batches only some are at the disk, and 
     CHECK(served == 0);
   }
 }
+
+TEST_CASE("Of many readers of one large batch only some are at the disk") {
+  constexpr std::uint64_t kReaders = 320;
+  JournalFixture fixture(1, {.tail_cache_bytes = 0});
+  fixture.open();
+  REQUIRE(fixture.append(kFirst, plain_batch(0, 1'000'000)) == Errc::none);
+
+  const std::uint64_t reads_before = fixture.journal->statistics().disk_reads;
+  std::uint64_t served = 0;
+  for (std::uint64_t i = 0; i < kReaders; ++i)
+    fixture.journal->read({kFirst, Offset(0), Offset(1)},
+                          [&](const ReadResult& result) { served += result.batches.size(); });
+  CHECK(fixture.journal->statistics().disk_reads - reads_before < kReaders);
+  fixture.loop.run();
+  CHECK(served == kReaders);
+}
