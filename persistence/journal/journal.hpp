@@ -150,6 +150,15 @@ struct RewriteRequest {
 /// a restart may find it).
 using AppendDone = std::function<void(Errc)>;
 
+/// Whom a read is for.
+class ReadAsker {
+ public:
+  virtual bool has_gone() const = 0;
+
+ protected:
+  ~ReadAsker() = default;
+};
+
 struct ReadRequest {
   PartitionId partition;
   Offset from;   ///< the batch that contains it comes first
@@ -157,6 +166,9 @@ struct ReadRequest {
   std::uint32_t max_bytes = 1 << 20;
   bool at_least_one = true;        ///< the first batch comes whole even if it is larger than max_bytes (KIP-74)
   bool with_base_offsets = false;  ///< fill in ReadResult::base_offsets; shared batches do not bear their offsets
+  /// The read's callback must keep it. Once it has gone the disk is not asked: the read ends with what it has, or as
+  /// `overloaded`.
+  const ReadAsker* asker = nullptr;
 };
 struct ReadResult {
   Errc error = Errc::none;     ///< none, offset_out_of_range, damaged, storage_failed

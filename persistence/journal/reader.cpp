@@ -72,6 +72,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         more = take(batches_of(store_, segment), segment.file, end);
       } else {
         const SectionCache::Section section = store_.sections.find(segment.file, segment.place);
+        if (!section && has_asker_gone()) return finish(Errc::overloaded);
         if (!section)
           return load_section(store_, segment,
                               [self = shared_from_this(), first = segment.first_offset, end](
@@ -116,7 +117,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         lost = &entry;
         break;
       }
-      if (!fits(entry.length, planned) || (!extents.empty() && wanted.size() >= ReadLine::kPlanBatches)) {
+      if (!fits(entry.length, planned) || (!extents.empty() && wanted.size() >= ReadLine::kPlanWeight)) {
         full = true;
         break;
       }
@@ -124,6 +125,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
           entry,
           store_.tail.find(file_id, entry.position + kEntryHeaderBytes + entry.sharing.prefix_bytes(), entry.length),
           0};
+      if (piece.bytes.empty() && extents.empty() && has_asker_gone()) return finish(Errc::overloaded), false;
       if (piece.bytes.empty() && extents.empty() && !may_plan()) {
         if (result_.batches.empty() && wanted.empty()) return wait_in_line(), false;
         full = true;  // nobody waits there with what it has
@@ -158,6 +160,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     return false;
   }
 
+  bool has_asker_gone() const { return request_.asker && request_.asker->has_gone(); }
+
   bool may_plan() const {
     const auto line = store_.line.lock();
     return line_ || !line || !line->is_full();
@@ -167,14 +171,18 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     blocks_ = SharedBlocks::of(store_);  // it is one of the crowd
     ReadLine::of(store_)->wait([self = shared_from_this()](std::shared_ptr<ReadLine> line) {
       self->line_ = std::move(line);
-      self->counted_ = ReadLine::kPlanBatches;
+      self->counted_ = ReadLine::kPlanWeight;
       self->step();
     });
   }
 
-  void count_plan(std::size_t batches) {
+  void count_plan() {
+    std::uint64_t cost = 0;
+    for (const Extent& extent : extents_)
+      if (!extent.is_block) cost += kReadCost + extent.end - extent.begin;  // a block is read once for all
+    const std::size_t weight = std::max<std::size_t>(wanted_.size(), cost >> 10);
     if (!line_) line_ = ReadLine::of(store_);
-    line_->recount(store_, std::exchange(counted_, batches), batches);
+    line_->recount(store_, std::exchange(counted_, weight), weight);
   }
 
   void leave_line() {
@@ -212,9 +220,9 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   void fetch(std::uint32_t file_id, std::vector<Wanted> wanted, std::vector<Extent> extents, Offset segment_end) {
     const FileInfo& file = *store_.files.find(file_id);
     if (!file.handle) return finish_at(wanted.front().entry.base_offset, Errc::damaged, segment_end);
-    count_plan(wanted.size());
     wanted_ = std::move(wanted);
     extents_ = std::move(extents);
+    count_plan();
     seed_ = file.seed;
     open_ = extents_.size() + 1;
     for (std::size_t i = 0; i < extents_.size(); ++i) {

@@ -19,6 +19,7 @@
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/partition/put_off_batches.hpp"
+#include "actors/log/partition/read_promise.hpp"
 #include "actors/log/services.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
@@ -130,7 +131,7 @@ class Partition : public Pinned<PartitionActor::base> {
   Offset log_start_from(Offset local) const;
   Offset local_start() const { return std::min(log_.state(placement_.id).log_start, high_watermark_); }
   bool is_cold(Offset offset) const;
-  void read_cold(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
+  void read_cold(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise);
   bool is_read_by_tier(Offset offset) const;
   /// These two: wherever it is.
   void read_anywhere(const ReadRequest& request, std::function<void(ReadResult)> reply);
@@ -149,9 +150,9 @@ class Partition : public Pinned<PartitionActor::base> {
 
   void catch_up();
   caf::result<BatchesRead> read(const ReadBatches& request);
-  void read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
+  void read_or_park(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise);
   caf::result<BatchesRead> read_in_range(const ReadBatches& request);
-  void read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise);
+  void read_journal(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise);
   /// Reads where the reader's last record is of an earlier epoch, if the two logs agree so far.
   caf::result<BatchesRead> read_after_epoch(const ReadBatches& request);
   void park(const ReadBatches& request);
@@ -162,9 +163,9 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<OffsetFound> find(const FindOffset& request);
   /// Reads the batch at `base` and answers with its first record at or behind `at`, or with the one that has the
   /// largest timestamp when `at` is kMaxTimestamp.
-  void find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Offset base, std::int64_t at);
+  void find_in_batch(std::shared_ptr<ReadPromise<OffsetFound>> promise, Offset base, std::int64_t at);
   /// The first record at or behind `from` with that time or a later one.
-  void find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offset from, Timestamp at);
+  void find_by_time(std::shared_ptr<ReadPromise<OffsetFound>> promise, Offset from, Timestamp at);
   caf::result<OffsetFound> find_earliest(Offset start);
   caf::result<OffsetFound> find_max_timestamp();
   /// Where the records of `epoch` end, among those before `limit`.

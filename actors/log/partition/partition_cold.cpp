@@ -25,7 +25,7 @@ bool Partition::is_read_by_tier(Offset offset) const {
   return services_.cold && (is_cold(offset) || services_.cold->has_references(placement_.id));
 }
 
-void Partition::read_cold(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
+void Partition::read_cold(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise) {
   const auto is_answered = std::make_shared<bool>(false);
   const auto put_off = [this, request, promise, is_answered] {
     if (std::exchange(*is_answered, true)) return;
@@ -40,7 +40,8 @@ void Partition::read_cold(const ReadBatches& request, std::shared_ptr<Promise<Ba
                         .from = request.from,
                         .limit = readable_end(request.committed_only),
                         .max_bytes = request.max_bytes,
-                        .at_least_one = request.at_least_one},
+                        .at_least_one = request.at_least_one,
+                        .asker = promise.get()},
                        guard([this, asked = request, promise, is_answered, put_off](ColdBatches got) mutable {
                          --reading_;
                          if (got.error != Errc::none) put_off();

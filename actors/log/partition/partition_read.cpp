@@ -51,13 +51,13 @@ caf::result<BatchesRead> Partition::read_in_range(const ReadBatches& request) {
     }
     return reply;
   }
-  auto promise = std::make_shared<Promise<BatchesRead>>(this);
+  auto promise = std::make_shared<ReadPromise<BatchesRead>>(this);
   auto later = promise->later();
   read_journal(request, promise);
   return later;
 }
 
-void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
+void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise) {
   if (request.from < log_start()) return promise->deliver(watermarks(Errc::offset_out_of_range));
   if (request.from < readable_end(request.committed_only)) return read_journal(request, std::move(promise));
   auto reply = watermarks(Errc::none);
@@ -66,7 +66,7 @@ void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<Promise
   promise->deliver(std::move(reply));
 }
 
-void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise<BatchesRead>> promise) {
+void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise) {
   if (is_read_by_tier(request.from)) return read_cold(request, std::move(promise));
   ++reading_;
   log_.read(
@@ -74,7 +74,8 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise
        .from = request.from,
        .limit = readable_end(request.committed_only),
        .max_bytes = request.max_bytes,
-       .at_least_one = request.at_least_one},
+       .at_least_one = request.at_least_one,
+       .asker = promise.get()},
       guard([this, promise, from = request.from, max_bytes = request.max_bytes, one = request.at_least_one,
              forgotten = request.committed_only ? std::optional(forgettings()) : std::nullopt](ReadResult result) {
         --reading_;
@@ -94,7 +95,7 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<Promise
 }
 
 caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request) {
-  auto promise = std::make_shared<Promise<BatchesRead>>(this);
+  auto promise = std::make_shared<ReadPromise<BatchesRead>>(this);
   auto later = promise->later();
   find_epoch_end(*request.last_read_epoch, log_.state(placement_.id).end,
                  [this, request, promise](Errc error, EpochEnd end) {
@@ -174,7 +175,7 @@ caf::result<OffsetFound> Partition::find(const FindOffset& request) {
     default:
       break;
   }
-  auto promise = std::make_shared<Promise<OffsetFound>>(this);
+  auto promise = std::make_shared<ReadPromise<OffsetFound>>(this);
   auto later = promise->later();
   find_by_time(promise, log_start(), Timestamp{request.timestamp});
   return later;
@@ -185,13 +186,13 @@ caf::result<OffsetFound> Partition::find_max_timestamp() {
   const Timestamp cold = is_cold(log_start()) ? services_.cold->max_timestamp(placement_.id) : Timestamp{-1};
   const bool is_in_store = cold.value >= 0 && cold >= log_.state(placement_.id).max_timestamp;
   if (!is_in_store && (!base || *base >= high_watermark_)) return OffsetFound{};
-  auto promise = std::make_shared<Promise<OffsetFound>>(this);
+  auto promise = std::make_shared<ReadPromise<OffsetFound>>(this);
   auto later = promise->later();
   is_in_store ? find_by_time(promise, log_start(), cold) : find_in_batch(promise, *base, kMaxTimestamp);
   return later;
 }
 
-void Partition::find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offset from, Timestamp at) {
+void Partition::find_by_time(std::shared_ptr<ReadPromise<OffsetFound>> promise, Offset from, Timestamp at) {
   ++reading_;
   find_batch_by_time(from, at, guard([this, promise, at](Errc error, std::optional<Offset> base) {
                        --reading_;
@@ -203,10 +204,14 @@ void Partition::find_by_time(std::shared_ptr<Promise<OffsetFound>> promise, Offs
                      }));
 }
 
-void Partition::find_in_batch(std::shared_ptr<Promise<OffsetFound>> promise, Offset base, std::int64_t at) {
+void Partition::find_in_batch(std::shared_ptr<ReadPromise<OffsetFound>> promise, Offset base, std::int64_t at) {
   ++reading_;
   // The log may begin inside the batch. What is before that cannot be read, and the batch comes whole all the same.
-  const ReadRequest first{placement_.id, std::max(base, log_start()), high_watermark_, 1};
+  const ReadRequest first{.partition = placement_.id,
+                          .from = std::max(base, log_start()),
+                          .limit = high_watermark_,
+                          .max_bytes = 1,
+                          .asker = promise.get()};
   read_anywhere(first, guard([this, promise, at](ReadResult result) {
                   if (result.error != Errc::none || result.batches.empty()) {
                     --reading_;
@@ -241,10 +246,14 @@ caf::result<OffsetFound> Partition::find_earliest(Offset start) {
   if (is_cold(start)) return found;  // its epoch is not worth waiting for a store
   found.leader_epoch = epoch_;
   if (found.offset >= high_watermark_) return found;
-  auto promise = std::make_shared<Promise<OffsetFound>>(this);
+  auto promise = std::make_shared<ReadPromise<OffsetFound>>(this);
   auto later = promise->later();
   ++reading_;
-  log_.read({.partition = placement_.id, .from = found.offset, .limit = high_watermark_, .max_bytes = 1},
+  log_.read({.partition = placement_.id,
+             .from = found.offset,
+             .limit = high_watermark_,
+             .max_bytes = 1,
+             .asker = promise.get()},
             guard([this, promise, found](const ReadResult& result) mutable {
               --reading_;
               // The offset is right whatever became of the batch behind it.

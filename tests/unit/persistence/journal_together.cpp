@@ -160,3 +160,26 @@ TEST_CASE("Of many readers of one large batch only some are at the disk") {
   fixture.loop.run();
   CHECK(served == kReaders);
 }
+
+TEST_CASE("Reads that wait in line are answered without the disk when their asker has gone meanwhile") {
+  struct Leaving final : ReadAsker {
+    bool has_gone() const override { return has_left; }
+    bool has_left = false;
+  } asker;
+  constexpr std::uint64_t kReads = 3000;
+  JournalFixture fixture(1, {.tail_cache_bytes = 0});
+  fixture.open();
+  REQUIRE(fixture.append(kFirst, plain_batch(0, 250'000)) == Errc::none);
+
+  const std::uint64_t reads_before = fixture.journal->statistics().disk_reads;
+  std::uint64_t dropped = 0;
+  for (std::uint64_t i = 0; i < kReads; ++i)
+    fixture.journal->read({.partition = kFirst, .from = Offset(0), .limit = Offset(1), .asker = &asker},
+                          [&](const ReadResult& result) { dropped += result.error == Errc::overloaded ? 1u : 0u; });
+  const std::uint64_t at_disk = fixture.journal->statistics().disk_reads - reads_before;
+  REQUIRE(at_disk < kReads);
+  asker.has_left = true;
+  CHECK(fixture.read(kFirst, 0).batches.size() == 1);
+  CHECK(dropped == kReads - at_disk);
+  CHECK(fixture.journal->statistics().disk_reads - reads_before == at_disk + 1);
+}
