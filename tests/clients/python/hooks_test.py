@@ -512,3 +512,17 @@ class FirstVersion(ExtensionCase):
             sent += values
             self.assertEqual(self.values("out", len(sent)), [f"{each} in the past" for each in sent])
             self.broker.restart(by_force=True)
+
+
+class Following(ExtensionCase):
+    def test_it_goes_on_from_a_position_that_was_moved_without_it(self):
+        self.start(loading("fickle"))
+        self.topic("out")
+        self.topic("in")
+        sent = ""
+        for values in ("ab", "c", "d"):
+            if sent:
+                self.broker.restart(by_force=False)
+            self.device().publish_all(("in/1", each) for each in values)
+            sent += values
+            self.assertEqual(self.values("out", len(sent)), list(sent))
