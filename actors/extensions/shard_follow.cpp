@@ -17,7 +17,11 @@ constexpr std::int64_t kFollowAgainMs = 1000;
 
 /// The epoch, plus one, is kept as the position in a partition that no topic has.
 std::int32_t place_of_epoch(std::int32_t partition) {
-  return -1 - partition;
+  return -1 - 2 * partition;
+}
+/// And so is the position that it belongs to: `advance`, or a node of an earlier version, moves that without the epoch.
+std::int32_t place_of_followed(std::int32_t partition) {
+  return -2 - 2 * partition;
 }
 
 }  // namespace
@@ -38,7 +42,8 @@ void ShardState::find_partitions(Followed& followed) {
 void ShardState::resume_following(Followed& followed, std::int32_t partition, PartitionId log) {
   const Offset from(position(followed.topic, partition));
   const LeaderEpoch epoch(static_cast<std::int32_t>(position(followed.topic, place_of_epoch(partition)) - 1));
-  if (epoch.value < 0) return read_next(followed, partition, from);
+  if (epoch.value < 0 || position(followed.topic, place_of_followed(partition)) != from.value)
+    return read_next(followed, partition, from);
   it_.services.partitions.request(&it_, log, FindEpochEnd{epoch},
                                   [this, &followed, partition, from](const EpochEndFound& answer) {
                                     if (answer.error != Errc::none)
@@ -67,8 +72,9 @@ void ShardState::work_through(Followed& followed, const Records& read, std::size
       const ext::Record& record = read->records[*behind];
       it_.run([&] { followed.each(record, transaction); });
     } while (++*behind < most && it_.loop().now_us() < until_us);
-    transaction.advance(followed.topic, partition,
-                        *behind < read->records.size() ? read->records[*behind].offset : read->next.value);
+    const std::int64_t next = *behind < read->records.size() ? read->records[*behind].offset : read->next.value;
+    transaction.advance(followed.topic, partition, next);
+    transaction.advance(followed.topic, place_of_followed(partition), next);
     if (position(followed.topic, place_of_epoch(partition)) != read->epoch.value + 1)
       transaction.advance(followed.topic, place_of_epoch(partition), read->epoch.value + 1);
   };
