@@ -44,6 +44,10 @@ AdminError error_of(Errc code, std::string text) {
   return {code, text.empty() ? std::string(to_string(code)) : text};
 }
 
+AdminError no_topic(const std::string& name) {
+  return {Errc::unknown_topic, "there is no topic '" + name + "'"};
+}
+
 /// Has AMQP's definitions changed; `answer` is what is said of it when that is done.
 template <class Request>
 void define(AdminAgent* self, const Services& services, const Request& request, bool answer,
@@ -129,8 +133,11 @@ void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInf
 
 void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate> reply) {
   as_agent([&](AdminAgent* self) {
+    const auto topic = services_.directory.find(name);
+    if (!topic) return reply(Unexpected{no_topic(name)});
+    // By its id: a request that has timed out may still be committed, when the name is another topic's.
     DeleteTopics remove;
-    remove.topics.push_back({name, {}});
+    remove.topics.push_back({name, topic->id});
     ask(
         self, services_.catalog, std::move(remove),
         [reply](const TopicsApplied& applied) {
@@ -153,7 +160,7 @@ void NodeAdmin::list_topics(const security::Rights& rights, const PageWish& wish
 void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescription> reply) {
   as_agent([&](AdminAgent* self) {
     const auto topic = services_.directory.find(name);
-    if (!topic) return reply(Unexpected{AdminError{Errc::unknown_topic, "there is no topic '" + name + "'"}});
+    if (!topic) return reply(Unexpected{no_topic(name)});
     auto description = std::make_shared<TopicDescription>();
     description->topic = info_of(*topic);
     description->settings = describe_topic_config(topic->config, services_.settings.topic_defaults,
