@@ -283,6 +283,7 @@ void Partition::find_epoch_end(LeaderEpoch epoch, Offset limit, std::function<vo
 
 caf::result<EpochEndFound> Partition::epoch_end(const FindEpochEnd& request) {
   ++uses_;
+  catch_up();
   if (const Errc error = check_epoch(request.current_leader_epoch); error != Errc::none)
     return EpochEndFound{error, {}};
   auto promise = std::make_shared<Promise<EpochEndFound>>(this);
