@@ -79,7 +79,7 @@ endforeach()
 braid_python_suite("schema registry" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES schema_registry_test)
 braid_python_suite("schema checks" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-  MODULES schema_checks_test)
+  MODULES schema_checks_test schema_readers_test)
 # AMQP: what pika sees of each feature, and frames that no client should send; Debian's commands; crashes and churn.
 braid_python_suite("pika declaring" MODULES pika_exchange_test pika_queue_test)
 braid_python_suite("pika connections" MODULES pika_connection_test)
@@ -181,8 +181,8 @@ braid_python_suite(proton MODULES proton_test)
 braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES proton_access_test ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 braid_python_suite("proton through an entrance" MODULES proton_test.Addresses proton_test.Filters ENVIRONMENT BRAID_CLUSTER=1)
-braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_frames_test.Transactions
-  amqp10_frames_test.Recovery SETTINGS amqp.max_message_bytes=1MiB)
+braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_transactions_test amqp10_recovery_test
+  SETTINGS amqp.max_message_bytes=1MiB)
 braid_python_suite("amqp10 silence" MODULES amqp10_frames_test.Silence SETTINGS amqp.heartbeat_s=1)
 braid_python_suite("amqp10 conversations" MODULES amqp10_frames_test.Fuzz)
 set_tests_properties("clients: python amqp10 conversations" PROPERTIES LABELS "clients;long")
@@ -219,13 +219,13 @@ foreach(store moto minio hadoop azurite)
   add_test(NAME "clients: ${store} packages"
     COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/stores/prepare.py ${store} --cache ${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: ${store} packages" PROPERTIES FIXTURES_SETUP clients_${store} LABELS long_only TIMEOUT 1800)
-  braid_long_tier_suite("all of ${store}" ${store} tier_test tier_trouble_test)
+  braid_long_tier_suite("all of ${store}" ${store} tier_test tier_packs_test tier_recovery_test tier_trouble_test)
 endforeach()
 set_tests_properties("clients: moto packages" PROPERTIES LABELS clients)
-braid_tier_suite(directory directory tier_test.Reading tier_test.Tidiness tier_test.Restoring tier_test.Mishaps)
-braid_tier_suite(packs directory tier_test.Packing  # the rest of WithoutDisks is in "all of"
-  tier_test.WithoutDisks.test_no_journal_has_the_records_and_every_node_serves_them
-  tier_test.WithoutDisks.test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore)
+braid_tier_suite(directory directory tier_test.Reading tier_test.Tidiness tier_recovery_test)
+braid_tier_suite(packs directory tier_packs_test.Packing  # the rest of WithoutDisks is in "all of"
+  tier_packs_test.WithoutDisks.test_no_journal_has_the_records_and_every_node_serves_them
+  tier_packs_test.WithoutDisks.test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore)
 braid_tier_suite(leaving directory tier_leaving_test)
 braid_tier_suite(cluster directory tier_cluster_test)
 braid_tier_suite(trouble moto tier_trouble_test tier_test.Encrypted)
@@ -236,7 +236,7 @@ braid_long_tier_suite("cold reads" minio tier_large_test.ColdReads)
 set_tests_properties("clients: python tier twenty gigabytes" "clients: python tier cold reads" PROPERTIES RUN_SERIAL ON)
 
 # Extensions, on brokers of their own.
-foreach(part extensions hooks examples)
+foreach(part extensions verdicts hooks examples)
   braid_python_suite(${part} PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part}_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 endforeach()
@@ -244,7 +244,7 @@ set_tests_properties("clients: python hooks" PROPERTIES LABELS "clients;long")
 
 # Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
 foreach(part
-    runtime
+    runtime management
     rules
     kafka mqtt amqp nats
     postgresql postgresql_changes mysql redis mongodb

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// An extension that does what the words in a message say, for extensions_test.py and hooks_test.py.
+// An extension that does what the words in a message say, for the tests that stand on probe_case.py.
 #include <braid/extension.hpp>
 #include <chrono>
 #include <mutex>

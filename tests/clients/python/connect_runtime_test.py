@@ -1,109 +1,23 @@
 # Braid, Apache-2.0.
 #
-# What every connector has, shown with a web server that can be told to refuse, to fail and to hang, and with a file that
-# grows.
-import collections
+# What every connector does with messages: sinks and sources, on one node and in a cluster.
 import contextlib
-import http.server
 import json
-import os
 import pathlib
 import re
 import signal
-import subprocess
 import tempfile
-import threading
 import time
 import unittest
 
 import confluent_kafka
-import requests
-from kafka_connect import KafkaConnect
 
 from broker import HOST, eventually
 from cluster_case import ClusterCase
-from connect_case import EXAMPLES, LONG, PATIENCE_S, ConnectCase, Connecting, Load, reading
-from secured import PASSWORD, Mqtt, basic, rule
+from connect_case import LONG, PATIENCE_S, Connecting, Load, reading
+from connect_runtime_case import Line, RuntimeCase, Target
+from secured import Mqtt
 from tls_case import OPTIMIZED
-
-Line = collections.namedtuple("Line", "topic partition offset key value")
-
-
-class Target(http.server.ThreadingHTTPServer):
-    """Keeps the lines of each request. It refuses one that has `poison` in it, and fails while `status` says so."""
-
-    def __init__(self, case):
-        super().__init__((HOST, 0), self.Handler)
-        self.batches, self.status, self.poison, self.token, self.waiting = [], 200, "poison", None, 0
-        self.answers = threading.Event()
-        self.answers.set()
-        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
-        for each in (self.server_close, self.shutdown, self.answers.set):
-            case.addCleanup(each)
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-
-        def do_POST(self):
-            it, length = self.server, int(self.headers["Content-Length"])
-            body = self.rfile.read(length).decode()
-            if len(body.encode()) < length:
-                return  # its sender was killed
-            it.waiting += 1
-            it.answers.wait()
-            token = self.headers["Authorization"]
-            status = 401 if it.token and token != it.token else 400 if it.poison in body else it.status
-            if status == 200:
-                it.batches.append([Line(topic, int(partition), int(offset), key, value) for topic, partition, offset, key, value
-                                   in (line.split(" ", 4) for line in body.splitlines())])
-            said = f"not with {token}".encode() if status == 401 else b""
-            self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Length: {len(said)}\r\n\r\n".encode() + said)
-
-        def log_message(self, *_):
-            pass
-
-    def handle_error(self, *_):
-        pass
-
-    def sink(self, name="out", **more):
-        return {"name": name, "type": "webhook", "url": f"http://{HOST}:{self.server_port}", "request": "lines",
-                "content_type": "text/plain", "body": "${topic} ${partition} ${offset} ${key} ${payload}",
-                "batch.count": 1000, "retry.most": "300ms", "from.topics": "in", **more}
-
-    def lines(self):
-        return [line for batch in list(self.batches) for line in batch]
-
-    def values(self):
-        return [line.value for line in self.lines()]
-
-    def assert_whole_and_in_order(self, case, count):
-        """What is repeated behind a crash aside."""
-        of_key = collections.defaultdict(dict)
-        for line in self.lines():
-            of_key[line.key].setdefault(json.loads(line.value)["n"])
-        case.assertEqual(sorted(n for each in of_key.values() for n in each), list(range(count)))
-        for each in of_key.values():
-            case.assertEqual(list(each), sorted(each))
-
-
-class RuntimeCase(ConnectCase):
-    def setUp(self):
-        self.target = Target(self)
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def start(self, *settings, **more):
-        super().start(*[f"extensions.connect.{each}={self.files}" for each in ("files", "secrets") if self.EXTENSIONS], *settings, **more)
-
-    def metric(self, name, connector="out"):
-        found = re.search(rf'^braid_extension_connect_{name}{{connector="{connector}"}} (\d+)$', self.http("GET", "/metrics")[1], re.M)
-        return found and int(found[1])
-
-    def tail(self, name="lines", **more):
-        return {"name": name, "type": "file-source", "files": "*.log", **more}
-
-    def write(self, lines):
-        with open(self.files / "a.log", "a") as file:
-            file.write("".join(f"{each}\n" for each in lines))
 
 
 class Sinks(RuntimeCase):
@@ -402,140 +316,6 @@ class Sources(RuntimeCase):
             confluent_kafka.Producer(self.kafka() | {"transactional.id": "__extension.connect.0"}).init_transactions(PATIENCE_S)
 
 
-class Settings(RuntimeCase):
-    def test_mistakes_are_shown_where_they_stand(self):
-        self.start()
-        file = self.folder / "wrong.yaml"
-        file.write_text("connectors:\n  - name: a\n    type: webhook\n    batch:\n      count: 0\n    mehtod: PUT\n"
-                        "  - {name: b, type: webhok}\n  - name: c\n    type: webhook\n    url: http://a\n    filter: 1 +\n")
-        for done in (self.tries("connect", "apply", file), subprocess.run([self.broker.binary, "connect", "validate", file], text=True, capture_output=True)):
-            self.assertEqual(done.returncode, 1)
-            self.assertRegex(done.stderr, r"wrong.yaml:2:5: url: it has to be given.*\n.*:5:7: batch.count: expected a whole number from 1 to.*\n"
-                                          r".*:6:5: mehtod: .*did you mean 'method'\?\n.*:7:15: type: .*did you mean 'webhook'\?\n.*:11:5: filter: ")
-        self.assertEqual(self.braid("connect", "list")["connectors"], [])
-
-    def test_secrets_are_read_by_reference_and_never_shown(self):
-        self.start(environment={"SECRET": "from-the-environment"})
-        self.topic("in")
-        self.produce("in", ["a"])
-        self.target.token = "the-right-one"
-        file = self.files / "secret"
-        for reference, says in ((f"${{file:{self.files}/../x}}", "is not below"), ("${file:/etc/passwd}", "is not below"), ("${env:BRAID_HOST}", "broker's own")):
-            self.assertIn(says, self.probe(self.target.sink(**{"headers.Authorization": reference})))
-        self.assertIn("cannot read", self.probe(self.target.sink(**{"headers.Authorization": f"${{file:{file}}}"})))
-        file.write_text("")
-        self.assertIn("is empty", self.probe({"name": "hook", "type": "webhook-source", "to.topic": "in", "signature.secret": f"${{file:{file}}}"}))
-        for said, shown in (("${env:SECRET}", "${env:SECRET}"), ("written-out", "[hidden]")):
-            self.apply(self.target.sink(**{"headers.Authorization": said}))
-            status = self.wait_for("out", lambda it: "not with [hidden]" in it["error"])
-            self.assertEqual(status["settings"]["headers.Authorization"], shown)
-            seen = str([status, self.logs("out"), self.http("GET", "/ext/connect/connectors?expand=info"), self.broker.text()])
-            self.assertNotRegex(seen, "from-the-environment|written-out")
-        self.assertEqual(self.post_file("apply", status["settings"])[1]["connectors"][0]["result"], "unchanged")
-        file.write_text("an-old-one\n")
-        self.apply(self.target.sink(**{"headers.Authorization": f"${{file:{file}}}"}))
-        self.wait_for("out", lambda it: it["state"] == "retrying")
-        file.write_text("the-right-one\n")
-        self.drained("out")
-        self.assertEqual(self.braid("connect", "probe", "out")[0]["result"], "reached")
-        self.apply(self.target.sink(**{"url": f"http://ada:one@{HOST}:1", "path": "/in?db=a&token=two", "headers.X-Auth-Key": "three"}))
-        shown = self.status("out")["settings"]
-        self.assertEqual([shown[each] for each in ("url", "path", "headers.X-Auth-Key")],
-                         [f"http://ada:[hidden]@{HOST}:1", "/in?db=a&token=[hidden]", "[hidden]"])
-        self.assertIn("what is hidden", self.post_file("apply", shown | {"path": "/in?db=b&token=[hidden]"})[1]["detail"])
-
-    def test_a_connector_that_is_refused_for_a_hidden_secret_keeps_no_place(self):
-        self.start("extensions.connect.shards=1")
-        put = lambda name, token: self.http("PUT", f"/ext/connect/v1/connectors/{name}", self.target.sink(token=token) | {"name": name})[0]
-        self.assertEqual({put(f"copy-{n}", "[hidden]") for n in range(250)}, {400})
-        eventually(lambda: put("out", "said") == 201)
-
-    def test_only_administrators_change_connectors_and_a_role_limits_them(self):
-        self.as_admin = basic("admin")
-        self.start("security.authentication=required", f"security.admin_password={PASSWORD}", "extensions.connect.role=connectors")
-        admin = lambda method, path, body=None: self.http(method, path, body, self.as_admin)
-        for user, more in (("watcher", {"roles": ["monitoring"]}), ("shop", {}), ("guest", {"tenant": "dev", "roles": ["administrator"]})):
-            self.assertLess(admin("POST", "/api/v1/users", {"name": user, "password": PASSWORD, **more})[0], 300)
-        for each in ("allow user:shop write topic:orders", "allow user:guest write topic:orders", "allow role:connectors write topic:orders",
-                     "allow role:connectors describe topic:private"):
-            self.assertLess(admin("POST", "/api/v1/rules", {"add": [rule(each)]})[0], 300)
-        for topic in ("orders", "private"):
-            admin("POST", "/api/v1/topics", {"name": topic})
-        file = {"connectors": [{"name": "hook", "type": "webhook-source", "to.topic": "orders"}, self.target.sink(**{"from.topics": "private"})]}
-        tries = lambda method, path, body: [self.http(method, path, body, basic(user) if user else {})[0]
-                                            for user in (None, "watcher", "shop", "guest", "admin")]
-        self.assertEqual(tries("POST", "/ext/connect/v1/apply", file), [401, 403, 403, 403, 200])
-        self.assertEqual(tries("GET", "/ext/connect/v1/connectors", None), [401, 200, 403, 403, 200])
-        eventually(lambda: "no rule allows" in admin("GET", "/ext/connect/v1/connectors/out")[1]["error"])
-        self.assertEqual(tries("POST", "/in/connect/hook", "order"), [401, 403, 200, 403, 200])
-        # A commit is answered when it is durable; readers see it when its markers are written.
-        eventually(lambda: len(admin("GET", "/api/v1/topics/orders/messages?from=start")[1]["messages"]) == 2)
-        for path in ("/in/connect/out", "/in/connect/v1/apply", "/in/connect/v1/connectors/hook/pause?shard=1"):
-            self.assertEqual(self.http("POST", path, file, basic("shop"))[0], 404)
-
-    def test_the_commands_say_how_to_turn_it_on(self):
-        self.EXTENSIONS, self.await_connect = "", lambda: None
-        self.start()
-        self.assertIn("extensions=[connect]", self.tries("connect", "list").stderr)
-
-
-class KafkaConnectsClient(RuntimeCase):
-    def test_a_connector_from_its_creation_to_its_end(self):
-        self.start()
-        self.topic("in", 2)
-        self.produce("in", ["a", "b"], partition=1)
-        url = f"http://{HOST}:{self.broker.ports['http']}/ext/connect"
-        client = KafkaConnect(url)
-        config = {name: str(value) for name, value in self.target.sink().items() if name not in ("type", "from.topics")}
-        config |= {"connector.class": "webhook", "tasks.max": "2", "topics": "in"}
-        self.assertIn("version", client.get_cluster_info())
-        self.assertIn(("webhook", "sink"), [(each["class"], each["type"]) for each in client.list_connector_plugins()])
-        self.assertEqual(client.validate_connector_config("webhook", config)["error_count"], 0)
-        checked = client.validate_connector_config("webhook", config | {"tasks.max": "0", "colour": "red"})
-        self.assertCountEqual([each["value"]["name"] for each in checked["configs"] if each["value"]["errors"]], ["tasks.max", "colour"])
-
-        made = client.create_connector({"name": "out", "config": config})
-        self.assertEqual((made["config"], len(made["tasks"]), made["type"]), (config, 2, "sink"))
-        for call, status in ((lambda: client.create_connector({"name": "out", "config": config}), 409), (lambda: client.get_connector("no"), 404),
-                             (lambda: client.update_connector("out", config | {"colour": "red"}), 400), (lambda: client.get_connector_task_status("out", 2), 404)):
-            with self.assertRaises(requests.HTTPError) as caught:
-                call()
-            self.assertEqual((caught.exception.response.status_code, caught.exception.response.json()["error_code"]), (status, status))
-        states = lambda: [each["state"] for it in [client.get_connector_status("out")] for each in (it["connector"], *it["tasks"])]
-        eventually(lambda: states() == ["RUNNING"] * 3)
-        self.drained("out")
-        self.assertEqual((client.list_connectors(), list(client.list_connectors("status", state="running"))), (["out"], ["out"]))
-        self.assertEqual((client.get_connector_config("out"), len(client.list_connector_tasks("out"))), (config, 2))
-        self.assertEqual(client.list_connector_topics("out"), {"out": {"topics": ["in"]}})
-
-        self.target.status = 500
-        self.produce("in", ["c"], partition=1)
-        eventually(lambda: "FAILED" in states())
-        self.assertIn("500", "".join(client.get_connector_task_status("out", each).get("trace", "") for each in (0, 1)))
-        self.target.status = 200
-        self.assertEqual(client.restart_connector("out", include_tasks=True, only_failed=True)["name"], "out")
-        self.drained("out")
-        client.restart_connector_task("out", 0)
-        client.pause_connector("out")
-        self.assertEqual(states(), ["PAUSED"] * 3)
-
-        offsets, place = f"{url}/connectors/out/offsets", {"kafka_topic": "in", "kafka_partition": 1}
-        self.assertEqual(requests.get(offsets).json(), {"offsets": [{"partition": place, "offset": {"kafka_offset": 3}}]})
-        self.assertEqual(requests.delete(offsets).status_code, 400)
-        client.stop_connector("out")
-        self.assertEqual(states(), ["STOPPED"])
-        self.assertTrue(requests.delete(offsets).ok)
-        self.assertEqual(requests.get(offsets).json(), {"offsets": []})
-        self.assertTrue(requests.patch(offsets, json={"offsets": [{"partition": place, "offset": {"kafka_offset": 1}}]}).ok)
-        self.assertEqual(len(client.update_connector("out", config | {"transform": "${payload}!"})["tasks"]), 0)
-        self.assertEqual(requests.patch(f"{url}/connectors/out/config", json={"tasks.max": None}).json()["config"].get("tasks.max"), None)
-        client.resume_connector("out")
-        self.drained("out")
-        self.assertEqual(self.target.values(), ["a", "b", "c", "b!", "c!"])
-        client.delete_connector("out")
-        self.assertEqual(client.list_connectors(), [])
-
-
 class Cluster(Connecting, ClusterCase):
     def test_connectors_move_with_their_shards_and_lose_nothing(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -580,22 +360,3 @@ class Cluster(Connecting, ClusterCase):
         old.process.send_signal(signal.SIGCONT)
         self.whole(*nodes)
         self.assertEqual(target.waiting, requests_before)
-
-
-class Documents(ConnectCase):
-    def run_braid(self, *words):
-        return subprocess.run([os.environ["BRAID_BINARY"], "connect", *words], text=True, capture_output=True)
-
-    def test_the_tables_are_current(self):
-        self.assertTrue((EXAMPLES.parent / "connectors.md").read_text().endswith("\n## All connectors\n\n" + self.run_braid("reference").stdout),
-                        "docs/connectors.md: put `braid connect reference` behind its heading 'All connectors'")
-
-    def test_each_type_has_an_example_that_is_valid_and_that_a_test_names(self):
-        types = self.run_braid("plugins", "-o", "name").stdout.split()
-        self.assertCountEqual([each.stem for each in EXAMPLES.glob("*.yaml")], types)
-        tests = "".join(each.read_text() for each in pathlib.Path(__file__).parent.glob("connect_*.py"))
-        for each in types:
-            with self.subTest(each):
-                self.assertEqual(self.run_braid("validate", EXAMPLES / f"{each}.yaml").stderr, "")
-                self.assertEqual(self.example_settings(each)["type"], each)
-                self.assertTrue(re.search(rf'"{each}"|\b{each}=', tests))

@@ -19,9 +19,9 @@ from proton.reactor import AtMostOnce
 from broker import HOST, eventually
 from examples_test import Frames
 from extension_case import ExtensionCase, loading, polled
-from extensions_test import NO_SUBSCRIBERS, REFUSED, ProbeCase
 from http_calls import Events
 from mqtt_case import port_of
+from probe_case import NO_SUBSCRIBERS, REFUSED, ProbeCase
 from proton_client import send_all
 from secured import PASSWORD, basic
 from tls_case import PATIENCE_S

@@ -22,6 +22,7 @@ HASTY = ["tier.object_bytes=256KiB", "tier.upload_interval=300ms", "tier.describ
          "tier.gather_interval=20ms", "storage.retention_check_interval=100ms", "storage.file_bytes=1MiB",
          "topic_defaults.max_message_bytes=1MiB"]
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "0"}
+SHARES_SOON = "kafka.group_share_heartbeat_interval=200ms"
 
 
 def values(first, end, size=1000):
