@@ -103,6 +103,13 @@ Setting enumeration(std::string_view name, Field field, std::vector<std::string_
   return setting;
 }
 
+/// table_security.cpp
+void add_security(std::vector<Setting>& table);
+void add_tls(std::vector<Setting>& table);
+/// table_kafka.cpp
+void add_kafka(std::vector<Setting>& table);
+/// table_amqp.cpp
+void add_amqp(std::vector<Setting>& table);
 /// table_mqtt.cpp
 void add_mqtt(std::vector<Setting>& table);
 void add_mqtt_extensions(std::vector<Setting>& table);
