@@ -220,3 +220,12 @@ class QueueHarness {
 };
 
 }  // namespace braid
+
+using Texts = std::vector<std::string>;
+
+template <class Set>
+braid::QueueSettings rules(Set set) {
+  braid::QueueSettings settings;
+  set(settings);
+  return settings;
+}
