@@ -71,6 +71,23 @@ class Templates(WebCase):
         self.run_example("webhook", url=server.url, body="${payload.n}", content_type="text/plain")
         self.assertEqual(taken, list(range(12)))
 
+    def test_a_batch_gets_through_a_quota_that_is_smaller(self):
+        self.begin(readings=12)
+        taken, quota = [], [0]
+        def answer(request):
+            if request.method == "GET":  # the probe of another try
+                quota[0] = 4
+            elif request.body == b"1":
+                return 400, "never"
+            elif quota[0] == 0:
+                return 429, "", {"Retry-After": 3600}
+            else:
+                quota[0] -= 1
+                taken.append(int(request.body))
+        name = self.run_example("webhook", url=StandIn(self, answer).url, probe="/", body="${payload.n}", content_type="text/plain", timeout="500ms")
+        self.assertEqual(list(dict.fromkeys(taken)), [0, *range(2, 12)])
+        self.assertEqual([self.status(name)[each] for each in ("messages", "dead_letters")], [11, 1])
+
     def test_a_frozen_server_is_given_up(self):
         self.begin(readings=1)
         self.assert_gives_up_on_a_frozen_server("webhook")

@@ -179,6 +179,14 @@ class Mqtt(PeerCase):
         self.assertIn("certificate of", self.complaint("hivemq", encrypted))
         self.assertIn(f"{HOST}:{mutual}", self.complaint("hivemq", mutual, **trust))
 
+    def test_a_batch_gets_through_a_quota_that_is_smaller(self):
+        self.topic("sensors")
+        self.produce("sensors", map(reading, range(4)))
+        first_is_taken, second_is_over_quota = b"\x40\2\0\1", b"\x40\3\0\2\x97"
+        name = self.connector("mqtt", self.liar(CONNACK, first_is_taken + second_is_over_quota))
+        status = self.wait_for(name, lambda status: status["messages"] == 4)
+        self.assertEqual(status["dead_letters"], 0)
+
     def test_what_a_server_says_is_not_believed(self):
         self.assertIn("the broker's packet", self.complaint("mqtt", self.liar(b"HTTP/1.1 400 Bad Request\r\n\r\n")))
         self.complains(self.connector("mqtt-source", self.liar(CONNACK, b"\x32\xff\xff\xff\x7f\0\1a\0\1\0")), "too large")

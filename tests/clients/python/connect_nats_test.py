@@ -13,7 +13,7 @@ import time
 import nats
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from nats.js.api import RetentionPolicy
+from nats.js.api import DiscardPolicy, RetentionPolicy
 
 from authority import Authority
 from broker import HOST, eventually
@@ -123,6 +123,20 @@ class Nats(PeerCase):
         self.wait_for(source, lambda status: "ORDERS 1" in str(status["positions"]))
         self.produce("orders", [("2", "other"), ("1", "new")])
         self.assertEqual([each.value() for each in self.records("all-orders", 1)], [b"new"])
+
+    def test_a_batch_gets_through_a_stream_that_is_shorter(self):
+        self.jetstream()
+        self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"], max_msgs=2, discard=DiscardPolicy.NEW, duplicate_window=0.1))
+        self.topic("orders")
+        self.produce("orders", map(reading, range(7)))
+        self.connector("nats-jetstream", self.port, **{"retry.first": "400ms", "retry.most": "400ms"})
+        got = []
+        def take_one():
+            if (state := self.do(self.js.stream_info("ORDERS")).state).messages:
+                got.append(number_in(self.do(self.js.get_msg("ORDERS", state.first_seq)).data))
+                self.do(self.js.delete_msg("ORDERS", state.first_seq))
+            return got
+        self.assert_all(7, take_one)
 
     def test_a_sink_may_give_up_while_answers_are_coming(self):
         self.jetstream()
