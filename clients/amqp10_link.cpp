@@ -245,10 +245,12 @@ void Amqp10Link::take_answer() {
   if (outcome == Descriptor::released) refusal = {"the broker has released it: no queue gets it", true};
   if (outcome == Descriptor::rejected) refusal = {error_in(state_in(frame.performative))};
   if (outcome == Descriptor::rejected ? !is_for_good(refusal->reason) : !refusal && outcome != Descriptor::accepted)
-    socket_.fail("the broker has not taken a message" + (refusal ? ": " + refusal->reason : ""));
-  for (auto each = open_.lower_bound(said.first); each != open_.end() && each->first <= said.last;) {
-    if (refusal) refusals_[each->second] = *refusal;
-    each = open_.erase(each);
+    refusal = Refusal{.reason = "the broker has not taken a message" + (refusal ? ": " + refusal->reason : ""),
+                      .is_for_now = true};
+  auto& open = sending_.open;
+  for (auto each = open.lower_bound(said.first); each != open.end() && each->first <= said.last;) {
+    if (refusal) sending_.refuse(each->second, *refusal);
+    each = open.erase(each);
   }
   if (!said.settled) write(amqp10::Disposition{false, said.first, said.last, true, {outcome}});
 }
@@ -273,21 +275,23 @@ void Amqp10Link::write_message(std::string_view message) {
 Refusals Amqp10Link::send(const Records& records) {
   attach();
   ByteWriter message;
-  for (std::size_t place = 0; place < records.size(); ++place) {
+  sending_ = Sending{records.size()};
+  for (std::size_t place = 0; place < sending_.end; ++place) {
     message.truncate(0);
     encode_message(message, records[place]);
     if (message.size() > most_message_bytes_) {
-      refusals_[place] = {"too large: the broker takes " + std::to_string(most_message_bytes_) + " bytes"};
+      sending_.refuse(place, {"too large: the broker takes " + std::to_string(most_message_bytes_) + " bytes"});
       continue;
     }
     // No range of an answer goes around the end of the numbers.
-    while (credit_ == 0 || (delivery_count_ == 0 && !open_.empty())) take_answer();
-    open_[delivery_count_] = place;
+    while (place < sending_.end && (credit_ == 0 || (delivery_count_ == 0 && !sending_.open.empty()))) take_answer();
+    if (place >= sending_.end) break;
+    sending_.open[delivery_count_] = place;
     write_message(message.view());
   }
-  while (!open_.empty()) take_answer();
+  while (sending_.awaits_answers()) take_answer();
   socket_.flush();
-  return std::exchange(refusals_, {});
+  return std::move(sending_.refusals);
 }
 
 void Amqp10Link::check_usable() {

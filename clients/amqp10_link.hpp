@@ -61,8 +61,7 @@ class Amqp10Link {
   std::uint32_t next_outgoing_id_ = 0, next_incoming_id_ = 0, remote_window_ = 0;
   std::uint32_t delivery_count_ = 0, credit_ = 0;
 
-  std::map<std::uint32_t, std::size_t> open_;  ///< places of what is being sent, by delivery-id
-  Refusals refusals_;
+  Sending sending_{0};  ///< by delivery-id
 
   std::optional<std::uint32_t> arriving_id_;
   bool is_arriving_settled_ = false;

@@ -173,24 +173,31 @@ struct AmqpClient::Channel {
     return nullptr;
   }
 
-  /// `open`: places in `records` by the number of their publish.
-  void take_confirm(const Records& records, std::map<std::uint64_t, std::size_t>& open, Refusals& refusals) {
+  /// A nack may overtake the acks of earlier publishes, which wait for a disk.
+  void take_confirm(const Records& records, Sending& sending) {
+    auto& open = sending.open;
+    const auto settle = [&](const auto* confirm, bool is_taken) {
+      if (!confirm) return;
+      const std::uint64_t tag = confirm->delivery_tag.value;
+      const auto first = confirm->multiple ? open.begin() : open.lower_bound(tag), end = open.upper_bound(tag);
+      if (!is_taken && first != end)
+        sending.refuse(first->second,
+                       {.reason = "the broker has refused a message: is its queue full?", .is_for_now = true});
+      open.erase(first, end);
+    };
     const amqp::Method answer = next_method();
-    if (std::holds_alternative<amqp::BasicNack>(answer))
-      socket.fail("the broker has refused a message: is its queue full?");
-    if (const auto* ack = std::get_if<amqp::BasicAck>(&answer))
-      open.erase(ack->multiple ? open.begin() : open.lower_bound(ack->delivery_tag.value),
-                 open.upper_bound(ack->delivery_tag.value));
+    settle(std::get_if<amqp::BasicAck>(&answer), true);
+    settle(std::get_if<amqp::BasicNack>(&answer), false);
     const auto* returned = std::get_if<amqp::BasicReturn>(&answer);
     if (!returned) return;
     // It comes before its confirm, and has no number: it is the first that looks the same.
     const Record back = read_content(returned->exchange, returned->routing_key);
     for (const auto& [number, place] : open) {
       const Record& sent = records[place];
-      if (sent.key != back.key || refusals.contains(place)) continue;
+      if (sent.key != back.key || sending.refusals.contains(place)) continue;
       if (back.id.empty() ? sent.value.value_or("") != *back.value : !sent.id.ends_with(back.id)) continue;
-      refusals[place] = {"no queue gets the key '" + *sent.key + "' from the exchange '" + sent.topic + "'", true};
-      return;
+      return sending.refuse(place,
+                            {"no queue gets the key '" + *sent.key + "' from the exchange '" + sent.topic + "'", true});
     }
     socket.fail("the broker returns a message that it was not sent");
   }
@@ -222,17 +229,17 @@ AmqpClient::~AmqpClient() = default;
 Refusals AmqpClient::publish(const Records& records) {
   Channel& it = *channel_;
   if (!std::exchange(it.confirms, true)) it.ask<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{});
-  Refusals refusals;
-  std::map<std::uint64_t, std::size_t> open;
-  for (std::size_t place = 0; place < records.size(); ++place) {
-    while (open.size() >= kMostUnconfirmed) it.take_confirm(records, open, refusals);
+  Sending sending{records.size()};
+  for (std::size_t place = 0; place < sending.end; ++place) {
+    while (sending.open.size() >= kMostUnconfirmed) it.take_confirm(records, sending);
+    if (place >= sending.end) break;
     if (const char* const reason = it.write_publish(records[place]))
-      refusals[place] = {reason};
+      sending.refuse(place, {reason});
     else
-      open.emplace_hint(open.end(), ++it.published, place);
+      sending.open.emplace_hint(sending.open.end(), ++it.published, place);
   }
-  while (!open.empty()) it.take_confirm(records, open, refusals);
-  return refusals;
+  while (sending.awaits_answers()) it.take_confirm(records, sending);
+  return std::move(sending.refusals);
 }
 
 void AmqpClient::check_usable() {

@@ -142,14 +142,14 @@ std::optional<std::string> MqttClient::write_publish(const Record& record, mqtt:
   return std::nullopt;
 }
 
-void MqttClient::take_publish_answer(std::map<std::uint16_t, std::size_t>& open, Refusals& refusals) {
+void MqttClient::take_publish_answer(Sending& sending) {
+  auto& open = sending.open;
   const auto settle = [&](const auto* answer, bool is_last) {
     const auto found = answer ? open.find(answer->packet_id.value) : open.end();
     if (found == open.end()) return false;
-    if (is_for_good(answer->reason))
-      refusals[found->second] = {sentence_of(answer->reason, answer->properties, "refused")};
-    else
-      check(answer->reason, answer->properties, "refused");
+    if (mqtt::is_failure(answer->reason))
+      sending.refuse(found->second, {.reason = sentence_of(answer->reason, answer->properties, "refused"),
+                                     .is_for_now = !is_for_good(answer->reason)});
     if (is_last || mqtt::is_failure(answer->reason))
       open.erase(found);
     else
@@ -164,25 +164,25 @@ void MqttClient::take_publish_answer(std::map<std::uint16_t, std::size_t>& open,
 
 Refusals MqttClient::publish(const Records& records, std::uint8_t qos, bool retain) {
   if (qos > most_qos_) socket_.fail("the broker has no QoS above " + std::to_string(most_qos_));
-  Refusals refusals;
-  std::map<std::uint16_t, std::size_t> open;  // places by packet identifier
+  Sending sending{records.size()};
   mqtt::Publish model;
   model.qos = static_cast<mqtt::QoS>(qos);
   model.retain = retain;
-  for (std::size_t place = 0; place < records.size(); ++place) {
+  for (std::size_t place = 0; place < sending.end; ++place) {
     const auto id = static_cast<std::uint16_t>(qos == 0 ? 0 : place % UINT16_MAX + 1);
-    while (open.size() >= window_ || open.contains(id)) take_publish_answer(open, refusals);
+    while (sending.open.size() >= window_ || sending.open.contains(id)) take_publish_answer(sending);
+    if (place >= sending.end) break;
     model.packet_id = PacketId(id);
     if (auto reason = write_publish(records[place], model))
-      refusals[place] = {std::move(*reason)};
+      sending.refuse(place, {std::move(*reason)});
     else if (qos != 0)
-      open[id] = place;
+      sending.open[id] = place;
   }
-  while (!open.empty()) take_publish_answer(open, refusals);
-  if (qos != 0) return refusals;
+  while (sending.awaits_answers()) take_publish_answer(sending);
+  if (qos != 0) return std::move(sending.refusals);
   mqtt::encode_pingreq(socket_.outbox());
   if (!std::holds_alternative<mqtt::Pingresp>(next_answer())) socket_.fail("the broker does not answer with PINGRESP");
-  return refusals;
+  return std::move(sending.refusals);
 }
 
 void MqttClient::check_usable() {

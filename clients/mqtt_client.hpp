@@ -56,7 +56,7 @@ class MqttClient {
   void take_subscription_answer(const mqtt::Packet& packet);
   /// Or why it cannot be sent.
   std::optional<std::string> write_publish(const Record& record, mqtt::Publish message);
-  void take_publish_answer(std::map<std::uint16_t, std::size_t>& open, Refusals& refusals);
+  void take_publish_answer(Sending& sending);
   void check(mqtt::ReasonCode reason, const mqtt::Properties& properties, const std::string& what) const;
   const std::string& checked_text(const std::string& text) const;
 

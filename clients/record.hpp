@@ -3,6 +3,7 @@
 // A message as clients send and receive it, whatever protocol carries it.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -28,11 +29,27 @@ using TakeRecord = std::function<bool(Record&)>;
 inline constexpr std::string_view kContentType = "braid.content-type", kReplyTo = "braid.reply-to",
                                   kCorrelationId = "braid.correlation-id";
 
-/// Why the other side will never take a record.
+/// Why the other side has not taken a record.
 struct Refusal {
   std::string reason;
   bool is_unroutable = false;
+  bool is_for_now = false;  ///< as by a full queue. Nothing is known of the records behind it
 };
 using Refusals = std::map<std::size_t, Refusal>;  ///< by the record's place
+
+/// Records on their way. It ends before the first that is refused for now, when all before that have their answer.
+struct Sending {
+  std::size_t end;
+  std::map<std::uint64_t, std::size_t> open = {};  ///< places, by the number that the protocol gives them
+  Refusals refusals = {};
+
+  void refuse(std::size_t place, Refusal refusal) {
+    if (refusal.is_for_now) end = std::min(end, place);
+    refusals[place] = std::move(refusal);
+  }
+  bool awaits_answers() const {
+    return std::any_of(open.begin(), open.end(), [this](const auto& each) { return each.second < end; });
+  }
+};
 
 }  // namespace braid::clients

@@ -44,6 +44,14 @@ struct Rejection {
   std::size_t index;  ///< in the batch
   std::string reason;
 };
+/// Unavailable, when the target has the first items but for those that it has rejected. The next driver gets the rest:
+/// a full queue or a quota may never take a whole batch at once.
+struct Interrupted : Unavailable {
+  Interrupted(const std::string& why, std::size_t first_open, std::vector<Rejection> rejected)
+      : Unavailable(why), done(first_open), rejections(std::move(rejected)) {}
+  std::size_t done;                   ///< so many, and not all
+  std::vector<Rejection> rejections;  ///< those behind them do not count
+};
 
 /// A line of a family's schema.
 struct Option {

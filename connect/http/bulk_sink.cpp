@@ -77,10 +77,12 @@ void BulkSink::deliver(std::vector<const Piece*> request) {
       const auto middle = request.begin() + static_cast<std::ptrdiff_t>(request.size() / 2);
       deliver({request.begin(), middle});
       return deliver({middle, request.end()});
+    } catch (const Unavailable& why) {
+      throw Interrupted(why.what(), request.front()->index, std::move(rejected_));
     }
 }
 
-/// The runtime would begin the batch anew, and with a target that fails now and then never get to its end.
+/// The runtime's pauses grow until a batch is whole: too long for a target that fails now and then.
 Leftover BulkSink::try_request(Pieces request) try { return send_request(request); } catch (const Unavailable& why) {
   if (!has_begun_) throw;
   Leftover left;

@@ -38,7 +38,7 @@ class Publisher final : public Sink {
         name_(task.options.text(kind == Kind::bucket ? "key" : "subject")),
         connection_(task) {}
 
-  std::vector<Rejection> write(std::span<const Item> items) override {
+  std::vector<Rejection> write(std::span<const Item> items) override try {
     if (connection_->is_closed()) connection_.emplace(task_);
     reasons_.clear();
     const bool is_answered = kind_ != Kind::core;
@@ -53,9 +53,12 @@ class Publisher final : public Sink {
       }
     if (!is_answered) connection_->flush(task_.options.number("timeout"));
     while (!open_.empty()) take_answer();
-    std::vector<Rejection> rejections;
-    for (const auto& [index, reason] : reasons_) rejections.push_back({index, reason});
-    return rejections;
+    return peer::rejections_of(reasons_);
+  } catch (const Unavailable& why) {
+    if (open_.empty()) throw;
+    std::size_t done = items.size();
+    for (const auto& each : open_) done = std::min(done, each.second.index);
+    throw Interrupted(why.what(), done, peer::rejections_of(reasons_));
   }
 
  private:

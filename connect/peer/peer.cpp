@@ -93,6 +93,12 @@ std::string identity_of(const Task& task, const Item& item) {
   return identity;
 }
 
+std::vector<Rejection> rejections_of(const std::map<std::size_t, std::string>& reasons) {
+  std::vector<Rejection> rejections;
+  for (const auto& [index, reason] : reasons) rejections.push_back({index, reason});
+  return rejections;
+}
+
 bool travels(std::string_view header) {
   return header != "braid.amqp" && header != "braid.amqp10";
 }
@@ -161,12 +167,12 @@ std::vector<Rejection> RecordSink::write(std::span<const Item> items) {
     } catch (const Refused& refusal) {
       reasons[index] = refusal.what();
     }
-  for (const auto& [place, refusal] : send(records))
+  for (const auto& [place, refusal] : send(records)) {
+    if (refusal.is_for_now) throw Interrupted(refusal.reason, indexes[place], rejections_of(reasons));
     if (!(refusal.is_unroutable && drops_unroutable_)) reasons[indexes[place]] = refusal.reason;
+  }
   used_ms_ = clients::steady_ms();
-  std::vector<Rejection> rejections;
-  for (const auto& [index, reason] : reasons) rejections.push_back({index, reason});
-  return rejections;
+  return rejections_of(reasons);
 }
 
 }  // namespace braid::connect::peer

@@ -38,6 +38,9 @@ std::optional<Pattern> pattern_if_given(const Options& options, std::string_view
 /// The same at each try, and of no other item.
 std::string identity_of(const Task& task, const Item& item);
 
+/// `reasons`: by the index in the batch.
+std::vector<Rejection> rejections_of(const std::map<std::size_t, std::string>& reasons);
+
 /// Whether a header means something to another broker: not those in which we keep a message of AMQP as it came.
 bool travels(std::string_view header);
 

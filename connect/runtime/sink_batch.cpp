@@ -56,12 +56,14 @@ void divide_by_topic(SinkBatch& batch) {
   batch.origins = std::move(origins);
 }
 
-/// Nothing when all of several were refused because of some.
-std::optional<std::vector<Rejection>> offer(Sink& sink, std::span<const Item> items) try {
-  return sink.write(items);
-} catch (const Refused& refusal) {
-  if (items.size() > 1) return std::nullopt;
-  return std::vector<Rejection>{{0, refusal.what()}};
+/// The target has answered for so many items of the next range.
+void pass_items(SinkBatch& batch, const Worker& worker, std::size_t count, const std::vector<Rejection>& rejections) {
+  auto& [first, end] = batch.to_write.back();
+  for (const Rejection& each : rejections)
+    if (each.index < count && batch.origins[first + each.index])
+      batch.dead.push_back({*item_for(batch, *worker.plan, *std::exchange(batch.origins[first + each.index], nullptr)),
+                            worker.harmless(each.reason)});
+  if ((first += count) == end) batch.to_write.pop_back();
 }
 
 }  // namespace
@@ -83,16 +85,19 @@ void SinkBatch::write(Worker& worker) {
   while (!to_write.empty()) {
     if (worker.task.is_ending) throw Unavailable("it ends");
     const auto [first, end] = to_write.back();
-    const auto rejections = offer(*worker.sink, std::span(items).subspan(first, end - first));
-    to_write.pop_back();
-    if (!rejections) {
-      to_write.insert(to_write.end(), {{(first + end) / 2, end}, {first, (first + end) / 2}});
-      continue;
+    try {
+      pass_items(*this, worker, end - first, worker.sink->write(std::span(items).subspan(first, end - first)));
+    } catch (const Interrupted& interruption) {
+      pass_items(*this, worker, interruption.done, interruption.rejections);
+      throw;
+    } catch (const Refused& refusal) {
+      if (end - first == 1) {
+        pass_items(*this, worker, 1, {Rejection{0, refusal.what()}});
+        continue;
+      }
+      to_write.back().first = (first + end) / 2;
+      to_write.emplace_back(first, (first + end) / 2);
     }
-    for (const Rejection& each : *rejections)
-      if (each.index < end - first && origins[first + each.index])
-        dead.push_back({*item_for(*this, *worker.plan, *std::exchange(origins[first + each.index], nullptr)),
-                        worker.harmless(each.reason)});
   }
   for (std::size_t i = 0; i < items.size(); ++i)
     if (origins[i]) {
