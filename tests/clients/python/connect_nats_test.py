@@ -161,6 +161,18 @@ class Nats(PeerCase):
         self.assertEqual([(each.key(), each.value()) for each in self.records("all-devices", 3)], [(b"b", b"2"), (b"a", b"3"), (b"b", None)])
         self.assertEqual(self.do(bucket.keys()), ["a"])
 
+    def test_a_value_that_a_full_bucket_has_put_off_does_not_replace_a_newer_one(self):
+        self.jetstream()
+        bucket = self.do(self.js.create_key_value(bucket="devices", max_bytes=4000))
+        self.do(bucket.put("other", b"x" * 3000))
+        self.topic("devices")
+        self.produce("devices", [("a", "old" * 700), ("a", "new")])
+        name = self.connector("nats-kv", self.port)
+        self.complains(name, "maximum bytes")
+        self.do(bucket.purge("other"))
+        self.drained(name)
+        self.assertEqual(self.do(bucket.get("a")).value[:3], b"new")
+
     def test_a_server_that_stands_still_is_noticed(self):
         self.jetstream()
         self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"]))
