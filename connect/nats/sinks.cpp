@@ -2,6 +2,7 @@
 //
 // One sink for all three: a stream is a subject that answers, and a bucket a stream whose subjects are its keys.
 #include <algorithm>
+#include <set>
 
 #include "connect/nats/connection.hpp"
 
@@ -44,6 +45,7 @@ class Publisher final : public Sink {
     const bool is_answered = kind_ != Kind::core;
     for (std::size_t index = 0; index < items.size(); ++index) try {
         const Item message = message_for(items[index]);
+        if (kind_ == Kind::bucket) await_turn(message.topic);
         const std::string reply = is_answered ? connection_->new_reply() : "";
         connection_->publish(message, reply);
         if (is_answered) open_[reply] = {index, message.topic};
@@ -81,6 +83,13 @@ class Publisher final : public Sink {
     return message;
   }
 
+  /// A value that is put off would come again behind a later one of its key, whose own repetition the server drops.
+  void await_turn(const std::string& subject) {
+    // Else the library sends a millisecond later.
+    if (open_keys_.contains(subject)) connection_->flush(task_.options.number("timeout"));
+    while (!open_keys_.insert(subject).second) take_answer();
+  }
+
   void take_answer() {
     const Message answer = connection_->next_answer(connection_->answers());
     const auto found = open_.find(answer.item.topic);
@@ -96,6 +105,7 @@ class Publisher final : public Sink {
       reasons_[found->second.index] = said.find("error")->text("description");
     else
       checked(said, "subject '" + found->second.subject + "'");
+    open_keys_.erase(found->second.subject);
     open_.erase(found);
   }
 
@@ -108,6 +118,7 @@ class Publisher final : public Sink {
   const Pattern name_;
   std::optional<Connection> connection_;
   std::map<std::string, Open> open_;  ///< by the subject of the answer
+  std::set<std::string> open_keys_;   ///< of those, in a bucket
   std::map<std::size_t, std::string> reasons_;
 };
 
