@@ -190,6 +190,9 @@ faults: [{at: 8s, do: crash, node: leader}]
     def test_a_data_node_whose_links_fail_in_turn_acknowledges_nothing_that_its_successor_would_keep(self):
         self.simulate(CHAOS.with_stem("cut_off_in_turn"), "--seeds=1..16")
 
+    def test_a_data_node_that_is_cut_off_as_it_begins_acknowledges_nothing_that_its_successor_would_keep(self):
+        self.simulate(CHAOS.with_stem("cut_off_at_promotion"), "--seeds=1..40")
+
     def test_the_loss_of_one_follower_does_not_hold_up_the_data_nodes_clients(self):
         """Neither when its lanes rest, as they do here, nor when the catalog has to elect."""
         scenario = """
