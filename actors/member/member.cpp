@@ -277,8 +277,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// Also while the node stops: its successor waits for its word.
   void look_at_lease() {
     if (!replica_ || !noted_ || status_.phase != cluster::Phase::member) return;
-    const auto former = has_anybody_served() ? std::optional(dues_.known().served->node) : std::nullopt;
-    replica_->tell_ended_lease(succession_.look(situation(), former, replica_->pulses(), loop().now_ms()));
+    const auto& served = dues_.known().served;
+    const auto former = served ? std::optional(served->node) : std::nullopt;
+    const bool is_unsure = tenure_.is_anothers_since(served ? served->epoch : LeaderEpoch{0});
+    replica_->tell_ended_lease(succession_.look(situation(), former, replica_->pulses(), loop().now_ms(), is_unsure));
   }
 
   void look() {

@@ -9,6 +9,8 @@
 // - All other keepers say so, as they do at once when it has fallen silent for all together.
 // - A lease has passed since the shards were won, after which nobody has renewed it.
 //
+// Only the last counts where it is not sure who the former is: a node serves before the catalog has that.
+//
 // Pure.
 #pragma once
 
@@ -19,9 +21,9 @@ namespace braid::member {
 
 class Succession {
  public:
-  /// `former` has served last. Returns what this node's pulses are to say.
+  /// `former` has served last, unless another has begun unnoted. Returns what this node's pulses are to say.
   std::optional<NodeId> look(const Situation& now, std::optional<NodeId> former, const cluster::LastPulses& pulses,
-                             std::int64_t now_ms);
+                             std::int64_t now_ms, bool may_another_have_begun = false);
   /// As of the last look: this node is appointed and leads the shards, and no other reads from clients as their leader.
   bool may_begin() const { return may_begin_; }
 

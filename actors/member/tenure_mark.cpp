@@ -1,6 +1,9 @@
 // Braid, Apache-2.0.
 #include "actors/member/tenure_mark.hpp"
 
+#include "actors/member/first_commands.hpp"
+#include "config/json.hpp"
+
 namespace braid::member {
 namespace {
 
@@ -32,6 +35,15 @@ Bytes TenureMark::note_own(std::uint64_t index) {
 bool TenureMark::is_own_in(const CatalogChange& whole) const {
   const DefinitionEdit mark = tenure_mark_in(whole);
   return mark.value && mark.value->view() == own_;
+}
+
+/// A node's epoch is of an index behind its mark's, and before the next one's.
+bool TenureMark::is_anothers_since(LeaderEpoch epoch) const {
+  if (!known_.value || known_.value->view() == own_) return false;
+  const Json mark = parse_json(known_.value->view()).value_or({});
+  const Json* member = mark.find("index");
+  const auto* index = member ? member->get<std::int64_t>() : nullptr;
+  return !index || epoch_of_index(static_cast<std::uint64_t>(*index)) >= epoch;
 }
 
 }  // namespace braid::member

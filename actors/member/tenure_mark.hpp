@@ -4,6 +4,8 @@
 // may be committed seconds later, and would be in force only behind the next failover. So each notes a mark of its own
 // before it reads them, and its changes are taken only while that stands: a fencing token. So are its deletions of
 // streams' topics.
+//
+// The mark is also all that the catalog has of a data node that serves, until that has got its word through.
 #pragma once
 
 #include "persistence/catalog/commands.hpp"
@@ -20,6 +22,8 @@ class TenureMark {
   /// The command for a new one, by a node that is the data node as of that index. It is refused if another has come.
   Bytes note_own(std::uint64_t index);
   bool is_own_in(const CatalogChange& whole) const;
+  /// Whether another node may have begun to serve behind the one that began in that epoch.
+  bool is_anothers_since(LeaderEpoch epoch) const;
 
  private:
   DefinitionEdit known_ = tenure_mark_in(CatalogChange{});

@@ -3,6 +3,7 @@
 // Node 2 is appointed and has won the shards. Node 1 has served last, and node 3 is the third keeper.
 #include "actors/member/succession.hpp"
 
+#include <array>
 #include <catch2/catch.hpp>
 
 namespace braid::member {
@@ -48,6 +49,15 @@ TEST_CASE_METHOD(Succeeding, "a successor takes the former data node's word, unl
   CHECK(!begins_at(10'000));
   pulses[former].at_ms = 9900;
   CHECK(begins_at(10'000));
+}
+
+TEST_CASE_METHOD(Succeeding, "a successor waits for a lease where another may have begun unnoted", "[member]") {
+  const auto noted_last = std::array<std::optional<NodeId>, 3>{former, own, std::nullopt}[GENERATE(0u, 1u, 2u)];
+  pulses[former].ended_lease = former;
+  for (const std::int64_t now_ms : {10'000, 11'500, 11'600}) {
+    succession.look(now, noted_last, pulses, now_ms, true);
+    CHECK(succession.may_begin() == (now_ms == 11'600));
+  }
 }
 
 TEST_CASE_METHOD(Succeeding, "a silent data node is succeeded when no keeper has heard it for a lease", "[member]") {
