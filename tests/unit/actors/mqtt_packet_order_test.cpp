@@ -179,3 +179,21 @@ TEST_CASE("who subscribes during a stream of messages misses none behind its SUB
     }
   }
 }
+
+TEST_CASE("of very many changes of subscriptions that come at once only some hundred are under way") {
+  constexpr std::size_t kPackets = 3000;
+  const bool subscribes = GENERATE(true, false);
+  MqttWorld world(
+      test_seed(), [](Settings& settings) { settings.loops = 1; }, 1u << 20);
+  MqttSim& client = world.client({.client_id = "restless"});
+  const std::uint64_t& taken = world.node().services(0).metrics.mqtt_packets_received;
+  MqttPackets packets;
+  for (std::size_t i = 0; i < kPackets; ++i) subscribes ? packets.subscribe("a") : packets.unsubscribe("a");
+  client.write(packets.finish());
+  std::uint64_t seen = taken, most_at_once = 0;
+  REQUIRE(client.wait([&] {
+    most_at_once = std::max(most_at_once, taken - std::exchange(seen, taken));
+    return client.subacks.size() + client.unsubacks == kPackets;
+  }));
+  CHECK(most_at_once < kPackets / 2);
+}
