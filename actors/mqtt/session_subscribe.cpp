@@ -25,7 +25,8 @@ namespace {
 
 constexpr std::size_t kLinesPerTurn = 500;
 constexpr std::size_t kMostFiltersInEvent = 100;
-/// Packets of a lasting session that wait for the disk: SUBSCRIBE and UNSUBSCRIBE, and PUBREL. More are not read.
+/// Packets that wait for a router or the disk: SUBSCRIBE and UNSUBSCRIBE, and a lasting session's PUBREL. More are not
+/// read: CAF looks through all open requests for each new one and each answer.
 constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
 /// What a line of theirs takes meanwhile, beside its filter.
 constexpr std::size_t kChangedLineBytes = 128;
@@ -60,7 +61,8 @@ bool Session::waits(PacketType type) {
       [[fallthrough]];
     case PacketType::subscribe:
       publish_read();
-      return (is_publishing() || (lasting_ && subscribing_ + unsubscribing_ >= kMostChanging)) && !is_stranded_;
+      return (is_publishing() && !is_stranded_) ||
+             (subscribing_ + unsubscribing_ >= kMostChanging && !(lasting_ && is_stranded_));
     case PacketType::pubrel:
       return lasting_ && lasting_->completed.size() + lasting_->completing >= kMostReleasing && !is_stranded_;
     default:
