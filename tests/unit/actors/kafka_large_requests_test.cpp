@@ -3,6 +3,7 @@
 // Requests about thousands of partitions: they are worked on in slices or on another thread, and nobody can tell by the
 // answers.
 #include "actors/node/node.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {
@@ -120,6 +121,30 @@ TEST_CASE("very many topics are created and described by one request each") {
   REQUIRE(described.size() == std::size_t{kTopics});
   for (std::size_t i = 1; i < described.size(); ++i) CHECK(described[i].configs.size() > 30);
   CHECK(described[0].error_code == ErrorCode::unknown_topic_or_partition);
+}
+
+TEST_CASE("look-ups of offsets that wait for the disk hold their client back, though they are answered") {
+  constexpr std::uint64_t kRequests = 1000;
+  const std::int32_t timeout_ms = GENERATE(0, 1);
+  KafkaWorld world([](Settings& settings) { settings.storage.tail_cache_bytes = 0; });
+  world.create_topic("t");
+  auto& client = world.client();
+  client.call<ProduceResponse>(produce_to("t", 0, make_batch({std::string(100'000, 'x')})), 7);
+  world.world().run_for(1000);
+  const auto begun = [&world] {
+    return world.node().services(0).metrics.kafka_requests + world.node().services(1).metrics.kafka_requests;
+  };
+  const std::uint64_t before = begun();
+  ListOffsetsRequest earliest;
+  earliest.topics.push_back({Text("t"), {{0, -1, -2}}});
+  earliest.timeout_ms = timeout_ms;
+  hang_disk(world.machine(), true);
+  std::int32_t last = 0;
+  for (std::uint64_t i = 0; i < kRequests; ++i) last = client.send(earliest, 10);
+  world.world().run_for(1000);
+  CHECK(begun() - before < kRequests / 2);
+  hang_disk(world.machine(), false);
+  CHECK(client.wait(last));
 }
 
 }  // namespace braid::test
