@@ -19,6 +19,9 @@ namespace braid::kafka {
 
 namespace {
 
+/// One costs its client a dozen bytes, and may have a batch read from the disk ahead of everybody else's reads.
+constexpr std::size_t kMostOpenQuestions = 256;
+
 /// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it.
 Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
   const TlsFacts* const tls = stream.tls();
@@ -321,14 +324,18 @@ void Session::release_requests() {
   if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
 }
 
+void Session::end_question() {
+  if (--questions_ == kMostOpenQuestions && !reading_frames_ && !ended_ && has_stream()) put_back_pressure();
+}
+
 // -- limits -----------------------------------------------------------------------------------------------------------
 
 bool Session::overloaded() {
   const LimitSettings& limits = services_.settings.limits;
   budget_.set(queue_.bytes() - std::min(standing_bytes_, queue_.standing_bytes()));
-  return holds_ > 0 || share_fetches_ > 1 || routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
-         queue_.bytes() > limits.max_inflight_bytes || budget_.should_wait() ||
-         stream().unsent_bytes() > limits.max_send_buffer_bytes;
+  return holds_ > 0 || questions_ > kMostOpenQuestions || share_fetches_ > 1 || routing_delayed_ != 0 ||
+         muted_for_ms() > 0 || room_timer_.running() || queue_.bytes() > limits.max_inflight_bytes ||
+         budget_.should_wait() || stream().unsent_bytes() > limits.max_send_buffer_bytes;
 }
 
 /// What was received and not started stays in the stream's buffer; it is offered again when reading goes on.

@@ -141,6 +141,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// While held, no further request is begun (large_requests.hpp).
   void hold_requests() { ++holds_; }
   void release_requests();
+  /// A question to a partition (handlers/fan_out.hpp). No further request is begun while many are open.
+  void begin_question() { ++questions_; }
+  void end_question();
   bool is_ended() const { return ended_; }
   /// The request is done and has no answer.
   void respond_nothing(const Call& call) { answer(call, {}); }
@@ -308,6 +311,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::deque<std::shared_ptr<FetchWork>> fetches_;  ///< the first one is at work when `fetching_`
   bool fetching_ = false;
   int share_fetches_ = 0;
+  std::size_t questions_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
   struct SequenceGap {

@@ -23,11 +23,13 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   template <class Request, class Fill>
   void ask(const OpenPartition& partition, Request question, Fill fill) {
     ++left_;
+    session.begin_question();
     partition.request(
         &session, std::move(question),
         [self = this->shared_from_this(), fill = std::move(fill)](const PartitionReply<Request>& reply) mutable {
           fill(self->response, reply);
           self->one_done();
+          self->session.end_question();
         });
   }
   /// When everything was asked. With `timeout_ms` above 0 the answer goes out by then, with what is in the places that
