@@ -9,6 +9,7 @@
 #include "codecs/amqp10/frames.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_world.hpp"
 
 namespace braid::test {
@@ -52,6 +53,9 @@ class ResumingClient final : public StreamHandler {
   void attach(bool is_receiver, amqp10::Value unsettled = {}) {
     amqp10::Terminus terminus;
     terminus.address = "q";
+    attach_to(terminus, is_receiver, unsettled);
+  }
+  void attach_to(const amqp10::Terminus& terminus, bool is_receiver, amqp10::Value unsettled = {}) {
     ByteWriter bytes;
     amqp10::Writer to(bytes);
     amqp10::encode(to, is_receiver ? amqp10::Descriptor::source : amqp10::Descriptor::target, terminus);
@@ -115,6 +119,54 @@ TEST_CASE("a receiver that resumes is not told that its outcomes hold while thei
   receiver.attach(true, amqp10::Value::of(unsettled.view()));
   CHECK(receiver.hears(amqp10::Descriptor::close));
   CHECK_FALSE(receiver.hears(amqp10::Descriptor::attach));
+}
+
+TEST_CASE("a connection is not listened to while the links that it has detached wait for the disk") {
+  const bool is_stream = GENERATE(false, true);
+  KafkaWorld world([](Settings& settings) {
+    settings.amqp_protocol.bare_addresses = true;
+    settings.storage.tail_cache_bytes = 0;
+  });
+  Loop& clients = world.world().add_node("clients").loop();
+  {
+    ResumingClient sender(world.world(), clients);
+    sender.attach(false);
+    REQUIRE(sender.hears(amqp10::Descriptor::flow));
+    amqp10::Transfer transfer;
+    transfer.delivery_id = 0u;
+    transfer.tag = "tag";
+    sender.say(transfer, std::string_view("\0\x53\x70\xc0\2\1\x41\0\x53\x77\xa1\1x", 13));
+    REQUIRE(sender.hears(amqp10::Descriptor::disposition));
+  }
+  world.restart();
+  world.create_topic("s");
+  world.client().call<kafka::ProduceResponse>(produce_to("s", 0, make_batch({std::string(100'000, 'x')})), 9);
+  world.world().run_for(1000);
+
+  ByteWriter filters;
+  amqp10::Writer to(filters);
+  const auto entries = to.open_map();
+  to.symbol("offset").descriptor(amqp10::Descriptor::stream_offset).ulong(0).close(entries);
+  amqp10::Terminus source;
+  source.address = is_stream ? "s" : "q";
+  source.copies = true;
+  if (is_stream) source.filters = amqp10::Value::of(filters.view());
+  amqp10::Flow credit;
+  credit.incoming_window = 100;
+  credit.handle = 0u;
+  credit.link_credit = 1u;
+  ResumingClient restless(world.world(), clients);
+  hang_disk(world.machine(), true);
+  for (int i = 0; i < 50; ++i) {
+    restless.attach_to(source, true);
+    restless.say(credit);
+    world.world().run_for(100);
+    restless.say(amqp10::Detach{0, true});
+  }
+  restless.say(amqp10::Ending{amqp10::Descriptor::close});
+  CHECK_FALSE(restless.hears(amqp10::Descriptor::close));
+  hang_disk(world.machine(), false);
+  CHECK(restless.hears(amqp10::Descriptor::close));
 }
 
 TEST_CASE("a sender that has overdrawn a link is listened to again when there is memory, though the link has failed") {

@@ -1,0 +1,170 @@
+// Braid, Apache-2.0.
+//
+// What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
+// answered at once, and their reads take as long as the disk does.
+#include <map>
+
+#include "actors/node/node.hpp"
+#include "codecs/amqp/codec.hpp"
+#include "codecs/amqp/decoder.hpp"
+#include "codecs/amqp/encoder.hpp"
+#include "model/receive_buffer.hpp"
+#include "runtime/simulation/sim_faults.hpp"
+#include "support/seed.hpp"
+#include "unit/actors/kafka_world.hpp"
+
+namespace braid::test {
+
+namespace {
+
+/// A connection with a channel; it counts the methods that it is sent.
+class CancellingClient final : public StreamHandler {
+ public:
+  CancellingClient(SimWorld& world, Loop& loop) : world_(world), loop_(loop) {
+    world_.on(loop_, [this] {
+      loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
+        REQUIRE(made);
+        stream_ = std::move(*made);
+        stream_->start(*this);
+        ByteWriter out;
+        out.raw(amqp::protocol_header);
+        stream_->write(out.finish());
+      });
+    });
+    REQUIRE(hears("connection.start", 1));
+    amqp::ConnectionStartOk start;
+    start.response.text = std::string_view("\0guest\0guest", 12);
+    say(start, 0);
+    REQUIRE(hears("connection.tune", 1));
+    say(amqp::ConnectionTuneOk{1, 131072, 0}, 0);
+    say(amqp::ConnectionOpen{}, 0);
+    open_channel();
+    REQUIRE(hears("basic.qos-ok", 1));
+  }
+  ~CancellingClient() {
+    world_.on(loop_, [this] { stream_.reset(); });
+  }
+
+  template <class M>
+  void say(const M& method, amqp::ChannelNumber channel = 1) {
+    ByteWriter out;
+    amqp::encode_method(out, channel, method);
+    world_.on(loop_, [&] { stream_->write(out.finish()); });
+  }
+  void open_channel() {
+    say(amqp::ChannelOpen{});
+    say(amqp::BasicQos{.prefetch_count = 1});
+  }
+  /// The stream "s" from its beginning, with the tag "t".
+  void consume() {
+    amqp::TableWriter arguments;
+    arguments.put("x-stream-offset", std::int64_t{0});
+    amqp::BasicConsume request;
+    request.queue = "s";
+    request.consumer_tag = "t";
+    request.arguments = arguments.table();
+    say(request);
+  }
+  void cancel() {
+    amqp::BasicCancel request;
+    request.consumer_tag = "t";
+    say(request);
+  }
+  bool hears(const std::string& method, std::size_t times) {
+    return world_.run_until([&] { return heard_[method] >= times; }, 10000);
+  }
+
+ private:
+  void on_read(ReceiveBuffer& buffer) override {
+    for (amqp::Frame frame;;) {
+      const auto step = decoder_.next(buffer.readable(), frame);
+      if (step.status != amqp::Decoder::Status::frame) return;
+      if (amqp::Method method; frame.type == amqp::FrameType::method && !amqp::decode_method(frame.payload, {}, method))
+        ++heard_[std::string(amqp::info_of(method).name)];
+      buffer.skip(step.bytes);
+    }
+  }
+  void on_drained() override {}
+  void on_closed(CloseReason) override {}
+
+  SimWorld& world_;
+  Loop& loop_;
+  amqp::Decoder decoder_{1 << 20, amqp::Decoder::Peer::server};
+  std::unique_ptr<Stream> stream_;
+  std::map<std::string, std::size_t> heard_;
+};
+
+/// The first partition of the topic "s" has a record that is on the disk only.
+struct CancelWorld : KafkaWorld {
+  static constexpr std::int32_t kPartitions = 20;
+
+  CancelWorld() : KafkaWorld([](Settings& with) { with.storage.tail_cache_bytes = 0; }, test_seed()) {
+    create_topic("s", kPartitions);
+    client().call<kafka::ProduceResponse>(produce_to("s", 0, make_batch({std::string(100'000, 'x')})), 9);
+    world().run_for(1000);
+  }
+  MemoryBudget& budget() { return node().services(0).budget; }
+
+  Loop& clients = world().add_node("clients").loop();
+};
+
+}  // namespace
+
+TEST_CASE("a connection gets no further consumers of streams while those that it has ended wait for the disk") {
+  constexpr std::size_t kRounds = 50;
+  const bool closes_channel = GENERATE(false, true);
+  CancelWorld it;
+  CancellingClient restless(it.world(), it.clients), other(it.world(), it.clients);
+  hang_disk(it.machine(), true);
+  for (std::size_t i = 0; i < kRounds; ++i) {
+    restless.consume();
+    if (!closes_channel) {
+      restless.cancel();
+      continue;
+    }
+    // A channel's number is free when its end is answered.
+    restless.say(amqp::ChannelClose{});
+    if (!restless.hears("channel.close-ok", i + 1)) {
+      hang_disk(it.machine(), false);
+      CHECK(restless.hears("channel.close-ok", i + 1));
+      return;
+    }
+    restless.open_channel();
+  }
+  CHECK_FALSE(restless.hears("basic.consume-ok", kRounds));
+  other.consume();
+  CHECK(other.hears("basic.consume-ok", 1));
+
+  hang_disk(it.machine(), false);
+  CHECK(restless.hears("basic.consume-ok", kRounds));
+}
+
+TEST_CASE("a consumer of a stream is counted by its partitions, until it is cancelled") {
+  constexpr std::uint64_t kLeastBytes = CancelWorld::kPartitions * 1000;
+  CancelWorld it;
+  CancellingClient consumer(it.world(), it.clients);
+  hang_disk(it.machine(), true);  // so that it keeps no record
+  it.world().run_for(1000);
+  const std::uint64_t before = it.budget().kept_bytes();
+  consumer.consume();
+  REQUIRE(consumer.hears("basic.consume-ok", 1));
+  it.world().run_for(1000);
+  CHECK(it.budget().kept_bytes() >= before + kLeastBytes);
+  consumer.cancel();
+  REQUIRE(consumer.hears("basic.cancel-ok", 1));
+  CHECK(it.world().run_until([&] { return it.budget().kept_bytes() < before + kLeastBytes; }, 10000));
+  hang_disk(it.machine(), false);
+}
+
+TEST_CASE("a consumer of a stream does not begin while what is on its way has used up the memory") {
+  CancelWorld it;
+  CancellingClient consumer(it.world(), it.clients);
+  BudgetShare others(it.budget());
+  others.set(it.budget().limit_bytes() + 1);
+  consumer.consume();
+  CHECK_FALSE(consumer.hears("basic.consume-ok", 1));
+  others.set(0);
+  CHECK(consumer.hears("basic.deliver", 1));
+}
+
+}  // namespace braid::test
