@@ -43,6 +43,7 @@ struct Consumer {
   std::uint64_t written_bytes = 0;  ///< that have left the session and are not given back to the host yet
   bool grant_due = false;           ///< the session has it on its list of those
   StreamReader stream = {};         ///< who reads for it, when it is not a queue's
+  std::uint64_t stream_bytes = 0;   ///< what that one takes
   std::uint32_t parked = 0;         ///< runs that wait for the channel's prefetch
   bool on_demand = false;           ///< shares the prefetch of its channel
   std::uint64_t promised = 0;       ///< of that, what it was given and has not used
@@ -104,6 +105,7 @@ struct Channel {
   bool touched = false;            ///< the session has it on its list of those that something happened to
   std::uint64_t kept_bytes = 0;    ///< what the session has counted for it
   std::uint64_t parked_bytes = 0;  ///< of `parked`
+  std::uint64_t stream_bytes = 0;  ///< of its consumers
 
   std::string last_queue;  ///< declared last: what "" stands for
 

@@ -45,6 +45,7 @@ Session::behavior_type Session::make_behavior() {
   stream().set_marks(mark, mark);
   last_received_ms_ = last_sent_ms_ = loop().now_ms();
   watch_handshake();
+  set_down_handler([this](const caf::down_msg&) { turn([this] { stream_stopped(); }); });
   return {
       [this](const DeliverMessages& message) { turn([&] { deliver(message); }); },
       [this](const ConsumerCancelled& message) { turn([&] { cancelled(message); }); },

@@ -302,6 +302,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// A topic that nobody has declared is found, as a queue would be.
   bool find_undeclared_stream(Channel& channel, const QueueDeclare& method);
   void consume_stream(Channel& channel, const BasicConsume& method, const std::string& name);
+  void start_stream(Channel& channel, const std::string& name, const std::string& tag, StreamOffset begin, bool nowait);
+  void stop_stream(const StreamReader& reader);
+  void stream_stopped();
 
   // session_deliver.cpp
   void deliver(const DeliverMessages& message);
@@ -416,6 +419,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::function<void(Channel&)> work;
   };
   std::vector<Waiting> waiting_for_publishes_;
+  std::size_t abandoned_readers_ = 0;         ///< of streams: stopped, and not ended yet
+  std::vector<Waiting> waiting_for_readers_;  ///< until these are fewer
   std::vector<ChannelNumber> confirms_due_;
   std::vector<std::pair<std::uint64_t, DirectReplies>> replies_;  ///< by session, of this turn
   std::string scratch_, more_scratch_;

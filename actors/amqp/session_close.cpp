@@ -99,12 +99,12 @@ void Session::release(Channel& channel) {
   }
   channel.consumers.clear();
   channel.wanting.clear();
-  channel.promised = 0;
+  channel.promised = channel.stream_bytes = 0;
   finish_deletion(channel);
 }
 
 void Session::stop_consuming(const Consumer& consumer, bool requeue) {
-  if (consumer.stream) return send(consumer.stream, StopStream{});
+  if (consumer.stream) return stop_stream(consumer.stream);
   ask(
       this, access_.queue_host(consumer.loop), StopConsuming{consumer.queue, id(), consumer.number, requeue, false},
       [](const ConsumeStopped&) {}, [](caf::error) {});

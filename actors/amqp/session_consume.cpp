@@ -167,6 +167,8 @@ void Session::erase_consumer(Channel& channel, std::uint64_t number) {
   const auto found = consumers_.find(number);
   if (found == consumers_.end()) return;
   channel.promised -= found->second->promised;
+  channel.stream_bytes -= found->second->stream_bytes;
+  touch(channel);
   channel.consumers.erase(found->second->tag);
   consumers_.erase(found);
   --services_.metrics.amqp_consumers;

@@ -35,7 +35,8 @@ void Session::count_kept() {
     channel->touched = false;
     const std::uint64_t bytes = kChannelBytes + channel->content.memory_bytes() +
                                 channel->unacknowledged.memory_bytes() + channel->consumers.size() * kConsumerBytes +
-                                channel->parked_bytes + (channel->gates ? gated_bytes(*channel) : 0) +
+                                channel->stream_bytes + channel->parked_bytes +
+                                (channel->gates ? gated_bytes(*channel) : 0) +
                                 (channel->transaction ? channel->transaction->memory_bytes() : 0);
     kept_bytes_ += bytes - std::exchange(channel->kept_bytes, bytes);
   }

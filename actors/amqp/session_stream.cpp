@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "actors/amqp/session.hpp"
+#include "actors/vhosts/traffic/reader_limits.hpp"
 
 namespace braid::amqp {
 
@@ -40,27 +41,53 @@ void Session::consume_stream(Channel& channel, const BasicConsume& method, const
     }
     begin = *parsed;
   }
+  const auto start = [this, name, begin,
+                      tag = method.consumer_tag.empty() ? make_tag() : std::string(method.consumer_tag),
+                      nowait = method.nowait](Channel& there) { start_stream(there, name, tag, begin, nowait); };
+  if (abandoned_readers_ < kMostAbandonedReaders) return start(channel);
+  send_what_waits();
+  channel.busy = true;
+  waiting_for_readers_.push_back({0, channel.number, channel.serial, start});
+}
+
+void Session::start_stream(Channel& channel, const std::string& name, const std::string& tag, StreamOffset begin,
+                           bool nowait) {
+  const TopicRef topic = access_.find_stream(name);
+  if (!topic) return fail(channel, vhost_->no_queue(name), BasicConsume::info.id);
   auto consumer = std::make_unique<Consumer>();
   consumer->number = next_consumer_++;
   consumer->channel = channel.number;
-  consumer->tag = method.consumer_tag.empty() ? make_tag() : std::string(method.consumer_tag);
+  consumer->tag = tag;
   consumer->queue_name = name;
   consumer->loop = stream_loop;
   consumer->timeout_ms = settings().consumer_timeout_ms;
   note_timeout(consumer->timeout_ms);
   const std::uint64_t number = consumer->number;
   const StreamReader reader = access_.read_stream(name, {nullptr, begin, QueueConsumer(SessionActor(this)), number, 0});
-  if (!reader) return fail(channel, access_.refusal(), id_of_method);
+  if (!reader) return fail(channel, access_.refusal(), BasicConsume::info.id);
   consumer->stream = reader;
+  consumer->stream_bytes = topic->partitions.size() * kStreamPartitionBytes;
+  channel.stream_bytes += consumer->stream_bytes;
   access_.announce_subscription(name);
   channel.consumers.emplace(consumer->tag, number);
   consumers_.emplace(number, std::move(consumer));
   ++services_.metrics.amqp_consumers;
   await<StreamBegun>(channel, reader, AwaitStream{},
-                     [this, reader, number, nowait = method.nowait](Channel& there, const StreamBegun&) {
+                     [this, reader, number, nowait](Channel& there, const StreamBegun&) {
                        started(there, number, {}, nowait);
                        send(reader, GrantCredit{QueueId(0), id(), number, there.prefetch, 0});
                      });
+}
+
+void Session::stop_stream(const StreamReader& reader) {
+  ++abandoned_readers_;
+  monitor(reader);
+  send(reader, StopStream{});
+}
+
+void Session::stream_stopped() {
+  if (--abandoned_readers_ >= kMostAbandonedReaders) return;
+  for (const Waiting& each : std::exchange(waiting_for_readers_, {})) answered(each.channel, each.serial, each.work);
 }
 
 }  // namespace braid::amqp

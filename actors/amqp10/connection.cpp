@@ -4,6 +4,7 @@
 #include "actors/amqp10/connection.hpp"
 
 #include "actors/amqp10/spawn.hpp"
+#include "actors/vhosts/traffic/reader_limits.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp10 {
@@ -57,6 +58,7 @@ Connection::behavior_type Connection::make_behavior() {
   stream().set_marks(most / 8, most / 4);
   last_received_ms_ = last_sent_ms_ = loop().now_ms();
   watch_handshake();
+  set_down_handler([this](const caf::down_msg&) { go_on([this] { --abandoned_readers_; }); });
   return {
       [this](const DeliverMessages& message) { go_on([&] { deliver(message); }); },
       [this](const ConsumerCancelled& message) {
@@ -289,7 +291,8 @@ void Connection::put_back_pressure() {
   // With hysteresis, so that a socket is not stopped and started for every batch.
   const bool is_full = in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
-                       access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
+                       abandoned_readers_ >= amqp::kMostAbandonedReaders || access_.is_over_quota(Direction::produce) ||
+                       access_.is_over_quota(Direction::consume) ||
                        stream().unsent_bytes() > limits.max_send_buffer_bytes;
   const bool pauses = waits_ > 0 || (is_open() && (is_full || is_draining_));
   if (pauses == std::exchange(is_paused_, pauses)) return;

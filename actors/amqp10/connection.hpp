@@ -348,6 +348,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::uint64_t steps_ = 0;  ///< of this turn's deliveries, as a selector counts them
   std::uint64_t consumers_ = 0;
   std::map<LinkNumber, std::uint32_t> stopping_;  ///< consumers whose host, on that loop, may still send
+  std::size_t abandoned_readers_ = 0;             ///< links that have ended, and whose reads have not
 
   amqp::Settlements settlements_;
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second

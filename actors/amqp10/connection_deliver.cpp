@@ -348,6 +348,8 @@ void Connection::scan(Link& link) {
                        [this, number = link.number](const QueuePeeked& peeked) {
                          if (Link* still = find(number); still && still->kind != Link::Kind::nothing)
                            scanned(*still, peeked);
+                         else
+                           --abandoned_readers_;
                        });
 }
 
@@ -414,7 +416,11 @@ void Connection::stop_consuming(Link& link) {
       settle(held, out.default_outcome);
       if (comes_again && link.is_detached) link.session.taken_back.put_back(held);
     });
-  if (out.stream) send(out.stream, amqp::StopStream{});
+  if (out.stream || out.scan.is_asking) ++abandoned_readers_;
+  if (out.stream) {
+    monitor(out.stream);
+    send(out.stream, amqp::StopStream{});
+  }
   if (!out.holds()) return;
   // What a transaction has retired stays the consumer's until that ends.
   send_what_waits();

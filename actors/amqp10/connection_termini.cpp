@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "actors/amqp10/connection.hpp"
+#include "actors/vhosts/traffic/reader_limits.hpp"
 #include "actors/vhosts/traffic/settle_timeout.hpp"
 
 namespace braid::amqp10 {
@@ -210,7 +211,8 @@ void Connection::consume(const std::string& queue) {
 }
 
 void Connection::consume_stream(const std::string& queue) {
-  if (!access_.find_stream(queue)) return refuse_attach(error_of(vhost_->no_queue(queue)));
+  const TopicRef topic = access_.find_stream(queue);
+  if (!topic) return refuse_attach(error_of(vhost_->no_queue(queue)));
   const auto begin = stream_offset_of(attaching_->filters.stream_offset, loop().wall_clock());
   if (!begin)
     return refuse_attach({condition::invalid_field, "an offset is first, last, next, a number, a time or an interval"});
@@ -218,6 +220,7 @@ void Connection::consume_stream(const std::string& queue) {
   link.out.reads = Outbound::Reads::stream;
   link.out.stream = access_.read_stream(queue, {nullptr, *begin, as_consumer(), link.number, 0});
   if (!link.out.stream) return refuse_attach(error_of(access_.refusal()));
+  link.fixed_bytes += topic->partitions.size() * amqp::kStreamPartitionBytes;
   attaching_->terminus.copies = true;
   await<amqp::StreamBegun>(link.out.stream, amqp::AwaitStream{},
                            [this](const amqp::StreamBegun&) { accept_attach(Link::Kind::messages); });

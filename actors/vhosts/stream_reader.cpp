@@ -9,6 +9,7 @@
 #include "actors/core/damaged_batch.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/vhosts/interval.hpp"
+#include "actors/vhosts/traffic/reader_limits.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
 
@@ -17,7 +18,7 @@ namespace braid::amqp {
 namespace {
 
 constexpr std::uint32_t kReadBytes = 256u << 10;
-constexpr std::int64_t kStreamRetryMs = 1000;
+constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100;
 
 class StreamReaderActor : public Pinned<StreamReader::base> {
  public:
@@ -26,13 +27,17 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
         services_(services),
         consumer_(std::move(consumer)),
         credit_(consumer_.credit),
-        kept_(services.budget) {}
+        kept_(services.budget),
+        remains_(services.budget) {}
   const char* name() const override { return "amqp-stream-reader"; }
   void on_exit() override {
     for (const Source& source : sources_)
-      if (source.parked) services_.partitions.tell(this, source.partition, Unpark{id()});
+      if (source.parked || source.reading) services_.partitions.tell(this, source.partition, Unpark{id()});
+    // It is destroyed when nobody owes it an answer any more.
+    remains_.set(reading_sources() * kStreamPartitionBytes);
     sources_.clear();
-    consumer_.session = nullptr;  // it may still hold this one, and then neither would ever be freed
+    demonitor(consumer_.session.address());  // or the session would keep this one's memory as long as it lives
+    consumer_.session = nullptr;             // it may still hold this one, and then neither would ever be freed
     Pinned::on_exit();
   }
 
@@ -40,9 +45,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   behavior_type make_behavior() override {
     set_down_handler([this](const caf::down_msg&) { quit(); });
     monitor(consumer_.session);
-    for (const PartitionPlacement& placement : consumer_.topic->partitions)
-      sources_.push_back({placement.id, Offset{-1}, consumer_.begin.from});
-    for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
+    begin_all();
     return {
         [this](const AwaitStream&) -> caf::result<StreamBegun> {
           if (has_begun()) return StreamBegun{};
@@ -54,10 +57,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
           is_draining_ |= grant.drain;
           pump();
         },
-        [this](const StopStream&) {
-          begun_.deliver({});
-          quit();
-        },
+        [this](const StopStream&) { stop(); },
         [this](const Wake& wake) {
           if (wake.token >= sources_.size()) return;
           sources_[wake.token].parked = false;
@@ -76,6 +76,41 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     std::deque<MessageRun> ready = {};
   };
 
+  /// The reads of connections that have gone are among what it may have to wait for.
+  void begin_all() {
+    if (services_.budget.holds_back(services_.budget.limit_bytes())) {
+      room_timer_ = after(kStreamRoomMs, [this] { begin_all(); });
+      return;
+    }
+    for (const PartitionPlacement& placement : consumer_.topic->partitions)
+      sources_.push_back({placement.id, Offset{-1}, consumer_.begin.from});
+    for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
+    if (has_begun()) begun_.deliver({});
+  }
+
+  /// It ends with the last answer that it waits for: by that its session knows what is unfinished (reader_limits.hpp).
+  void stop() {
+    begun_.deliver({});
+    unwanted_answers_ = reading_sources();
+    if (unwanted_answers_ == 0) return quit();
+    retries_.clear();
+    for (Source& source : sources_) source.ready.clear();
+    count_kept();
+    remains_.set(sources_.size() * kStreamPartitionBytes);
+  }
+
+  /// What a source has waited for is there. False: it was stopped meanwhile.
+  bool take_answer(std::size_t index) {
+    sources_[index].reading = false;
+    if (unwanted_answers_ == 0) return true;
+    if (--unwanted_answers_ == 0) quit();
+    return false;
+  }
+
+  std::size_t reading_sources() const {
+    return static_cast<std::size_t>(std::ranges::count_if(sources_, &Source::reading));
+  }
+
   void begin(std::size_t index) {
     using From = StreamOffset::From;
     Source& source = sources_[index];
@@ -89,6 +124,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
                                                          : kLatestTimestamp;
     source.reading = true;
     services_.partitions.request(this, source.partition, request, [this, index](const OffsetFound& found) {
+      if (!take_answer(index)) return;
       begin_at(index, found);
       if (has_begun()) begun_.deliver({});
     });
@@ -97,7 +133,6 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   void begin_at(std::size_t index, const OffsetFound& found) {
     using From = StreamOffset::From;
     Source& source = sources_[index];
-    source.reading = false;
     if (found.error != Errc::none) return take_error(index, found.error);
     if (found.offset.value < 0) {  // nothing is as late as the timestamp: what comes next will be
       source.from = From::next;
@@ -112,7 +147,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   /// The end moves, so who begins there waits for a partition that fails. The other places are the same when it
   /// answers.
   bool has_begun() const {
-    return std::ranges::none_of(sources_, [](const Source& source) {
+    return !sources_.empty() && std::ranges::none_of(sources_, [](const Source& source) {
       const bool is_at_end = source.from == StreamOffset::From::next || source.from == StreamOffset::From::last;
       return source.next.value < 0 && !source.failed && (source.reading || is_at_end);
     });
@@ -139,6 +174,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
 
   /// Hands out what is there, in turns, and reads on where there is credit and nothing.
   void pump() {
+    if (unwanted_answers_ > 0) return;
     DeliverMessages out;
     out.consumer = consumer_.consumer;
     for (bool more = true; more && credit_ > 0;) {
@@ -213,8 +249,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
 
   void have(std::size_t index, const BatchesRead& read) {
     Source& source = sources_[index];
-    source.reading = false;
     source.parked = read.parked;
+    if (!take_answer(index)) return;
     if (read.error == Errc::offset_out_of_range) {
       // Before what is kept: from there; behind the end: from there, once it is.
       source.next = source.next < read.log_start ? read.log_start : read.last_stable;
@@ -242,7 +278,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
         source.reading = true;
         inflate_elsewhere(this, batch, header, max_inflated_bytes(consumer_.topic->settings, services_.budget),
                           [this, index, from, header = header](Result<Bytes, BatchError> inflated) {
-                            sources_[index].reading = false;
+                            if (!take_answer(index)) return;
                             add(sources_[index], from, header, std::move(inflated));
                             open(index);
                           });
@@ -285,7 +321,10 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::vector<Source> sources_;
   Promise<StreamBegun> begun_;
   std::vector<Timer> retries_;
+  Timer room_timer_;
+  std::size_t unwanted_answers_ = 0;  ///< that it waits for since it was stopped
   KeptMemory kept_;
+  BudgetShare remains_;  ///< once its session counts it no more
 };
 
 }  // namespace
