@@ -67,6 +67,20 @@ class Access(ClusterCase):
                     for number, each in enumerate(log_ins)]
         self.assertEqual([each.getresponse().status for each in late], [401, 401, 201])
 
+    def test_a_node_that_waits_for_its_cluster_calls_no_password_or_cookie_wrong(self):
+        """Clients of a Schema Registry try again after 503, and give up after 401."""
+        one, *_ = nodes = self.formed(*self.secured)
+        for node in nodes:
+            node.kill()
+        one.launch()
+        one.says("http on")
+        for headers in (basic("admin"), {"Cookie": "braid_session=of-the-data-node"}):
+            for path in ("/subjects", "/metrics"):
+                answer = self.send(one, "GET", path, **headers).getresponse()
+                self.assertEqual((answer.status, answer.getheader("Set-Cookie")), (503, None))
+        self.assertEqual(one.probe("/livez"), 200)
+        self.assertNotIn("log in", one.text()[one.logged:])
+
     def test_a_node_that_was_away_changes_nothing_for_a_deleted_user_of_kafka(self):
         one, two, three = self.formed(*self.secured)
         self.administrator(one, "eve")

@@ -5,12 +5,14 @@ import collections
 import contextlib
 import itertools
 import socket
+import struct
 import subprocess
 import tempfile
 import threading
 
 import confluent_kafka
 
+import kafka_groups
 import kafka_requests
 from broker import HOST, eventually
 from cluster_clients import ShardsCase, amqp_channel, kafka_settings
@@ -90,6 +92,26 @@ class Lending(SpreadCase):
         one.braid("settings", "set", "cluster.spread_leaders", "false")
         self.is_spread(topic, one)
         self.has_each_once(two, topic, sent)
+
+    def test_a_share_group_that_nobody_reads_has_its_lag_where_another_node_leads(self):
+        one, *_ = self.formed()
+        for topic in (f"jobs{number}" for number in itertools.count()):
+            one.braid("topic", "create", topic, "--partitions", 1)
+            if self.leaders(one, topic) != [one.id]:
+                break
+        places = self.places(one, topic)
+        self.fill(one, topic, ["a", "b", "c"])
+        connection = self.enterContext(socket.create_connection((HOST, one.ports["kafka"]), PATIENCE_S))
+
+        def ask(request, version):
+            return kafka_groups.exchange(connection, request, version, kafka_groups.layout(request, version, topic, b"")[0])
+
+        def lag():
+            ask("AlterShareGroupOffsets", 0)
+            return struct.unpack_from(">q", ask("DescribeShareGroupOffsets", 1), -18)[0]
+
+        eventually(lambda: lag() == 3, lag)
+        self.assertEqual(self.places(one, topic), places)
 
     def test_a_node_that_dies_disturbs_only_what_it_has_led_and_gets_it_back(self):
         one, two, three = nodes = self.formed()
