@@ -51,6 +51,7 @@ void HttpSession::begin_request() {
 void HttpSession::log_in(std::function<void(std::optional<Login>)> then) {
   const auto& head = parser_.head();
   caller_.leave();
+  if (!port_.knows_users && caller_.needs_login()) return then(Login::unavailable);
   const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
   session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
   if (!claim) return then(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);

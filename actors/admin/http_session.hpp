@@ -37,6 +37,7 @@ struct AdminPort {
   std::function<bool()> is_entrance = [] { return false; }, reaches_data_node = {}, expects_data_node = {};
   std::function<void(std::unique_ptr<Stream>)> pass_on = {};
   bool is_behind_entrance = false;   ///< so the next request may be for the other node
+  bool knows_users = true;           ///< not while the node waits for its cluster
   std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body
   std::int64_t answer_ms = 60'000;
   std::int64_t idle_ms = 60'000;  ///< between requests

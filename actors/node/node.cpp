@@ -409,6 +409,7 @@ void Node::open_admin_ports() {
     port.local_only = std::ranges::all_of(all_listeners(settings_), [](const NamedListener& it) {
       return it.protocol != ListenerProtocol::http || (is_loopback(it.bind) && !it.proxy_protocol);
     });
+    port.knows_users = start_.duty != cluster::Duty::waiting;
     if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
       port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
     port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
