@@ -194,6 +194,11 @@ class Access final : public ConnectionAccess {
   void unpark(Self* self, PartitionId partition) {
     services_.led_partitions.tell(self, partition, Unpark{self->id()});
   }
+  /// On the data node, whoever leads the partition: `done(OffsetFound)` with its end as far as that is known here.
+  template <class Self, class Done>
+  void look_at_end(Self* self, const OpenPartition& partition, Done done) {
+    services_.kept_partitions.request(self, partition.id, FindOffset{}, std::move(done));
+  }
   LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return services_.leader_epoch(partition); }
   /// Null while the node is alone. These two for who may describe the cluster.
   std::shared_ptr<const cluster::MemberStatus> member_status() const { return services_.member->status(); }

@@ -90,14 +90,15 @@ class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWor
     if (!kept || !partition) return;
     place.leader_epoch = session_.access().leader_epoch(*partition).value;
     ++left_;
-    partition->request(&session_, FindOffset{},
-                       [self = shared_from_this(), t = topics.size() - 1, p = topics.back().partitions.size() - 1,
-                        finished = SharePartition::finished_in(kept->window)](const OffsetFound& end) {
-                         Response::Partition& its = self->response_.groups.back().topics[t].partitions[p];
-                         if (end.error == Errc::none)
-                           its.lag = std::max<std::int64_t>(end.offset.value - its.start_offset - finished, 0);
-                         self->one_done();
-                       });
+    session_.access().look_at_end(
+        &session_, *partition,
+        [self = shared_from_this(), t = topics.size() - 1, p = topics.back().partitions.size() - 1,
+         finished = SharePartition::finished_in(kept->window)](const OffsetFound& end) {
+          Response::Partition& its = self->response_.groups.back().topics[t].partitions[p];
+          if (end.error == Errc::none)
+            its.lag = std::max<std::int64_t>(end.offset.value - its.start_offset - finished, 0);
+          self->one_done();
+        });
   }
   void one_done() {
     if (--left_ == 0) session_.loop().post(session_.guard([self = shared_from_this()] { self->next_group(); }));
