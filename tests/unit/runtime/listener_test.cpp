@@ -171,11 +171,12 @@ TEST_CASE("Connecting yields a stream, or a sentence that names the target") {
         "cannot connect to 127.0.0.1:" + std::to_string(closed_port) + ": connection refused");
 }
 
-TEST_CASE("Neither a slow resolver nor an address that is silent keeps from the one that answers") {
-  const std::string host = GENERATE("slow.test", "two.test");
-  Server server;
+namespace {
+
+/// The address that a connect reaches, or why none, while nothing comes from that port of 127.0.0.2.
+std::string connect_beside_silence(const std::string& host, std::uint16_t port) {
   // A listener whose queue is full says nothing.
-  const sockaddr_in silent{AF_INET, htons(server.port), {htonl(INADDR_LOOPBACK + 1)}, {}};
+  const sockaddr_in silent{AF_INET, htons(port), {htonl(INADDR_LOOPBACK + 1)}, {}};
   const int listening = ::socket(AF_INET, SOCK_STREAM, 0), queued = ::socket(AF_INET, SOCK_STREAM, 0);
   REQUIRE(::bind(listening, reinterpret_cast<const sockaddr*>(&silent), sizeof silent) == 0);
   REQUIRE(::listen(listening, 0) == 0);
@@ -184,13 +185,29 @@ TEST_CASE("Neither a slow resolver nor an address that is silent keeps from the 
   runtime.start();
   Inbox<std::string> answers;
   runtime.run_on(0, [&] {
-    runtime.loop(0).network().connect(host, server.port, 500, [&](Result<std::unique_ptr<Stream>, std::string> made) {
+    runtime.loop(0).network().connect(host, port, 500, [&](Result<std::unique_ptr<Stream>, std::string> made) {
       answers.put(made ? (*made)->peer().ip : made.error());
     });
   });
-  CHECK(answers.take().value_or("no answer") == "127.0.0.1");
+  std::string answer = answers.take().value_or("no answer");
   ::close(queued);
   ::close(listening);
+  return answer;
+}
+
+}  // namespace
+
+TEST_CASE("Neither a slow resolver nor an address that is silent keeps from the one that answers") {
+  const std::string host = GENERATE("slow.test", "two.test");
+  Server server;
+  CHECK(connect_beside_silence(host, server.port) == "127.0.0.1");
+}
+
+TEST_CASE("A name is said to refuse only if all its addresses do") {
+  Server server;
+  server.on([&] { server.listener.reset(); });
+  CHECK(connect_beside_silence("two.test", server.port) ==
+        "cannot connect to two.test:" + std::to_string(server.port) + ": no answer in time");
 }
 
 namespace {
