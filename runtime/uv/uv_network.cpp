@@ -94,6 +94,10 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     loop.call([&] { call(std::move(result)); }, "connect");
   }
   void fail(const std::string& why) { finish(Unexpected{"cannot connect to " + target + ": " + why}); }
+  /// A refusal is taken for proof that nobody runs there, so it is told only if all addresses refuse.
+  void note_problem(int error) {
+    if (next == 1 || error != UV_ECONNREFUSED) problem = uv_strerror(error);
+  }
 
   void try_next() {
     if (next == addresses.size()) return fail(problem);
@@ -118,7 +122,7 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
       timeout = loop.after(timeout_ms, [self = shared_from_this()] { self->give_up(); });
       return;
     }
-    problem = uv_strerror(error);
+    note_problem(error);
     std::exchange(connection, nullptr)->discard();
     try_next();
   }
@@ -127,7 +131,7 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     connection = nullptr;
     loop.cancel(timeout);
     if (status == 0) return finish(which->open());
-    problem = uv_strerror(status);
+    note_problem(status);
     which->discard();
     try_next();
   }
