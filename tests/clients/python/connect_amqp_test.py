@@ -141,18 +141,21 @@ class Amqp(PeerCase):
         self.complains(name, "is its queue full")
         self.assert_all(5, lambda: got.extend(number_in(body) for *_, body in self.taken("jobs")) or got)
 
-    def assert_passes_a_short_queue(self, start_sink):
+    def assert_passes_a_short_queue(self, start_sink, count=9):
         """start_sink(queue) gives the name of a sink from `jobs`, whose first message no queue may get."""
         self.channel().queue_declare(queue := unique("jobs"), durable=True, arguments={"x-max-length": 2, "x-overflow": "reject-publish"})
         self.topic("jobs")
-        self.produce("jobs", [("nowhere", reading(0)[1]), *((queue, reading(n)[1]) for n in range(9))])
+        self.produce("jobs", [("nowhere", reading(0)[1]), *((queue, reading(n)[1]) for n in range(count))])
         name, got = start_sink(queue), []
-        self.assert_all(9, lambda: got.extend(number_in(body) for *_, body in self.taken(queue)) or got)
+        self.assert_all(count, lambda: got.extend(number_in(body) for *_, body in self.taken(queue)) or got)
         return self.wait_for(name, lambda status: not self.taken(queue) and status["lag"] == 0)
 
     def test_a_batch_gets_through_a_queue_that_is_shorter(self):
         status = self.assert_passes_a_short_queue(lambda _: self.connector("lavinmq", self.port, routing_key="${key}"))
         self.assertEqual((status["messages"], status["dead_letters"]), (9, 1))
+
+    def test_pauses_do_not_grow_while_each_try_gets_further(self):
+        self.assert_passes_a_short_queue(lambda _: self.connector("lavinmq", self.port, routing_key="${key}", **{"retry.most": "1h"}), 40)
 
     @unittest.skipIf(LONG, "over 1.0 RabbitMQ 3 takes no queue that has arguments")
     def test_a_batch_of_amqp10_gets_through_a_queue_that_is_shorter(self):
