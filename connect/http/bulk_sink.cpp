@@ -82,7 +82,7 @@ void BulkSink::deliver(std::vector<const Piece*> request) {
     }
 }
 
-/// The runtime's pauses grow until a batch is whole: too long for a target that fails now and then.
+/// The runtime would open a new driver and call the task failing: too much for a target that fails now and then.
 Leftover BulkSink::try_request(Pieces request) try { return send_request(request); } catch (const Unavailable& why) {
   if (!has_begun_) throw;
   Leftover left;

@@ -49,6 +49,8 @@ class RunningTask : protected Mortal {
 
   /// `again` runs after a pause; not when the task ends, and then that is all.
   void fail(std::string error, std::function<void()> again);
+  /// Before a failure that has got further than the last: its pause is half as long, not twice.
+  void shorten_pause() { pause_ms_ /= 4; }
   /// Without progress the next pause is longer still: a source may open, and fail again at once.
   void succeed(bool has_progressed = true);
   void count_memory(std::int64_t more_bytes);

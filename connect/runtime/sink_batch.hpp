@@ -23,6 +23,8 @@ struct SinkBatch {
 
   /// On the thread. After an exception it may be called again, and goes on with what the target has not taken.
   void write(Worker& worker);
+  /// Of the items, how many the target has answered for.
+  std::size_t answered() const { return to_write.empty() ? items.size() : to_write.back().first; }
 
   std::string error = {};
   std::vector<DeadLetter> dead = {};

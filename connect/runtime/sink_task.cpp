@@ -274,13 +274,18 @@ class SinkTask final : public RunningTask {
 
   void write(const Job& job) {
     is_writing_ = true;
+    const std::size_t before = job.batch->answered();
     thread_->run(
         [worker = worker_, batch = job.batch] { batch->error = worker->attempt({}, [&] { batch->write(*worker); }); },
-        alive([this, job] { have_written(job); }));
+        alive([this, job, before] { have_written(job, before); }));
   }
 
-  void have_written(const Job& job) {
-    if (!job.batch->error.empty()) return fail(job.batch->error, [this, job] { write(job); });
+  void have_written(const Job& job, std::size_t answered_before) {
+    if (!job.batch->error.empty()) {
+      // So the tries find the pace at which a full queue is emptied.
+      if (job.batch->answered() > answered_before) shorten_pause();
+      return fail(job.batch->error, [this, job] { write(job); });
+    }
     is_writing_ = false;
     if (!cannot_commit_ && !cannot_read_) succeed();
     if (job.lane) written_.push_back(job);
