@@ -183,3 +183,44 @@ TEST_CASE("Reads that wait in line are answered without the disk when their aske
   CHECK(dropped == kReads - at_disk);
   CHECK(fixture.journal->statistics().disk_reads - reads_before == at_disk + 1);
 }
+
+TEST_CASE("The line of reads goes no further when a callback has ended the journal") {
+  struct Leaving final : ReadAsker {
+    bool has_gone() const override { return has_left; }
+    bool has_left = false;
+  } asker;
+  JournalFixture fixture(1, {.tail_cache_bytes = 0});
+  fixture.open();
+  REQUIRE(fixture.append(kFirst, plain_batch(0, 1'000'000)) == Errc::none);
+  int dropped = 0;
+  for (int i = 0; i < 320; ++i)
+    fixture.journal->read({.partition = kFirst, .from = Offset(0), .limit = Offset(1), .asker = &asker},
+                          [&](const ReadResult& result) {
+                            if (result.error != Errc::overloaded) return;
+                            ++dropped;
+                            fixture.journal.reset();
+                          });
+  asker.has_left = true;
+  fixture.loop.run();
+  CHECK(dropped == 1);
+}
+
+TEST_CASE("Reads in line whose blocks have come for others are served some at a time") {
+  constexpr std::size_t kReaders = 3000, kBatches = 400;
+  JournalFixture fixture(1, {.tail_cache_bytes = 0});
+  fixture.open();
+  for (std::size_t i = 0; i < kBatches; ++i) {
+    fixture.submit(kFirst, plain_batch(1), 1, [](Errc) {});
+    fixture.submit(kSecond, plain_batch(2, 2000), 1, [](Errc) {});
+    if (i % 100 == 99) fixture.loop.run();
+  }
+  std::size_t served = 0, most_in_a_turn = 0;
+  for (std::size_t i = 0; i < kReaders; ++i)
+    fixture.journal->read({kFirst, Offset(0), Offset(INT64_MAX)},
+                          [&](const ReadResult& result) { served += result.batches.empty() ? 0u : 1u; });
+  // Those of the first third may have waited for the blocks themselves.
+  for (std::size_t before = 0; fixture.loop.step(); before = served)
+    if (before > kReaders / 3) most_in_a_turn = std::max(most_in_a_turn, served - before);
+  CHECK(served == kReaders);
+  CHECK(most_in_a_turn < 100);
+}
