@@ -39,6 +39,7 @@ class ReadLine : public std::enable_shared_from_this<ReadLine> {
   /// A read that was counted with the weight `before` has `now`. Nobody's turn comes inside this call.
   void recount(Store& store, std::size_t before, std::size_t now) {
     planned_ = planned_ - before + now;
+    begun_ += now;
     call_soon(store);
   }
 
@@ -53,19 +54,24 @@ class ReadLine : public std::enable_shared_from_this<ReadLine> {
   }
 
   /// Each says what it weighs before the next is called, so those that have gone or want little do not take a turn of
-  /// the loop each.
+  /// the loop each. Who finds its blocks there is served inside its call, and has made room again: so a turn is also
+  /// over when it has begun as much as one plan may weigh.
   void call_waiting(Store& store) {
-    for (std::size_t called = 0; called < kCalledAtOnce && may_call(); ++called) {
+    const std::weak_ptr<const bool> alive(store.alive);
+    begun_ = 0;
+    for (std::size_t called = 0; called < kCalledAtOnce && begun_ < kPlanWeight && may_call(); ++called) {
       const Turn turn = std::move(waiting_.front());
       waiting_.pop_front();
       planned_ += kPlanWeight;
       turn(shared_from_this());
+      if (alive.expired()) return;
     }
     is_calling_ = false;
     call_soon(store);
   }
 
   std::size_t planned_ = 0;
+  std::size_t begun_ = 0;    ///< weight of the plans that were made since it last began to call
   bool is_calling_ = false;  ///< or about to
   std::deque<Turn> waiting_;
 };
