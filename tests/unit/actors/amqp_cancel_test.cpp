@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
-// answered at once, and their reads take as long as the disk does.
+// answered at once, and their reads take as long as the disk does. And the end of very many consumers at once.
 #include <map>
 
 #include "actors/node/node.hpp"
@@ -12,6 +12,7 @@
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
+#include "unit/actors/turns.hpp"
 
 namespace braid::test {
 
@@ -165,6 +166,27 @@ TEST_CASE("a consumer of a stream does not begin while what is on its way has us
   CHECK_FALSE(consumer.hears("basic.consume-ok", 1));
   others.set(0);
   CHECK(consumer.hears("basic.deliver", 1));
+}
+
+TEST_CASE("the end of a channel with very many consumers holds up nobody") {
+  constexpr std::size_t kConsumers = 6000;
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  amqp::QueueDeclare declare;
+  declare.queue = "q";
+  declare.durable = true;
+  client.say(declare);
+  amqp::BasicConsume request;
+  request.queue = "q";
+  for (std::size_t i = 1; i <= kConsumers; ++i) {
+    client.say(request);
+    REQUIRE(client.hears("basic.consume-ok", i));
+  }
+  watch_turns(it.machine());
+  client.say(amqp::ChannelClose{});
+  REQUIRE(client.hears("channel.close-ok", 1));
+  it.world().run_for(1000);
+  check_turns(it.machine());
 }
 
 }  // namespace braid::test
