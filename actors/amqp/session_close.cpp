@@ -105,9 +105,9 @@ void Session::release(Channel& channel) {
 
 void Session::stop_consuming(const Consumer& consumer, bool requeue) {
   if (consumer.stream) return stop_stream(consumer.stream);
-  ask(
-      this, access_.queue_host(consumer.loop), StopConsuming{consumer.queue, id(), consumer.number, requeue, false},
-      [](const ConsumeStopped&) {}, [](caf::error) {});
+  // No request: there may be thousands, and CAF looks through all open ones for each new one and each answer.
+  tell_from_outside(access_.queue_host(consumer.loop),
+                    StopConsuming{consumer.queue, id(), consumer.number, requeue, false});
 }
 
 void Session::forget(ChannelNumber number) {
