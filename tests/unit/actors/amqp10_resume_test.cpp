@@ -169,6 +169,50 @@ TEST_CASE("a connection is not listened to while the links that it has detached 
   CHECK(restless.hears(amqp10::Descriptor::close));
 }
 
+TEST_CASE("a receiver that settles second is not listened to while many of its outcomes wait for the disk") {
+  constexpr std::uint32_t kMessages = 100;
+  KafkaWorld world([](Settings& settings) {
+    settings.amqp_protocol.bare_addresses = true;
+    settings.limits.max_inflight_bytes = 16 << 10;
+  });
+  Loop& clients = world.world().add_node("clients").loop();
+  {
+    ResumingClient sender(world.world(), clients);
+    sender.attach(false);
+    REQUIRE(sender.hears(amqp10::Descriptor::flow));
+    for (std::uint32_t i = 0; i < kMessages; ++i) {
+      amqp10::Transfer transfer;
+      transfer.delivery_id = i;
+      transfer.tag = "tag";
+      transfer.settled = true;
+      sender.say(transfer, std::string_view("\0\x53\x70\xc0\2\1\x41\0\x53\x77\xa1\1x", 13));
+    }
+    sender.say(amqp10::Ending{amqp10::Descriptor::close});
+    REQUIRE(sender.hears(amqp10::Descriptor::close));
+  }
+  ResumingClient receiver(world.world(), clients);
+  receiver.attach(true);
+  amqp10::Flow credit;
+  credit.incoming_window = kMessages;
+  credit.handle = 0u;
+  credit.link_credit = kMessages;
+  receiver.say(credit);
+  const auto delivered = [&world] {
+    return world.node().services(0).metrics.amqp_delivered + world.node().services(1).metrics.amqp_delivered;
+  };
+  REQUIRE(world.world().run_until([&] { return delivered() == kMessages; }, 10000));
+
+  hang_disk(world.machine(), true);
+  for (std::uint32_t i = 0; i < kMessages; ++i) {
+    receiver.say(amqp10::Disposition{true, i, i, false, amqp10::State{amqp10::Descriptor::accepted}});
+    world.world().run_for(10);
+  }
+  receiver.say(amqp10::Ending{amqp10::Descriptor::close});
+  CHECK_FALSE(receiver.hears(amqp10::Descriptor::close));
+  hang_disk(world.machine(), false);
+  CHECK(receiver.hears(amqp10::Descriptor::close));
+}
+
 TEST_CASE("a sender that has overdrawn a link is listened to again when there is memory, though the link has failed") {
   KafkaWorld world([](Settings& settings) {
     settings.amqp_protocol.bare_addresses = true;
