@@ -16,6 +16,8 @@ namespace braid::amqp10 {
 
 namespace {
 constexpr std::size_t kMostTransactions = 2048;
+/// A request for the sync of outcomes, here and at the hosts.
+constexpr std::uint64_t kSyncBytes = 1024;
 }  // namespace
 
 Settlement settlement_of(const State& state) {
@@ -98,7 +100,10 @@ void Connection::sync_settlements(const std::vector<Transaction::Retirement>& re
 
 void Connection::confirm_settlements() {
   const auto retirements = std::make_shared<std::vector<Transaction::Retirement>>(std::exchange(unconfirmed_, {}));
-  sync_settlements(*retirements, [this, retirements](bool are_stored) {
+  const std::uint64_t bytes = kSyncBytes + retirements->capacity() * sizeof(Transaction::Retirement);
+  in_flight_bytes_ += bytes;
+  sync_settlements(*retirements, [this, retirements, bytes](bool are_stored) {
+    in_flight_bytes_ -= bytes;
     if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
     for (const Transaction::Retirement& each : *retirements) confirm(each);
   });
