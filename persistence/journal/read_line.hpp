@@ -42,9 +42,11 @@ class ReadLine : public std::enable_shared_from_this<ReadLine> {
     begun_ += now;
     call_soon(store);
   }
+  /// So much of a plan lies in shared blocks. That weighs nothing at the disk, but may be copied in this turn.
+  void count_copies(std::uint64_t bytes) { begun_ += bytes / kCopiedBytesPerWeight; }
 
  private:
-  static constexpr std::size_t kCalledAtOnce = 1024;
+  static constexpr std::size_t kCalledAtOnce = 1024, kCopiedBytesPerWeight = 256;
 
   bool may_call() const { return planned_ < kAllWeight && !waiting_.empty(); }
 

@@ -183,6 +183,8 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     const std::size_t weight = std::max<std::size_t>(wanted_.size(), cost >> 10);
     if (!line_) line_ = ReadLine::of(store_);
     line_->recount(store_, std::exchange(counted_, weight), weight);
+    for (const Wanted& piece : wanted_)
+      if (piece.bytes.empty() && extents_[piece.extent].is_block) line_->count_copies(piece.entry.length);
   }
 
   void leave_line() {
