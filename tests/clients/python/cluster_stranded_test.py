@@ -17,10 +17,12 @@ from paho.mqtt.properties import Properties
 
 from broker import HOST, eventually
 from cluster_case import ClusterCase
+from kafka_requests import ask
 from secured import PASSWORD, Mqtt
 from tls_case import CONNACK, CONNECT, PATIENCE_S, packet, publish, receive
 
 PINGREQ, PINGRESP = b"\xc0\0", b"\xd0\0"
+NOT_COORDINATOR = 16
 
 
 def sized(text, length_bytes=2):
@@ -169,3 +171,33 @@ class Stranded(ClusterCase):
 
         threading.Thread(target=run, daemon=True).start()
         return events
+
+
+class StrandedCoordinator(ClusterCase):
+    """kafkajs looks for another one only if NOT_COORDINATOR is the first error that it meets."""
+
+    def connect(self, node, *requests):
+        connection = self.enterContext(socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S))
+        self.assertTrue(all(ask(connection, request, 2, group_id="any") for request in ("ApiVersions", *requests)))
+        return connection
+
+    def test_members_of_groups_are_told_to_look_elsewhere_and_who_else_there_is(self):
+        one, *others = nodes = self.formed()
+        stranger, beating, committing = self.connect(one), self.connect(one, "Heartbeat"), self.connect(one, "OffsetCommit")
+        for other in others:
+            other.freeze()
+        self.assertEqual(stranger.recv(1), b"")
+        self.assertEqual(getattr(ask(beating, "Heartbeat", 2, group_id="any"), "error_code", None), NOT_COORDINATOR)
+        brokers = getattr(ask(committing, "Metadata", 9, topics=[]), "brokers", [])
+        self.assertCountEqual([each.node_id for each in brokers], [node.id for node in nodes])
+
+    def test_so_is_one_that_waits_for_its_assignment(self):
+        one, *others = self.formed()
+        member = self.connect(one, "Heartbeat")
+        join = lambda: ask(member, "JoinGroup", 2, group_id="g", session_timeout_ms=300_000, rebalance_timeout_ms=300_000,
+                           protocol_type="any", name="any")
+        joined = eventually(lambda: (answer := join()).error_code == 0 and answer)
+        for other in others:
+            other.freeze()
+        synced = ask(member, "SyncGroup", 2, group_id="g", generation_id=joined.generation_id, member_id=joined.member_id)
+        self.assertEqual(getattr(synced, "error_code", None), NOT_COORDINATOR)
