@@ -215,7 +215,8 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
 
 /// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the
 /// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
-/// may know more.
+/// may know more. A member of a group has Metadata all the same: kafkajs asks for it behind a commit that was told
+/// NOT_COORDINATOR, and forgets what it was told if that fails.
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
@@ -223,8 +224,8 @@ bool Session::points_to_data(ApiKey key) {
     disconnect("this node has to start again, and cannot yet");
     return false;
   }
-  if ((key == ApiKey::metadata || key == ApiKey::find_coordinator) && !status->reaches_majority() &&
-      !status->leads_in_reach(data.node)) {
+  const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !is_of_member_);
+  if (asks_who_leads && !status->reaches_majority() && !status->leads_in_reach(data.node)) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
   }
@@ -254,6 +255,7 @@ void Session::start(Bytes frame) {
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
   if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key))) return;
+  is_of_member_ |= call.key == ApiKey::heartbeat || call.key == ApiKey::offset_commit;
   last_active_ms_ = loop().now_ms();
   ++services_.metrics.kafka_requests;
   services_.metrics.kafka_bytes_received += bytes + frame_prefix_bytes;
@@ -463,6 +465,17 @@ void Session::closed(CloseReason reason) {
   log::debug("kafka", {{"peer", peer_}}, "ended: {}", reason.text());
   ended_ = true;
   quit();
+}
+
+/// A member of a group is to hear NOT_COORDINATOR: kafkajs keeps to a coordinator that has merely ended the connection.
+bool Session::strand() {
+  constexpr std::int64_t all_refused_within_ms = 1000;
+  if (!is_of_member_) return false;
+  // What has no answer by then waits for other members, who will not come.
+  loop().after(all_refused_within_ms, guard([this] {
+                 if (!queue_.empty()) drain();
+               }));
+  return true;
 }
 
 void Session::drain() {

@@ -62,6 +62,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
+  bool strand() override;
 
   // For handlers.
 
@@ -322,6 +323,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   PutOffBatches put_off_batches_;
   bool registered_ = false;
   bool first_frame_ = true;
+  bool is_of_member_ = false;    ///< of a group: it has brought a heartbeat or a commit
   bool reading_frames_ = false;  ///< inside `received`: answers are written when it is through
   struct {
     std::unique_ptr<security::SaslExchange> exchange = {};  ///< under way
