@@ -13,6 +13,14 @@
 
 namespace braid {
 
+/// Errors of the log as Kafka's clients know them from a coordinator: "look for it, and try again". Never a time-out,
+/// after which they would try the same node.
+inline kafka::ErrorCode coordinator_error(Errc error) {
+  if (error == Errc::none) return kafka::ErrorCode::none;
+  return error == Errc::unknown_outcome || error == Errc::not_leader ? kafka::ErrorCode::not_coordinator
+                                                                     : kafka::ErrorCode::coordinator_not_available;
+}
+
 struct GroupCoordinatorActor::Commit {
   CommitOffsets request;
   std::vector<kafka::ErrorCode> errors;

@@ -72,20 +72,8 @@ GroupLimits group_limits(const KafkaSettings& settings, const GroupSettings& own
   return limits;
 }
 
-/// Errors of the log as Kafka's clients know them from a coordinator: all but the hopeless ones mean "look for it, and
-/// try again". Never a time-out, after which they would try the same node.
 ErrorCode commit_error(Errc error) {
-  switch (error) {
-    case Errc::none:
-      return ErrorCode::none;
-    case Errc::batch_too_large:
-      return ErrorCode::invalid_commit_offset_size;
-    case Errc::unknown_outcome:
-    case Errc::not_leader:
-      return ErrorCode::not_coordinator;
-    default:
-      return ErrorCode::coordinator_not_available;
-  }
+  return error == Errc::batch_too_large ? ErrorCode::invalid_commit_offset_size : coordinator_error(error);
 }
 
 }  // namespace

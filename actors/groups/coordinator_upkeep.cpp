@@ -165,8 +165,7 @@ caf::result<GroupError> GroupCoordinatorActor::write(Shard& shard, const std::st
   auto promise = std::make_shared<Promise<GroupError>>(this);
   auto later = promise->later();
   append(shard, group, std::move(changes), [this, &shard, promise](Errc error) {
-    promise->deliver(
-        GroupError{error == Errc::none ? kafka::ErrorCode::none : kafka::ErrorCode::coordinator_not_available});
+    promise->deliver(GroupError{coordinator_error(error)});
     count_memory();
     if (shard.log->snapshot_due()) snapshot(shard);
   });
