@@ -135,6 +135,19 @@ TEST_CASE("topics are found by id") {
   }
 }
 
+TEST_CASE("an unknown id that is asked for as Java does, beside an empty name, is left out of the answer") {
+  KafkaWorld world;
+  world.create_topic("t");
+  TopicId unknown;
+  unknown.bytes.fill(1);
+  MetadataRequest request;
+  request.topics->push_back({unknown, Text()});
+  request.topics->push_back({world.topic_id("t"), Text()});
+  const auto response = world.client().call<MetadataResponse>(request, 13);
+  REQUIRE(response.topics.size() == 1);
+  CHECK(response.topics.at(0).name == Text("t"));
+}
+
 TEST_CASE("what may be done is told when asked for") {
   KafkaWorld world;
   world.create_topic("t");
