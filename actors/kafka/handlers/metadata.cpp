@@ -16,7 +16,7 @@ namespace braid::kafka {
 
 namespace {
 
-constexpr std::int16_t kEmptyMeansAll = 0, kFirstMetadataWithAutoCreateFlag = 4, kFirstMetadataWithNullName = 12;
+constexpr std::int16_t kEmptyMeansAll = 0, kFirstMetadataWithAutoCreateFlag = 4;
 
 /// So many topics are made for one request. For others the client asks again.
 constexpr std::size_t kMostCreatedAtOnce = 1000;
@@ -86,9 +86,19 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
   void add_topics(MetadataResponse& response) const {
     response.topics.reserve(topics.size());
     all.for_each([&](std::string_view, const TopicRef& topic) { response.topics.push_back(describe(*topic)); });
-    for (std::size_t i = 0; i < topics.size(); ++i)
-      response.topics.push_back(topics[i] ? describe(*topics[i])
-                                          : describe_missing(request.topics->at(i), topics[i].error()));
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+      const MetadataRequest::Topic& wanted = request.topics->at(i);
+      if (topics[i])
+        response.topics.push_back(describe(*topics[i]));
+      else if (!is_left_out(wanted, topics[i].error()))
+        response.topics.push_back(describe_missing(wanted, topics[i].error()));
+    }
+  }
+
+  /// Java's consumer asks for the ids that its pattern has brought, and one may be deleted by then. It would take an
+  /// empty name for the topic's, and at a null one, as Kafka sends it, it stands still.
+  static bool is_left_out(const MetadataRequest::Topic& wanted, ErrorCode error) {
+    return wanted.name && error == ErrorCode::unknown_topic_id;
   }
 
   MetadataResponse::Topic describe(const Topic& topic) const {
@@ -112,7 +122,6 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     place.topic_id = wanted.topic_id;
     if (is_by_id(wanted)) {
       place.error_code = error;
-      if (call.version < kFirstMetadataWithNullName) place.name = Text();
       return place;
     }
     place.name = wanted.name;
