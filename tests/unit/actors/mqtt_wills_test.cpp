@@ -2,6 +2,7 @@
 //
 // When the will of an MQTT client comes: with a delay, at the end of its session, behind a take-over.
 #include "mqtt_world.hpp"
+#include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
