@@ -143,14 +143,12 @@ TEST_CASE("a connection is not listened to while the links that it has detached 
   world.client().call<kafka::ProduceResponse>(produce_to("s", 0, make_batch({std::string(100'000, 'x')})), 9);
   world.world().run_for(1000);
 
-  ByteWriter filters;
-  amqp10::Writer to(filters);
-  const auto entries = to.open_map();
-  to.symbol("offset").descriptor(amqp10::Descriptor::stream_offset).ulong(0).close(entries);
+  // A map with the key "o" and the offset 0, whose descriptor is known by its name only.
+  const std::string_view filters("\xc1\x23\2\xa3\1o\0\xa3\x1brabbitmq:stream-offset-spec\x44", 37);
   amqp10::Terminus source;
-  source.address = is_stream ? "s" : "q";
+  source.address = is_stream ? "/queues/s" : "q";
   source.copies = true;
-  if (is_stream) source.filters = amqp10::Value::of(filters.view());
+  if (is_stream) source.filters = amqp10::Value::of(filters);
   amqp10::Flow credit;
   credit.incoming_window = 100;
   credit.handle = 0u;
