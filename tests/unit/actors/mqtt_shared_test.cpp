@@ -147,6 +147,7 @@ TEST_CASE("what waits on the log for a slow client outlasts seconds in which the
   auto& publisher = world.client({.client_id = "p"});
   for (int i = 0; i < 200; ++i) publisher.publish_and_wait("jobs", std::string(4000, 'x'));
   REQUIRE(slow.wait([&] { return !slow.received.empty(); }));
+  world.run_for(3000);  // what is not synced yet is read from memory
   SimDisk& disk = world.machine().disk();
   disk.fail_by_chance(SimDisk::Operation::read, 1'000'000);
   const std::uint64_t reads = disk.count(SimDisk::Operation::read);
