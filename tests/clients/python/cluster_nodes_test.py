@@ -290,7 +290,9 @@ class GoingOn(ClusterCase):
         self.assertEqual(self.records(four, "kept"), ["before"])
         self.assertEqual(four.tries("node", "remove", 9).returncode, 4)
         self.whole(one, *self.start(two), four)
-        self.assertRegex(four.tries("node", "remove", four.id).stderr, "^$|was interrupted")  # it may end before it knows
+        said = []  # who has just come back may be found behind only now
+        eventually(lambda: said.append(four.tries("node", "remove", four.id).stderr) or "wait for those" not in said[-1], lambda: said[-1])
+        self.assertRegex(said[-1], "^$|was interrupted")  # it may end before it knows
         four.ends_with("was removed from the cluster")
 
     def test_the_leaders_id_alone_takes_nothing_over(self):
