@@ -188,8 +188,10 @@ class StrandedCoordinator(ClusterCase):
             other.freeze()
         self.assertEqual(stranger.recv(1), b"")
         self.assertEqual(getattr(ask(beating, "Heartbeat", 2, group_id="any"), "error_code", None), NOT_COORDINATOR)
-        brokers = getattr(ask(committing, "Metadata", 9, topics=[]), "brokers", [])
+        brokers = getattr(ask(committing, "Metadata", 6, topics=[]), "brokers", [])
         self.assertCountEqual([each.node_id for each in brokers], [node.id for node in nodes])
+        # franz-go would believe it for five seconds.
+        self.assertFalse(hasattr(ask(beating, "Metadata", 9, topics=[]), "brokers"))
 
     def test_so_is_one_that_waits_for_its_assignment(self):
         one, *others = self.formed()
