@@ -36,7 +36,7 @@ Brokers::Brokers(const Session& session)
   if (!status) return;
   const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
   const auto is_named = [&](NodeId node) {
-    if (!status->reaches_majority()) return true;  // it may be this node that is gone, and a client needs the others
+    if (session.takes_old_news() && !status->reaches_majority()) return true;  // it may be this node that is gone
     const auto last = status->reached_at_ms.find(node);
     return node == status->replica.replica.node || status->replica.peers.contains(node) ||
            (last != status->reached_at_ms.end() &&

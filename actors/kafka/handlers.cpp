@@ -59,7 +59,7 @@ constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
 bool is_leader_changing(const Session& session) {
   const auto& led_last = session.services().data_elsewhere;
   const auto status = session.access().member_status();
-  if (!status || session.draining() || !status->reaches_majority()) return false;
+  if (!status || session.draining() || (session.takes_old_news() && !status->reaches_majority())) return false;
   if (led_last && led_last->node != status->data_node()) return true;
   return std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
     const auto& [node, at_ms] = reached;

@@ -21,6 +21,7 @@ namespace {
 
 /// One costs its client a dozen bytes, and may have a batch read from the disk ahead of everybody else's reads.
 constexpr std::size_t kMostOpenQuestions = 256;
+constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 
 /// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it.
 Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
@@ -215,8 +216,7 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
 
 /// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the
 /// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
-/// may know more. A member of a group has Metadata all the same: kafkajs asks for it behind a commit that was told
-/// NOT_COORDINATOR, and forgets what it was told if that fails.
+/// may know more.
 bool Session::points_to_data(ApiKey key) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
@@ -224,7 +224,7 @@ bool Session::points_to_data(ApiKey key) {
     disconnect("this node has to start again, and cannot yet");
     return false;
   }
-  const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !is_of_member_);
+  const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !takes_old_news());
   if (asks_who_leads && !status->reaches_majority() && !status->leads_in_reach(data.node)) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
@@ -254,6 +254,7 @@ void Session::start(Bytes frame) {
   if (!served)
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
+  if (call.key == ApiKey::metadata) has_early_metadata_ = call.version < kFirstMetadataWithEpochs;
   if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key))) return;
   is_of_member_ |= call.key == ApiKey::heartbeat || call.key == ApiKey::offset_commit;
   last_active_ms_ = loop().now_ms();

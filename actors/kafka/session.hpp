@@ -146,6 +146,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void begin_question() { ++questions_; }
   void end_question();
   bool is_ended() const { return ended_; }
+  /// A node without a majority answers its Metadata all the same, at once and with all brokers: kafkajs asks for that
+  /// behind a commit that was told NOT_COORDINATOR, and forgets what it was told if it fails. Not so for later
+  /// versions of the request, since franz-go would not ask another node for five seconds.
+  bool takes_old_news() const { return is_of_member_ && has_early_metadata_; }
   /// The request is done and has no answer.
   void respond_nothing(const Call& call) { answer(call, {}); }
   /// Counts partitions that the request creates or deletes. False, and nothing is counted, when the client's rate is
@@ -323,8 +327,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   PutOffBatches put_off_batches_;
   bool registered_ = false;
   bool first_frame_ = true;
-  bool is_of_member_ = false;    ///< of a group: it has brought a heartbeat or a commit
-  bool reading_frames_ = false;  ///< inside `received`: answers are written when it is through
+  bool is_of_member_ = false;        ///< of a group: it has brought a heartbeat or a commit
+  bool has_early_metadata_ = false;  ///< it asks in a version without leader epochs
+  bool reading_frames_ = false;      ///< inside `received`: answers are written when it is through
   struct {
     std::unique_ptr<security::SaslExchange> exchange = {};  ///< under way
     std::int64_t ends_ms = INT64_MAX;
