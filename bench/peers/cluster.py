@@ -264,7 +264,7 @@ def main():
     parser.add_argument("--only", choices=PARTS)
     parser.add_argument("--seconds", type=int, default=3, help="kafka, amqp: of a window (default 3)")
     parser.add_argument("--runs", type=int, default=3, help="kafka, amqp: windows for each median (default 3)")
-    parser.add_argument("--warm-up", type=int, default=150, metavar="SECONDS", help="kafka (default 150)")
+    parser.add_argument("--warm-up", type=int, default=450, metavar="SECONDS", help="kafka (default 450)")
     parser.add_argument("--tls", action="store_true", help="kafka: its nodes encrypt what they replicate, as Braid's always do")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--rest", type=int, default=15, metavar="SECONDS", help="kills: a cluster is whole so long before each (default 15)")
