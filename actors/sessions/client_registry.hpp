@@ -58,8 +58,11 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::shared_ptr<const WillMessage> will;  ///< of its connection, or waiting for its delay
     std::unique_ptr<Fifo<RetainedCursor>> retained;
     KeptMemory kept;
+    /// False behind a start, for a client that went when the broker did: its time begins when it can be back.
+    bool has_time_begun() const { return away_since_ms != 0; }
     bool is_over(std::int64_t now_us) const {
-      return is_away && expiry_s != never_expires && away_since_us + std::int64_t{expiry_s} * 1'000'000 <= now_us;
+      return is_away && has_time_begun() && expiry_s != never_expires &&
+             away_since_us + std::int64_t{expiry_s} * 1'000'000 <= now_us;
     }
   };
   /// Of a session that is over, and has to be taken apart.
@@ -169,6 +172,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void note(const NoteIds& request, Promise<IdsNoted> promise);
   void take_ids(Lasting& session, const UnreleasedIds& unreleased);
   void retained_sent(const RetainedSent& told);
+  /// Of a client that is away; false if it has begun before.
+  bool begin_time(Entry& entry);
   void schedule(Entry& entry);
   void unschedule(Entry& entry);
   void arm();

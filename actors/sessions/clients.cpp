@@ -122,7 +122,10 @@ void Registry::go_on(Entry& entry) {
   Client& client = entry.second;
   if (client.is_opening() || client.is_connected()) return;
   // Behind a start a client may be back before the timer has come.
-  if (client.waits() && client.session) publish_due_will(entry);
+  if (client.waits() && client.session) {
+    begin_time(entry);
+    publish_due_will(entry);
+  }
   if (client.has_will_under_way()) return;
   if (!client.waits()) {
     if (client.is_ending()) return;

@@ -7,7 +7,7 @@
 //   SUBSCRIBE      without SUBACK the subscription may be there or not: the client asks again
 //   QoS 2 PUBLISH  its name is kept first (actors/log/publish_names.hpp): sent again, the message comes once
 //   DISCONNECT     until the connection is closed the expiry and the will may be those of before
-//   connected      the session, away since the broker died; its will is published when its delay has passed
+//   connected      the session, away since clients may come again; its will is published when its delay has passed
 //
 // What is done when one ends: clients_ending.cpp.
 #include <functional>
@@ -318,6 +318,16 @@ void Registry::take_ids(Lasting& session, const UnreleasedIds& unreleased) {
 
 // -- time -------------------------------------------------------------------------------------------------------------
 
+bool Registry::begin_time(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  if (session.has_time_begun()) return false;
+  session.away_since_ms = loop().wall_clock().value;
+  session.away_since_us = loop().now_us();
+  store(entry, [](bool) {});
+  schedule(entry);
+  return true;
+}
+
 void Registry::schedule(Entry& entry) {
   Lasting& session = *entry.second.session;
   unschedule(entry);
@@ -326,7 +336,8 @@ void Registry::schedule(Entry& entry) {
   if (session.expiry_s != never_expires) wait_s = session.expiry_s;
   if (session.will) wait_s = std::min(wait_s, std::int64_t{session.will->delay_s});
   if (wait_s == INT64_MAX) return;
-  due_.insert(&entry, session.away_since_us + wait_s * second_us);
+  // Nothing is due before clients may come, and then a time that has yet to begin is.
+  due_.insert(&entry, session.has_time_begun() ? session.away_since_us + wait_s * second_us : loop().now_us());
   arm();
 }
 
@@ -351,8 +362,8 @@ void Registry::fire() {
   const std::int64_t now_us = loop().now_us();
   for (std::size_t i = 0; i < most && !due_.empty() && due_.next_us() <= now_us; ++i) {
     Entry& entry = *due_.next();
-    Lasting& session = *entry.second.session;
-    if (session.is_over(now_us)) {
+    if (begin_time(entry)) continue;
+    if (entry.second.session->is_over(now_us)) {
       ++services_.metrics.mqtt_sessions_expired;
       end(entry);
       go_on(entry);

@@ -292,8 +292,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   session.will = record.will;
   session.is_away = true;
   count_away(1);
-  // A client that was connected went when the broker did; nobody knows when that was, so its time begins now.
-  session.away_since_ms = record.away_since_ms != 0 ? record.away_since_ms : loop().wall_clock().value;
+  session.away_since_ms = record.away_since_ms;
   // A time that is yet to come stays as it is written: the next to read it may have a better clock than this one.
   const std::int64_t away_ms = std::max<std::int64_t>(services_.expiry_clock.now().value - session.away_since_ms, 0);
   session.away_since_us = loop().now_us() - away_ms * 1000;
@@ -305,7 +304,6 @@ void Registry::adopt(Shard& shard, Loading loading) {
     session.retained->push_back({Bytes::copy(filter), {}, note.options.qos, note.options.subscription_identifier, 0});
     return true;
   });
-  store(*at, [](bool) {});
   count_kept(*at);
   schedule(*at);
   if (!session.filters.empty()) restoring_.push_back(&*at);
