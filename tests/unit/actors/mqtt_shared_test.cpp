@@ -135,7 +135,7 @@ TEST_CASE("a member that does not keep up gets less than those that do") {
   REQUIRE(fast.wait([&] { return tally({&fast}).size() == 400; }));
 }
 
-TEST_CASE("what waits on the log for a slow client outlasts seconds in which the disk cannot read") {
+TEST_CASE("what waits on the log for a slow client outlasts a minute in which the disk cannot read") {
   MqttWorld world(test_seed(), [](Settings& settings) {
     settings.mqtt_protocol.queue_memory_bytes = 4096;
     settings.storage.tail_cache_bytes = 0;
@@ -154,7 +154,7 @@ TEST_CASE("what waits on the log for a slow client outlasts seconds in which the
   slow.acknowledges = true;
   slow.acknowledge(PacketType::puback, slow.received.front().id);
   REQUIRE(slow.wait([&] { return disk.count(SimDisk::Operation::read) > reads; }));
-  world.run_for(2000);
+  world.run_for(60'000);
   disk.heal();
   CHECK(slow.wait([&] { return slow.received.size() == 200; }));
 }

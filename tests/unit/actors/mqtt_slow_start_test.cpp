@@ -53,3 +53,17 @@ TEST_CASE("the expiry of a client that was connected begins with the first start
   client.connect(kept("brief", 10));
   CHECK_FALSE(client.session_present);
 }
+
+TEST_CASE("a start waits for a disk that cannot read the sessions, and gives nothing of them up") {
+  MqttWorld world(test_seed());
+  const auto names = leave_long_session(world);
+  world.restart();
+  world.machine().disk().fail_by_chance(SimDisk::Operation::read, 1'000'000);
+  world.run_for(60'000);
+  world.machine().disk().heal();
+  auto& client = world.client(kept("long"));
+  REQUIRE(client.session_present);
+  auto& publisher = world.client({.client_id = "p"});
+  for (const std::string& name : names) publisher.publish_and_wait(name, "x");
+  CHECK(client.wait_received(names.size()));
+}
