@@ -100,11 +100,12 @@ class StateLog {
   /// written, and leave the log start behind which it is all there is.
   void set_durability(Durability durability) { durability_ = durability; }
 
-  /// Replays the partition from its log start to its end, and passes over what is damaged.
+  /// Replays the partition from its log start to its end, and passes over what is damaged. What the disk fails to
+  /// read is waited for: it may be well again, and the next snapshot would make the loss final.
   template <class Self>
   void recover(Self* self, Apply apply, Lost lost, Done done) {
     auto replay = std::make_shared<Replay>(Replay{std::move(apply), std::move(lost), std::move(done)});
-    read_on(self, Offset{0}, std::move(replay), 0);
+    read_on(self, Offset{0}, std::move(replay));
   }
 
   /// Appends the changes; `done` when they are durable. The owner applies them to its table when it likes (at once, or
@@ -144,8 +145,6 @@ class StateLog {
  private:
   /// Batches of one `put`: what it says is durable as a whole, but for what is larger than any read of a client.
   static constexpr std::size_t kPutBytes = 4u << 20;
-  /// A disk that fails to read may only be busy; so often it is asked before what lies there is given up.
-  static constexpr int kReadTries = 5;
   static constexpr std::int64_t kReadAgainMs = 1000, kFinishLaterMs = 10;
   /// The log grows by so much before a snapshot that failed is tried again.
   static constexpr std::uint64_t kTryAgainBytes = 1u << 20;
@@ -160,27 +159,25 @@ class StateLog {
     std::vector<StateChange> changes;
   };
   template <class Self>
-  void read_on(Self* self, Offset from, std::shared_ptr<Replay> replay, int failures) {
-    // Behind a failure batch by batch, so that nothing is given up but what is really unreadable.
-    const ReadBatches request{.from = from, .max_bytes = failures == 0 ? portion(limits_.read_bytes, 128) : 1u};
-    partitions_.request(self, partition_, request, [this, self, from, replay, failures](const BatchesRead& read) {
+  void read_on(Self* self, Offset from, std::shared_ptr<Replay> replay) {
+    const ReadBatches request{.from = from, .max_bytes = portion(limits_.read_bytes, 128)};
+    partitions_.request(self, partition_, request, [this, self, from, replay](const BatchesRead& read) {
       if (read.error == Errc::offset_out_of_range && from < read.log_start)
-        return read_on(self, read.log_start, replay, 0);
-      if (read.error == Errc::storage_failed && failures < kReadTries) {
-        read_again_ = self->after(kReadAgainMs,
-                                  [this, self, from, replay, failures] { read_on(self, from, replay, failures + 1); });
+        return read_on(self, read.log_start, replay);
+      if (read.error == Errc::storage_failed) {
+        read_again_ = self->after(kReadAgainMs, [this, self, from, replay] { read_on(self, from, replay); });
         return;
       }
-      if (read.error == Errc::damaged || read.error == Errc::storage_failed) {
+      if (read.error == Errc::damaged) {
         assert(read.readable_from > from);
         replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
-        return read_on(self, read.readable_from, replay, 0);
+        return read_on(self, read.readable_from, replay);
       }
       if (read.error != Errc::none) return replay->done(read.error);
       if (read.batches.empty()) return replay->done(Errc::none);
       Offset next = from;
       for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
-      read_on(self, next, replay, 0);
+      read_on(self, next, replay);
     });
   }
   /// Applies the records of a run of batches at or behind `next`; returns what comes behind them.

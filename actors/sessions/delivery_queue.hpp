@@ -84,7 +84,7 @@ class DeliveryQueue : public std::enable_shared_from_this<DeliveryQueue> {
   };
   static constexpr std::size_t kGoodBatchBytes = 256u << 10;
   static constexpr std::uint32_t kReadBytes = 256u << 10;
-  /// A disk that fails to read is given five seconds, as by a StateLog.
+  /// A disk that fails to read is waited for, as by a StateLog. Other failures are tried so often.
   static constexpr unsigned kReadTries = 5;
   static constexpr std::int64_t kReadAgainMs = 1000;
 
@@ -167,7 +167,7 @@ void DeliveryQueue::work(Self* self, LogServices& services, std::function<void()
         self, services.partitions, kReadBytes,
         [this](const BatchWalker& walker, const RecordView& record) { came_back(walker, record); },
         [this, alive, self, &services, changed](Errc error) {
-          failures_ = error == Errc::none ? 0 : failures_ + 1;
+          failures_ = error == Errc::none || error == Errc::storage_failed ? 0 : failures_ + 1;
           if (failures_ > kReadTries || error == Errc::damaged || error == Errc::offset_out_of_range) {
             // What cannot be read is lost, not the session.
             const std::uint64_t gone = std::min(messages_, log_->stored());
