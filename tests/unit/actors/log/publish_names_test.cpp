@@ -88,14 +88,14 @@ TEST_CASE("names outlast a start at which the disk refuses them, and one without
   CHECK(log.names_behind_next_start() == NamedLog::Names{1});
 }
 
-TEST_CASE("names outlast a start at which the disk cannot read for some seconds, and do not hold it up for good") {
-  const int pauses = GENERATE(1, 5, 6);
+TEST_CASE("names outlast a start at which the disk cannot read, however long that takes") {
+  const int pauses = GENERATE(1, 5, 6, 100);
   CAPTURE(pauses);
   NamedLog log;
   for (const std::uint64_t name : {1, 2, 3}) REQUIRE(log.publish(name));
   log.restart();
   log.disk.fail_by_chance(SimDisk::Operation::read, 1'000'000);
-  CHECK(log.load(pauses) == (pauses <= 5 ? NamedLog::Names{1, 2, 3} : NamedLog::Names{}));
+  CHECK(log.load(pauses) == NamedLog::Names{1, 2, 3});
 }
 
 TEST_CASE("a name that is noted later is written as soon as the disk takes anything") {
