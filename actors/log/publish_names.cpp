@@ -9,13 +9,13 @@
 #include "model/batch_walker.hpp"
 #include "model/byte_io.hpp"
 #include "model/record_batch.hpp"
+#include "runtime/log.hpp"
 
 namespace braid {
 namespace {
 
 constexpr std::int64_t kMarkMs = 60'000;
 constexpr std::uint64_t kMarkNames = 4096;
-constexpr int kReadTries = 5;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
@@ -143,11 +143,14 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& 
   const Offset end = log.state(partition).end;
   if (from >= end)
     return &logs == &whole_ ? read_on(reading, partial_, log.state(partial_.of(log)).log_start) : finish(*reading);
-  ReadRequest request{.partition = partition, .from = from, .limit = end, .with_base_offsets = true};
-  if (failures > 0) request.max_bytes = 1;  // so that nothing is given up but what is really unreadable
+  const ReadRequest request{.partition = partition, .from = from, .limit = end, .with_base_offsets = true};
   log.read(request, [this, reading, &logs, partition, from, failures](ReadResult read) {
-    if (read.error == Errc::storage_failed && failures < kReadTries)
+    if (read.error == Errc::storage_failed) {
+      if (failures == 1)
+        BRAID_LOG_LIMITED(error, "mqtt", {}, "the names of QoS 2 publishes of shard {} cannot be read; trying again",
+                          reading->log.shard().value);
       return reading->later([this, reading, &logs, from, failures] { read_on(reading, logs, from, failures + 1); });
+    }
     Offset next = from;
     for (std::size_t i = 0; i < read.batches.size(); ++i) {
       take(*reading, read.batches[i], reading->log.state(partition).log_start);
@@ -155,10 +158,9 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& 
       const auto header = read_batch_header(read.batches[i]);
       next = Offset(read.base_offsets[i].value + (header ? header->last_offset_delta : 0) + 1);
     }
-    // What cannot be read any more is passed over: these messages may come twice.
+    // What is damaged is passed over: these messages may come twice.
     if (next <= from) next = std::max(Offset(from.value + 1), read.readable_from);
-    // Notes are many, so behind one that was given up the next are not waited for: no client comes meanwhile.
-    read_on(reading, logs, next, read.error == Errc::storage_failed ? failures : 0);
+    read_on(reading, logs, next);
   });
 }
 
