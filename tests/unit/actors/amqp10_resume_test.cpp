@@ -168,17 +168,18 @@ TEST_CASE("a connection is not listened to while the links that it has detached 
 }
 
 TEST_CASE("a receiver that settles second is not listened to while many of its outcomes wait for the disk") {
-  constexpr std::uint32_t kMessages = 100;
-  KafkaWorld world([](Settings& settings) {
+  const bool is_by_bytes = GENERATE(true, false);  // or by their number
+  const std::uint32_t messages = is_by_bytes ? 100 : 2000;
+  KafkaWorld world([is_by_bytes](Settings& settings) {
     settings.amqp_protocol.bare_addresses = true;
-    settings.limits.max_inflight_bytes = 16 << 10;
+    if (is_by_bytes) settings.limits.max_inflight_bytes = 16 << 10;
   });
   Loop& clients = world.world().add_node("clients").loop();
   {
     ResumingClient sender(world.world(), clients);
     sender.attach(false);
     REQUIRE(sender.hears(amqp10::Descriptor::flow));
-    for (std::uint32_t i = 0; i < kMessages; ++i) {
+    for (std::uint32_t i = 0; i < messages; ++i) {
       amqp10::Transfer transfer;
       transfer.delivery_id = i;
       transfer.tag = "tag";
@@ -191,19 +192,19 @@ TEST_CASE("a receiver that settles second is not listened to while many of its o
   ResumingClient receiver(world.world(), clients);
   receiver.attach(true);
   amqp10::Flow credit;
-  credit.incoming_window = kMessages;
+  credit.incoming_window = messages;
   credit.handle = 0u;
-  credit.link_credit = kMessages;
+  credit.link_credit = messages;
   receiver.say(credit);
   const auto delivered = [&world] {
     return world.node().services(0).metrics.amqp_delivered + world.node().services(1).metrics.amqp_delivered;
   };
-  REQUIRE(world.world().run_until([&] { return delivered() == kMessages; }, 10000));
+  REQUIRE(world.world().run_until([&] { return delivered() == messages; }, 10000));
 
   hang_disk(world.machine(), true);
-  for (std::uint32_t i = 0; i < kMessages; ++i) {
+  for (std::uint32_t i = 0; i < messages; ++i) {
     receiver.say(amqp10::Disposition{true, i, i, false, amqp10::State{amqp10::Descriptor::accepted}});
-    world.world().run_for(10);
+    world.world().run_for(is_by_bytes ? 10 : 3);
   }
   receiver.say(amqp10::Ending{amqp10::Descriptor::close});
   CHECK_FALSE(receiver.hears(amqp10::Descriptor::close));
