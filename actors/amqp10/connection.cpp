@@ -15,6 +15,8 @@ constexpr std::size_t kSmallOutput = 512, kLargeOutput = 256u << 10;
 constexpr std::int64_t kPostponedMs = 50;
 /// An entry of a list or a map, beside what it holds.
 constexpr std::uint64_t kEntryBytes = 96;
+/// A host answers all that waited for the disk at once, and CAF looks through all open requests for each answer.
+constexpr std::size_t kMostConfirmations = 1024;
 }  // namespace
 
 Error error_of(const amqp::TopologyError& refusal) {
@@ -291,8 +293,8 @@ void Connection::put_back_pressure() {
   // With hysteresis, so that a socket is not stopped and started for every batch.
   const bool is_full = in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
-                       abandoned_readers_ >= amqp::kMostAbandonedReaders || access_.is_over_quota(Direction::produce) ||
-                       access_.is_over_quota(Direction::consume) ||
+                       confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||
+                       access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
                        stream().unsent_bytes() > limits.max_send_buffer_bytes;
   const bool pauses = waits_ > 0 || (is_open() && (is_full || is_draining_));
   if (pauses == std::exchange(is_paused_, pauses)) return;

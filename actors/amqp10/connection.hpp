@@ -352,6 +352,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
 
   amqp::Settlements settlements_;
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second
+  std::size_t confirmations_ = 0;                     ///< earlier turns whose outcomes wait for the disk
   std::map<std::string, Transaction, std::less<>> transactions_;
   bool commit_failed_ = false;
 };

@@ -102,8 +102,10 @@ void Connection::confirm_settlements() {
   const auto retirements = std::make_shared<std::vector<Transaction::Retirement>>(std::exchange(unconfirmed_, {}));
   const std::uint64_t bytes = kSyncBytes + retirements->capacity() * sizeof(Transaction::Retirement);
   in_flight_bytes_ += bytes;
+  ++confirmations_;
   sync_settlements(*retirements, [this, retirements, bytes](bool are_stored) {
     in_flight_bytes_ -= bytes;
+    --confirmations_;
     if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
     for (const Transaction::Retirement& each : *retirements) confirm(each);
   });
