@@ -205,7 +205,7 @@ TEST_CASE("The line of reads goes no further when a callback has ended the journ
   CHECK(dropped == 1);
 }
 
-TEST_CASE("Reads in line whose blocks have come for others are served some at a time") {
+TEST_CASE("Reads of the same blocks are served some at a time, whether they waited for these or in line") {
   constexpr std::size_t kReaders = 3000, kBatches = 400;
   JournalFixture fixture(1, {.tail_cache_bytes = 0});
   fixture.open();
@@ -218,9 +218,8 @@ TEST_CASE("Reads in line whose blocks have come for others are served some at a 
   for (std::size_t i = 0; i < kReaders; ++i)
     fixture.journal->read({kFirst, Offset(0), Offset(INT64_MAX)},
                           [&](const ReadResult& result) { served += result.batches.empty() ? 0u : 1u; });
-  // Those of the first third may have waited for the blocks themselves.
   for (std::size_t before = 0; fixture.loop.step(); before = served)
-    if (before > kReaders / 3) most_in_a_turn = std::max(most_in_a_turn, served - before);
+    most_in_a_turn = std::max(most_in_a_turn, served - before);
   CHECK(served == kReaders);
   CHECK(most_in_a_turn < 100);
 }
