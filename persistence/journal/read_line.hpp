@@ -23,6 +23,8 @@ class ReadLine : public std::enable_shared_from_this<ReadLine> {
  public:
   /// Of one plan, and of all. A megabyte has no more batches than the former, however small they are.
   static constexpr std::size_t kPlanWeight = 18'000, kAllWeight = 16 * kPlanWeight;
+  /// A turn serves so many reads at most; to copy so many bytes takes as long as a batch does.
+  static constexpr std::size_t kCalledAtOnce = 1024, kCopiedBytesPerWeight = 256;
   /// Who is called is counted with kPlanWeight already.
   using Turn = std::function<void(std::shared_ptr<ReadLine>)>;
 
@@ -46,8 +48,6 @@ class ReadLine : public std::enable_shared_from_this<ReadLine> {
   void count_copies(std::uint64_t bytes) { begun_ += bytes / kCopiedBytesPerWeight; }
 
  private:
-  static constexpr std::size_t kCalledAtOnce = 1024, kCopiedBytesPerWeight = 256;
-
   bool may_call() const { return planned_ < kAllWeight && !waiting_.empty(); }
 
   void call_soon(Store& store) {

@@ -231,7 +231,11 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
       const Extent& extent = extents_[i];
       if (extent.is_block) {
         blocks_->read(store_, file, extent.begin, extent.end,
-                      [self = shared_from_this(), i](const IoResult<Bytes>& result) { self->have(i, result); });
+                      [self = shared_from_this(), i](const IoResult<Bytes>& result) {
+                        const std::size_t before = self->added_weight_;
+                        self->have(i, result);
+                        return self->added_weight_ - before;
+                      });
         continue;
       }
       ++store_.statistics.disk_reads;
@@ -306,6 +310,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   void add(Bytes bytes, Offset base, Offset last) {
     if (request_.with_base_offsets) result_.base_offsets.push_back(base);
     result_.bytes += bytes.size();
+    added_weight_ += 1 + bytes.size() / ReadLine::kCopiedBytesPerWeight;
     result_.batches.push_back(std::move(bytes));
     next_ = Offset(last.value + 1);
   }
@@ -338,6 +343,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
   std::vector<Extent> extents_;
   std::uint32_t seed_ = 0;
   std::size_t open_ = 0;
+  std::size_t added_weight_ = 0;          ///< of all that has come into the result
   std::shared_ptr<ReadLine> line_;        ///< while it has a plan, or the turn to make one
   std::size_t counted_ = 0;               ///< there
   std::shared_ptr<SharedBlocks> blocks_;  ///< from the first read of the disk on

@@ -3,11 +3,16 @@
 
 #include <algorithm>
 
+#include "model/portion.hpp"
+#include "persistence/journal/read_line.hpp"
+
 namespace braid::journal {
 namespace {
 constexpr std::size_t kMostBlocks = 128, kBlocksAtOnce = 4;
 /// One in so many is the block that was asked for first, wherever it lies: nobody waits for ever.
 constexpr std::uint64_t kOldestEvery = 8;
+/// Of a reader, beside its batches.
+constexpr std::size_t kReaderWeight = ReadLine::kPlanWeight / ReadLine::kCalledAtOnce;
 }  // namespace
 
 struct SharedBlocks::Elevator : std::enable_shared_from_this<Elevator> {
@@ -33,15 +38,25 @@ struct SharedBlocks::Elevator : std::enable_shared_from_this<Elevator> {
   }
 
   void arrive(Store& store, Stop stop, const IoResult<Bytes>& result) {
-    const auto call = reading.extract(stop);
+    auto call = reading.extract(stop);
     if (!result)
       store.count_refusal(&Journal::Statistics::failed_reads, result.error());
     else if (const auto blocks = store.blocks.lock())
       blocks->keep(stop.first, *result);
+    serve(store, result, std::move(call.mapped().waiting), 0);
+  }
+
+  void serve(Store& store, const IoResult<Bytes>& result, std::vector<Done> waiting, std::size_t next) {
     const std::weak_ptr<const bool> alive(store.alive);
-    for (const Done& each : call.mapped().waiting)
-      if (!alive.expired()) each(result);
-    if (!alive.expired()) go_on(store);
+    for (std::size_t weight = 0; next < waiting.size() && weight < portion(ReadLine::kPlanWeight, kReaderWeight);) {
+      weight += kReaderWeight + waiting[next++](result);
+      if (alive.expired()) return;
+    }
+    if (next == waiting.size()) return go_on(store);
+    store.disk.in_next_turn(
+        while_alive(store, [&store, result, waiting = std::move(waiting), next, self = shared_from_this()]() mutable {
+          self->serve(store, result, std::move(waiting), next);
+        }));
   }
 
   std::map<Stop, Call> called, reading;
@@ -52,7 +67,7 @@ struct SharedBlocks::Elevator : std::enable_shared_from_this<Elevator> {
 void SharedBlocks::read(Store& store, const FileInfo& file, std::uint32_t begin, std::uint32_t end, Done done) {
   const Place place{file.id, begin};
   if (const auto kept = blocks_.find(place); kept != blocks_.end() && begin + kept->second.size() >= end)
-    return done(kept->second);
+    return void(done(kept->second));
   auto elevator = elevator_.lock();
   if (!elevator) elevator_ = elevator = std::make_shared<Elevator>();
   const Elevator::Stop stop{place, static_cast<std::uint32_t>(std::max<std::uint64_t>(

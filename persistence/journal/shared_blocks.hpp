@@ -24,7 +24,8 @@ namespace braid::journal {
 class SharedBlocks {
  public:
   static constexpr std::uint32_t kBlockBytes = 64u << 10;
-  using Done = std::function<void(const IoResult<Bytes>&)>;
+  /// Says the weight of what it has done with the block (read_line.hpp): a crowd is served over several turns.
+  using Done = std::function<std::size_t(const IoResult<Bytes>&)>;
 
   static std::shared_ptr<SharedBlocks> of(Store& store) {
     auto blocks = store.blocks.lock();
