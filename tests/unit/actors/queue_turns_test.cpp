@@ -126,6 +126,35 @@ TEST_CASE("a session with thousands of queues and consumers ends without holding
   CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.empty());
 }
 
+TEST_CASE("a session with thousands of consumers of one queue ends without holding up anybody") {
+  constexpr std::size_t consumers = 10'000;
+  QueueSettings settings;
+  settings.single_active_consumer = GENERATE(false, true);
+  QueueWorld world;
+  const QueueId queue = world.declare(world.neighbours(1).front(), settings).queue;
+  const QueueConsumer session = world.session(std::make_shared<Noted>());
+  for (std::size_t i = 1; i <= consumers; ++i) REQUIRE(world.consume(session, 0, queue, i) == QueueErrc::none);
+  watch_turns(world.machine);
+  caf::anon_send_exit(session, caf::exit_reason::user_shutdown);
+  world.world.run_for(1000);
+  check_turns(world.machine);
+  CHECK(world.describe(0, queue).consumers == 0);
+}
+
+TEST_CASE("thousands of queues go with their last consumer without holding up anybody") {
+  QueueSettings settings;
+  settings.auto_delete = true;
+  QueueWorld world;
+  const QueueConsumer session = world.session(std::make_shared<Noted>());
+  for (const std::string& name : world.neighbours(5000))
+    REQUIRE(world.consume(session, 0, world.declare(name, settings).queue, 1) == QueueErrc::none);
+  watch_turns(world.machine);
+  caf::anon_send_exit(session, caf::exit_reason::user_shutdown);
+  world.world.run_for(1000);
+  check_turns(world.machine);
+  CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.empty());
+}
+
 TEST_CASE("a million messages are settled at once without holding up anybody") {
   const auto settlement = GENERATE(Settlement::acknowledge, Settlement::requeue, Settlement::reject);
   CAPTURE(static_cast<int>(settlement));
