@@ -373,6 +373,7 @@ void QueueHostActor::delete_if_unused(QueueId queue) {
 // -- the end ----------------------------------------------------------------------------------------------------------
 
 void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
+  gate_.spend(kStepsPerEnd);
   const QueueId id = row.id;
   Shard& shard = *row.shard;
   Tombstone tombstone{{id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
@@ -479,7 +480,6 @@ void QueueHostActor::clean_up(const EndedSession& ended) {
   while (!consumers.empty() || !exclusive.empty()) {
     if (gate_.steps_left() == 0) return gate_.when_open(this, ended, &QueueHostActor::clean_up);  // behind who waits
     if (consumers.empty()) {
-      gate_.spend(kStepsPerEnd);
       if (Row* row = find(exclusive.extract(exclusive.begin()).value())) erase(*row, [](Errc) {});
       continue;
     }

@@ -19,6 +19,8 @@ constexpr std::size_t kPumpsPerTurn = 512;
 constexpr std::size_t kManyDeadOutputs = 1024;
 /// Messages that are settled, or at least looked at, in a step (RequestGate).
 constexpr std::size_t kSettledPerStep = 16;
+/// Consumers that a queue looks through in a step, for the next active one or those on demand.
+constexpr std::size_t kConsumersPerStep = 256;
 /// A consumer of a queue of which so many are held is done with at once.
 constexpr std::uint64_t kTakenBackAtOnce = 30'000;
 
@@ -119,6 +121,7 @@ void QueueHostActor::take_back(QueueId id, const ConsumerKey& key, bool counted,
 }
 
 void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
+  gate_.spend(row.active->queue.places_of_consumers() / kConsumersPerStep);
   row.active->consumers.erase(key);
   if (row.active->consumers.empty() && row.had_consumers && row.queue.settings.auto_delete) {
     // Nobody waits for this end, and its client may declare and bind again before the disk has it.

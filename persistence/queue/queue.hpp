@@ -170,6 +170,8 @@ class Queue {
   std::uint64_t held() const;
   std::uint64_t bytes() const { return ready_bytes_; }
   std::size_t consumers() const { return subscribed_; }
+  /// As many as it has had at once: when one ends, it may look through them all.
+  std::size_t places_of_consumers() const { return holders_.size(); }
   /// Nothing is going on, and nothing will by itself.
   bool idle() const;
   /// All that the log has is ready, and was never delivered: there is nothing to know beside the log.
@@ -231,6 +233,7 @@ class Queue {
     ConsumerSettings settings;
     Holder number = 0;
     bool used = false, subscribed = false, enlisted = false;
+    std::list<Holder>::iterator in_line;  ///< while it is enlisted
     std::uint64_t held = 0;
     std::uint64_t credit = 0;                ///< when granted or on demand
     bool told = false;                       ///< on demand: that there is something, and has not answered with credit

@@ -124,13 +124,14 @@ bool Queue::can_take(const Consumer& consumer) const {
 void Queue::enlist(Consumer& consumer) {
   if (consumer.enlisted || !can_take(consumer)) return;
   consumer.enlisted = true;
-  waiting_[consumer.settings.priority].push_back(consumer.number);
+  std::list<Holder>& line = waiting_[consumer.settings.priority];
+  consumer.in_line = line.insert(line.end(), consumer.number);
 }
 
 void Queue::delist(Consumer& consumer) {
   if (!std::exchange(consumer.enlisted, false)) return;
   const auto at = waiting_.find(consumer.settings.priority);
-  std::erase(at->second, consumer.number);
+  at->second.erase(consumer.in_line);
   if (at->second.empty()) waiting_.erase(at);
 }
 
