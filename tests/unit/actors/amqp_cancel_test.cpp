@@ -3,6 +3,7 @@
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
 // answered at once, and their reads take as long as the disk does. And the end of very many consumers at once.
 #include <map>
+#include <optional>
 
 #include "actors/node/node.hpp"
 #include "codecs/amqp/codec.hpp"
@@ -98,11 +99,16 @@ class CancellingClient final : public StreamHandler {
 /// The first partition of the topic "s" has a record that is on the disk only.
 struct CancelWorld : KafkaWorld {
   static constexpr std::int32_t kPartitions = 20;
+  static constexpr std::uint32_t kMostConsumers = 20'000;
 
-  CancelWorld() : KafkaWorld([](Settings& with) { with.storage.tail_cache_bytes = 0; }, test_seed()) {
+  CancelWorld() : KafkaWorld(change_settings, test_seed()) {
     create_topic("s", kPartitions);
     client().call<kafka::ProduceResponse>(produce_to("s", 0, make_batch({std::string(100'000, 'x')})), 9);
     world().run_for(1000);
+  }
+  static void change_settings(Settings& with) {
+    with.storage.tail_cache_bytes = 0;
+    with.amqp_protocol.max_consumers = kMostConsumers;
   }
   MemoryBudget& budget() { return node().services(0).budget; }
 
@@ -168,32 +174,49 @@ TEST_CASE("a consumer of a stream does not begin while what is on its way has us
   CHECK(consumer.hears("basic.deliver", 1));
 }
 
-TEST_CASE("the end of a channel with very many consumers holds up nobody") {
-  constexpr std::size_t kConsumers = 6000;
+TEST_CASE("the end of a channel with very many consumers holds up nobody, and is answered when they are gone") {
+  enum class Ending { closed, failed, connection_closed, connection_lost };
+  const Ending ending = GENERATE(Ending::closed, Ending::failed, Ending::connection_closed, Ending::connection_lost);
+  CAPTURE(ending);
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
+  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
   amqp::QueueDeclare declare;
   declare.queue = "q";
   declare.durable = true;
-  client.say(declare);
+  client->say(declare);
   amqp::BasicConsume request;
   request.queue = "q";
-  // It takes half of what it may, and a busy machine charges the thread more at times: the best round counts.
-  std::int64_t longest_us = INT64_MAX;
-  for (std::size_t round = 0; round < 5 && longest_us >= most_us; ++round) {
-    for (std::size_t i = 1; i <= kConsumers; ++i) {
-      client.say(request);
-      REQUIRE(client.hears("basic.consume-ok", round * kConsumers + i));
-    }
-    watch_turns(it.machine());
-    client.say(amqp::ChannelClose{});
-    REQUIRE(client.hears("channel.close-ok", round + 1));
-    it.world().run_for(1000);
-    longest_us = it.machine().longest_handler().cpu_us;
-    client.open_channel();
+  for (std::size_t i = 0; i < CancelWorld::kMostConsumers; ++i) client->say(request);
+  REQUIRE(client->hears("basic.consume-ok", CancelWorld::kMostConsumers));
+
+  watch_turns(it.machine());
+  switch (ending) {
+    case Ending::closed:
+      client->say(amqp::ChannelClose{});
+      client->open_channel();  // without waiting, and under the same number
+      REQUIRE(client->hears("channel.close-ok", 1));
+      break;
+    case Ending::failed:
+      client->say(amqp::TxCommit{});
+      REQUIRE(client->hears("channel.close", 1));
+      break;
+    case Ending::connection_closed:
+      client->say(amqp::ConnectionClose{}, 0);
+      REQUIRE(client->hears("connection.close-ok", 1));
+      break;
+    case Ending::connection_lost:
+      client.reset();
+      it.world().run_for(1000);
   }
-  CHECK(longest_us > 0);
-  CHECK(longest_us < most_us);
+  CHECK(it.node().services(0).metrics.amqp_consumers + it.node().services(1).metrics.amqp_consumers == 0);
+  if (ending == Ending::closed) CHECK(client->hears("basic.qos-ok", 2));
+  it.world().run_for(1000);
+  check_turns(it.machine());
+
+  CancellingClient next(it.world(), it.clients);
+  request.exclusive = true;
+  next.say(request);
+  CHECK(next.hears("basic.consume-ok", 1));
 }
 
 }  // namespace braid::test
