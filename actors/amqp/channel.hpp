@@ -49,6 +49,9 @@ struct Consumer {
   std::uint64_t promised = 0;       ///< of that, what it was given and has not used
 };
 
+/// Their numbers.
+using ConsumersByTag = std::map<std::string, std::uint64_t, std::less<>>;
+
 /// Deliveries that wait until the channel may have more.
 struct Parked {
   std::uint64_t consumer = 0;
@@ -111,7 +114,7 @@ struct Channel {
 
   std::uint64_t next_tag = 1;
   Unacknowledged unacknowledged;
-  std::map<std::string, std::uint64_t, std::less<>> consumers;  ///< by tag: their numbers
+  ConsumersByTag consumers;
   std::uint64_t tags_made = 0;
   std::uint16_t prefetch = 0;      ///< of consumers to come; 0: no limit
   std::uint16_t prefetch_all = 0;  ///< of all consumers together

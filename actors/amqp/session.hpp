@@ -139,9 +139,15 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   }
   /// Gives back what it holds, and ends its consumers.
   void release(Channel& channel);
+  /// Those of `ending_`: so many in this turn, and the rest in the next ones.
+  void end_consumers();
+  /// For the actor's end: very many take longer to free than a handler may.
+  void free_consumers_elsewhere();
   void forget(ChannelNumber number);
   void close_channel(Channel& channel);
   void leave();
+  /// When publishes have arrived, or consumers have ended: it waits for both.
+  void go_on_leaving();
   /// An exclusive queue may go before its connection, and its name may be another queue's then.
   void forget_gone_exclusive_queues();
   void drop_exclusive_queues();
@@ -400,6 +406,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::uint64_t next_serial_ = 1;
   std::unordered_map<std::uint64_t, std::unique_ptr<Consumer>> consumers_;
   std::uint64_t next_consumer_ = 1;
+  /// Consumers of channels that have ended, whose hosts are not told yet. Meanwhile the client is neither read nor
+  /// answered: to it they end at once, and the number of their channel is nobody else's.
+  Fifo<ConsumersByTag> ending_;
+  std::uint32_t ended_in_turn_ = 0;
   std::vector<ChannelNumber> touched_;  ///< channels that something happened to in this turn
   std::vector<std::string> exclusive_queues_;
   std::uint32_t deletions_ = 0;                  ///< of queues, not answered yet

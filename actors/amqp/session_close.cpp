@@ -10,6 +10,7 @@
 
 #include "actors/amqp/session.hpp"
 #include "actors/hooks/gate.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -20,6 +21,9 @@ constexpr std::int64_t kCloseMs = 5000, kStopMs = 1000;
 /// For the client to end the socket when both sides have said that the connection is over. Some wait for the broker to
 /// do it (amqp091-go).
 constexpr std::int64_t kLingerMs = 200;
+/// Consumers. Each is a message to its host.
+constexpr std::uint32_t kEndedInTurn = 250;
+constexpr std::size_t kFreedOnLoop = 1000;
 
 /// The client's own channel.close among what waits on its channel.
 bool has_close(const std::deque<Bytes>& backlog) {
@@ -90,17 +94,39 @@ void Session::release(Channel& channel) {
   stop_replies(channel);
   channel.unacknowledged.take_all([this](const Held& held) { settlements_.add(held, Settlement::requeue_uncounted); });
   send_what_waits();
-  for (const auto& [tag, number] : channel.consumers) {
-    const auto consumer = consumers_.find(number);
-    if (consumer == consumers_.end()) continue;
-    stop_consuming(*consumer->second, true);
-    consumers_.erase(consumer);
-    --services_.metrics.amqp_consumers;
+  if (!channel.consumers.empty()) {
+    ending_.push_back(std::exchange(channel.consumers, {}));
+    if (ending_.size() == 1) end_consumers();
   }
-  channel.consumers.clear();
   channel.wanting.clear();
   channel.promised = channel.stream_bytes = 0;
   finish_deletion(channel);
+}
+
+void Session::end_consumers() {
+  for (; !ending_.empty() && ended_in_turn_ < portion(kEndedInTurn); ++ended_in_turn_) {
+    ConsumersByTag& left = ending_.front();
+    const auto consumer = consumers_.extract(left.extract(left.begin()).mapped());
+    if (left.empty()) ending_.pop_front();
+    if (!consumer) continue;
+    stop_consuming(*consumer.mapped(), true);
+    --services_.metrics.amqp_consumers;
+  }
+  if (ending_.empty()) return;
+  loop().post(guard([this] {
+    turn([this] {
+      end_consumers();
+      go_on_leaving();
+    });
+  }));
+}
+
+void Session::free_consumers_elsewhere() {
+  if (consumers_.size() <= kFreedOnLoop) return;
+  for (auto& [number, channel] : channels_) ending_.push_back(std::exchange(channel->consumers, {}));
+  auto all = std::make_shared<std::pair<decltype(consumers_), decltype(ending_)>>(std::exchange(consumers_, {}),
+                                                                                  std::exchange(ending_, {}));
+  loop().offload([gone = std::move(all)]() mutable { gone.reset(); }, [] {});
 }
 
 void Session::stop_consuming(const Consumer& consumer, bool requeue) {
@@ -142,7 +168,11 @@ void Session::leave() {
   phase_ = Phase::leaving;
   timer_.cancel();
   shortage_timer_.cancel();
-  if (flights_.empty()) drop_exclusive_queues();
+  go_on_leaving();
+}
+
+void Session::go_on_leaving() {
+  if (phase_ == Phase::leaving && flights_.empty() && ending_.empty()) drop_exclusive_queues();
 }
 
 void Session::forget_gone_exclusive_queues() {

@@ -181,7 +181,7 @@ void Session::cancelled(const ConsumerCancelled& message) {
   if (found == consumers_.end()) return;
   Channel* channel = find(found->second->channel);
   const std::string tag = found->second->tag;
-  if (!channel || channel->closing) {
+  if (!channel || !channel->consumers.contains(tag)) {  // it is among those that end
     consumers_.erase(found);
     --services_.metrics.amqp_consumers;
     return;

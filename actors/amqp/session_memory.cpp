@@ -34,14 +34,14 @@ void Session::count_kept() {
     if (!channel) continue;
     channel->touched = false;
     const std::uint64_t bytes = kChannelBytes + channel->content.memory_bytes() +
-                                channel->unacknowledged.memory_bytes() + channel->consumers.size() * kConsumerBytes +
-                                channel->stream_bytes + channel->parked_bytes +
+                                channel->unacknowledged.memory_bytes() + channel->stream_bytes + channel->parked_bytes +
                                 (channel->gates ? gated_bytes(*channel) : 0) +
                                 (channel->transaction ? channel->transaction->memory_bytes() : 0);
     kept_bytes_ += bytes - std::exchange(channel->kept_bytes, bytes);
   }
   touched_.clear();
-  kept_.set(this, kept_bytes_ + pinned_bytes_ + backlog_bytes_ + exclusive_queues_.size() * kNameBytes, [this] {
+  const std::uint64_t named_bytes = consumers_.size() * kConsumerBytes + exclusive_queues_.size() * kNameBytes;
+  kept_.set(this, kept_bytes_ + pinned_bytes_ + backlog_bytes_ + named_bytes, [this] {
     turn([this] {
       fail_connection(ReplyCode::resource_error, "the node is short of memory, and this connection keeps most of it");
     });

@@ -299,7 +299,7 @@ void Session::publishes_arrived() {
   });
   for (const Waiting& waiting : ready) answered(waiting.channel, waiting.serial, waiting.work);
   if (!flights_.empty()) return;
-  if (phase_ == Phase::leaving) return drop_exclusive_queues();
+  if (phase_ == Phase::leaving) return go_on_leaving();
   if (draining_) drain();
 }
 
