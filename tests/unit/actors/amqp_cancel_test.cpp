@@ -11,6 +11,7 @@
 #include "codecs/amqp/encoder.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_faults.hpp"
+#include "support/allocator.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
 #include "unit/actors/turns.hpp"
@@ -178,6 +179,7 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   enum class Ending { closed, failed, connection_closed, connection_lost };
   const Ending ending = GENERATE(Ending::closed, Ending::failed, Ending::connection_closed, Ending::connection_lost);
   CAPTURE(ending);
+  free_memory_as_a_broker_does();
   CancelWorld it;
   std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
   amqp::QueueDeclare declare;
