@@ -379,7 +379,7 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   Tombstone tombstone{{id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
   const bool stored = row.is_stored();
   if (row.active) {
-    tombstone.consumers = std::move(row.active->consumers);
+    tombstone.consumers = std::make_shared<std::set<ConsumerKey>>(std::move(row.active->consumers));
     for (const ConsumerKey& key : row.active->queue.all_known()) forget(id, key);
     loaded_bytes_ -= row.active->loaded_bytes;
     active_.erase(id);
@@ -432,9 +432,7 @@ void QueueHostActor::when_ends_are_stored(std::function<void(QueueErrc)> stored)
 void QueueHostActor::finish_end(const Tombstone& tombstone) {
   tell_owner(tombstone.of);
   // Not before the owner: a client may answer this by declaring all again.
-  for (const ConsumerKey& key : tombstone.consumers)
-    if (const auto session = sessions_.find(key.session); session != sessions_.end())
-      send(session->second.handle, ConsumerCancelled{tombstone.of.queue, key.consumer});
+  if (tombstone.consumers) cancel_consumers(tombstone.of.queue, tombstone.consumers);
   drop_logs(shards_.at(shard_of(tombstone.of.queue)), tombstone.of.queue, tombstone.max_priority);
 }
 

@@ -136,7 +136,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   struct Tombstone {
     QueueGone of;
     std::uint8_t max_priority = 0;
-    std::set<ConsumerKey> consumers = {};
+    std::shared_ptr<std::set<ConsumerKey>> consumers = {};  ///< null: it was at rest
   };
   struct PublishJob;
   struct SessionBatch;
@@ -219,6 +219,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void start_consuming(const StartConsuming& request, Promise<ConsumeStarted> promise);
   void stop_consuming(const StopConsuming& request, Promise<ConsumeStopped> promise);
   void stopped(Row& row, const ConsumerKey& key);
+  /// Tells them that their queue is gone, some each turn.
+  void cancel_consumers(QueueId queue, const std::shared_ptr<std::set<ConsumerKey>>& consumers);
   void grant(const GrantCredit& grant);
   void get(const GetMessage& request, Promise<MessageGot> promise);
   void settle(const Settle& settle);

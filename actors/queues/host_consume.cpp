@@ -14,7 +14,7 @@ namespace braid {
 namespace {
 
 constexpr std::int64_t kReadAgainMs = 1000;
-constexpr std::size_t kPumpsPerTurn = 512;
+constexpr std::size_t kPumpsPerTurn = 512, kCancelledPerTurn = 512;
 /// Past so many on their way each queue has one: CAF looks through all open requests for each new one and each answer.
 constexpr std::size_t kManyDeadOutputs = 1024;
 /// Messages that are settled, or at least looked at, in a step (RequestGate).
@@ -134,6 +134,16 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
   if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->queue.touch_positions();
   mark_dirty(row);
   schedule_pump(row);
+}
+
+void QueueHostActor::cancel_consumers(QueueId queue, const std::shared_ptr<std::set<ConsumerKey>>& consumers) {
+  for (std::size_t told = 0; !consumers->empty(); ++told) {
+    if (told == portion(kCancelledPerTurn))
+      return loop().post(guard([this, queue, consumers] { cancel_consumers(queue, consumers); }));
+    const ConsumerKey key = consumers->extract(consumers->begin()).value();
+    if (const auto session = sessions_.find(key.session); session != sessions_.end())
+      send(session->second.handle, ConsumerCancelled{queue, key.consumer});
+  }
 }
 
 void QueueHostActor::grant(const GrantCredit& grant) {
