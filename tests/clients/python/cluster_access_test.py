@@ -81,6 +81,25 @@ class Access(ClusterCase):
         self.assertEqual(one.probe("/livez"), 200)
         self.assertNotIn("log in", one.text()[one.logged:])
 
+    def test_a_node_that_waits_for_its_cluster_has_no_administrator_whatever_its_own_file_says(self):
+        self.login = {}
+        one, two, _ = nodes = self.formed("node.loops=1", SECRET, "security.authentication=off")
+        self.administrator(one, "admin")
+        one.tries("settings", "set", "security.authentication", "required")  # which ends its own connection
+        eventually(lambda: all(node.probe("/metrics") == 401 for node in nodes))
+        for node in nodes:
+            node.kill()
+        one.launch()
+        eventually(lambda: one.probe("/metrics") == 503, "it goes by its copy of the catalog")
+        one.kill()
+        two.empty()
+        two.launch()
+        two.says("http on")
+        for request in (("GET", "/api/v1/log/lines"), ("PATCH", "/api/v1/log", {"level": "off"}),
+                        ("GET", "/api/v1/node/settings"), ("POST", "/api/v1/doctor", {})):
+            self.assertEqual(self.send(two, *request).getresponse().status, 503, request)
+        eventually(lambda: one.address in two.tries("node", "status").stdout)
+
     def test_a_node_that_was_away_changes_nothing_for_a_deleted_user_of_kafka(self):
         one, two, three = self.formed(*self.secured)
         self.administrator(one, "eve")
