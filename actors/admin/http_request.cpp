@@ -164,7 +164,9 @@ void HttpSession::finish_request() {
   query_values_ = std::move(*query);
   // From a browser that has lost its stream of events.
   if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
-  if (!route_.asks_cluster) return parse_body();
+  // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
+  const bool doubts_rights = !port_.knows_users && route_.route->need.verb == Verb::alter;
+  if (!route_.asks_cluster && !doubts_rights) return parse_body();
   port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
     if (number != answers_) return;
     // The news may be that it has to log in.
