@@ -132,6 +132,31 @@ class Deposed(ShardsCase):
         stale = {"committed": [1], "end": [1], "error": [OFFSET_OUT_OF_RANGE]}
         self.assertEqual(dict(it for it in self.asked_asleep(one, questions).items() if it in stale.items()), {})
 
+    def test_nor_does_one_that_has_given_up_its_residents_and_finds_a_majority_again(self):
+        """It has loans, so until it has started anew it takes requests for partitions. This one's shard is at home."""
+        one, *others = self.formed("node.loops=1")
+        one.braid("topic", "create", "log", "--partitions", "1")
+        subscriber = self.mqtt3(one, b"stored", flags=b"\0")
+        subscriber.sendall(packet(0x82, b"\0\1\0\3log\1"))
+        self.assertEqual(receive(subscriber, 5), b"\x90\3\0\1\1")
+        self.fill(one, "log", ["a"])
+        self.fill(self.overtaken(one, others), "log", ["b", "c"])
+        for node in others:
+            node.freeze()
+        one.process.send_signal(signal.SIGCONT)
+        one.says(" no more")
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+        ends = set()
+
+        def asks_until_it_has_started():
+            with contextlib.suppress(ConnectionError), socket.create_connection((HOST, one.ports["kafka"]), PATIENCE_S) as connection:
+                ends.update(found(ask(connection, "ListOffsets", 1, replica_id=-1, name="log", partition_index=0, timestamp=-1), "offset"))
+            return "http on" in one.text().partition("starts again from its journals")[2]
+
+        eventually(asks_until_it_has_started, one.text, pause_s=0)
+        self.assertNotIn(1, ends)
+
     def test_one_that_has_stood_still_and_has_no_successor_answers_what_it_was_sent_meanwhile(self):
         one, *others = nodes = self.formed("cluster.spread_leaders=false")
         device = self.mqtt3(one, b"device")
