@@ -82,8 +82,11 @@ Offset Partition::log_start() const {
 
 Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
   // Until a deposed data node starts anew its logs are a follower's, which are cut, or dropped when it keeps them no
-  // more. A consumer that was told of their ends would begin anew, or skip.
-  if (services_.has_residents && services_.is_replicated() && !services_.lane->serves()) return Errc::not_leader;
+  // more. A consumer that was told of their ends would begin anew, or skip. One that has given up its residents still
+  // has their partitions awake, and answers, as any node without residents, only for what it has borrowed.
+  if (services_.is_replicated() &&
+      !(services_.has_residents ? services_.lane->serves() : services_.has_partitions_of(placement_.shard)))
+    return Errc::not_leader;
   if (!epoch || epoch->value < 0) return Errc::none;
   if (*epoch < epoch_) return Errc::fenced_leader_epoch;
   if (*epoch > epoch_) return Errc::unknown_leader_epoch;
