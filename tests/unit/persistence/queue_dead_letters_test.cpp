@@ -89,6 +89,45 @@ TEST_CASE("a limit in bytes counts bodies, and drops as many as it takes") {
   CHECK(world.queue->ready() == 0);
 }
 
+TEST_CASE("a limit in bytes counts the messages that came after the state was written last") {
+  const bool has_state = GENERATE(false, true);
+  QueueHarness world(rules([&](QueueSettings& rule) {
+    rule.max_length_bytes = 10;
+    rule.max_priority = 1;
+  }));
+  world.publish({"1234"});
+  world.pump();
+  if (has_state) world.flush();
+  world.publish({"56"});
+  world.publish({"789"}, 1);
+  world.open();
+  world.pump();
+  CHECK(world.queue->ready() == 3);
+  CHECK(world.queue->bytes() == 9);
+  world.flush();
+  world.publish({"abcde"});
+  world.open();
+  world.pump();
+  CHECK(world.queue->bytes() == 7);
+  CHECK(world.get(true)->text == "56");
+  CHECK(world.get(true)->text == "abcde");
+}
+
+TEST_CASE("a message that cannot be read when its bytes are counted keeps nobody from the others") {
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.max_length_bytes = 10; }));
+  world.publish({"1"});
+  world.flush();
+  world.publish({"22"});
+  world.publish({"lost"});
+  world.open();
+  world.log[0].pop_back();
+  world.pump();
+  CHECK(world.queue->bytes() == 3);
+  world.consume(1, {});
+  world.pump();
+  CHECK(world.texts(1) == Texts{"1", "22"});
+}
+
 TEST_CASE("a queue that refuses what is too much says how much it took") {
   QueueHarness world(rules([&](QueueSettings& rule) {
     rule.overflow = Overflow::reject_publish;
