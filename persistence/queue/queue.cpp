@@ -49,17 +49,17 @@ void Queue::change(const QueueSettings& settings) {
 bool Queue::restore(std::uint8_t priority, const Stored& stored) {
   Level& level = this->level(priority);
   bool sound = true;
-  Offset first = stored.log_start, delivered = first;
+  Offset first = stored.log_start, delivered = first, counted = first;
   std::uint64_t bytes = 0;
   if (!stored.position.empty()) {
     ByteReader in(stored.position);
     const auto offset = [&] { return Offset(static_cast<std::int64_t>(in.varint() & INT64_MAX)); };
     first = std::max(first, offset());
     delivered = offset();
-    in.varint();  // where the log ended then: only there so that appends change the position
+    counted = offset();  // where the log ended then
     bytes = in.varint();
     sound = !in.failed() && in.remaining() == 0;
-    if (!sound) first = delivered = stored.log_start, bytes = 0;
+    if (!sound) first = delivered = counted = stored.log_start, bytes = 0;
   }
   // A torn tail may have taken messages whose acknowledgement was known: new ones will bear their offsets.
   if (first > stored.end) {
@@ -91,8 +91,10 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
     ++level.received;
   });
   const std::uint64_t dead = kept_dead_bytes_ - dead_before;
-  if (level.cursor.ready() > 0)
-    add_ready(level, stored.position.empty() || !stored.is_current ? stored.bytes : bytes - std::min(bytes, dead));
+  // A limit needs them exactly: an error would stay until the queue is empty, which a full one may never be.
+  if (settings_.max_length_bytes) level.uncounted = counted, level.uncounted_end = stored.end;
+  const bool is_guessed = !settings_.max_length_bytes && (stored.position.empty() || !stored.is_current);
+  if (level.cursor.ready() > 0) add_ready(level, is_guessed ? stored.bytes : bytes - std::min(bytes, dead));
   return sound;
 }
 
@@ -186,8 +188,9 @@ void Queue::loaded(const QueueOutput::Read& read, Errc error, std::span<const By
     if (--dead_.front().count == 0) dead_.pop_front();
     return;
   }
-  if (const auto ready = level->cursor.peek(); ready && ready->first == read.from)
-    lose(*level, *ready, std::max(Offset(read.from.value + 1), behind_damage));
+  const Offset behind = std::max(Offset(read.from.value + 1), behind_damage);
+  if (level->uncounted == read.from) level->uncounted = behind;
+  if (const auto ready = level->cursor.peek(); ready && ready->first == read.from) lose(*level, *ready, behind);
 }
 
 std::uint64_t Queue::ready() const {
@@ -221,7 +224,7 @@ bool Queue::idle() const {
       head_expires_)
     return false;
   return std::all_of(levels_.begin(), levels_.end(), [](const auto& level) {
-    return !level || (level->cursor.held() == level->received &&
+    return !level || (level->cursor.held() == level->received && level->uncounted >= level->uncounted_end &&
                       std::none_of(level->reading.begin(), level->reading.end(), [](bool reading) { return reading; }));
   });
 }

@@ -224,6 +224,8 @@ class Queue {
     std::set<std::uint64_t> kept_pages;
     std::uint64_t ready_bytes = 0, held_bytes = 0;  ///< of bodies
     std::uint64_t received = 0;                     ///< messages
+    /// After a restart: these came behind the position, so their bytes have to be read from the log.
+    Offset uncounted{0}, uncounted_end{0};
     std::array<MessageReader, kStreams> readers;
     std::array<bool, kStreams> reading{};
     Offset arrived_from{INT64_MAX};  ///< has arrived since the last pump
@@ -278,6 +280,8 @@ class Queue {
   Level& level(std::uint8_t priority);
   Level* find_level(std::uint8_t priority) { return priority < levels_.size() ? levels_[priority].get() : nullptr; }
   void read(Level& level, Stream stream, Offset from, QueueOutput& out);
+  /// False while some of its bytes are not counted yet.
+  bool count_bytes(Level& level, QueueOutput& out);
   Look look(Head& head, QueueOutput& out);
   std::int64_t expires(const MessageReader::Message& message) const;
   bool is_expired(const Level& level, Offset offset, const MessageReader::Message& message) const;

@@ -28,6 +28,8 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
   now_ = std::max(now_, now);
   work_ = 0;
   head_expires_ = false;
+  for (auto& each : levels_)
+    if (each && !count_bytes(*each, out)) return;
   const bool asked = !gets_.empty();
   serve_gets(out);
   serve_consumers(out);
@@ -58,6 +60,35 @@ void Queue::read(Level& level, Stream stream, Offset from, QueueOutput& out) {
   if (stream != kDeadLetters && subscribed_ == 0 && gets_.empty() && work_ == 0 && !over_limit()) bytes = 1;
   if (stream == kDeadLetters && dead_crowded_) bytes = 1;  // an output has no more
   out.reads.push_back({level.priority, stream, from, bytes});
+}
+
+bool Queue::count_bytes(Level& level, QueueOutput& out) {
+  MessageReader& reader = level.readers[kFresh];
+  while (level.uncounted < level.uncounted_end) {
+    if (level.reading[kFresh]) return false;
+    const Offset at = level.uncounted = level.cursor.first_ready(level.uncounted);
+    if (at >= level.uncounted_end) break;
+    MessageReader::Message message;
+    switch (reader.find(at, message)) {
+      case MessageReader::Look::wanted:
+        read(level, kFresh, at, out);
+        return false;
+      case MessageReader::Look::gone:
+        level.uncounted = reader.gone_until();
+        break;
+      case MessageReader::Look::found:
+        add_ready(level, message.bytes);
+        level.uncounted = Offset(at.value + 1);
+        level.kept_end = Offset(-1);  // the position has changed
+        break;
+    }
+    out.changed = true;
+    if (++work_ >= portion(kPumpMessages)) {
+      out.again = true;
+      return false;
+    }
+  }
+  return true;
 }
 
 void Queue::watch_head(QueueOutput& out) {
