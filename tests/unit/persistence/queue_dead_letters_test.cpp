@@ -128,6 +128,41 @@ TEST_CASE("a message that cannot be read when its bytes are counted keeps nobody
   CHECK(world.texts(1) == Texts{"1", "22"});
 }
 
+TEST_CASE("what is too much before somebody comes for a message is not his, and what comes afterwards is") {
+  const bool dead_letter = GENERATE(false, true), in_bytes = GENERATE(false, true);
+  QueueHarness world(rules([&](QueueSettings& rule) {
+    rule.dead_letter = dead_letter;
+    (in_bytes ? rule.max_length_bytes : rule.max_length) = 2;
+  }));
+  SECTION("a get") {
+    world.publish_numbers(0, 5);
+    CHECK(world.get()->text == "3");
+  }
+  SECTION("a consumer") {
+    world.publish_numbers(0, 5);
+    world.consume(1, {});
+    world.publish_numbers(5, 8);
+    world.pump();
+    CHECK(world.texts(1) == Texts{"3", "4", "5", "6", "7"});
+  }
+  SECTION("credit") {
+    world.consume(1, {.granted = true});
+    world.publish_numbers(0, 5);
+    world.queue->grant(QueueHarness::key(1), 1, 0);
+    world.pump();
+    CHECK(world.texts(1) == Texts{"3"});
+  }
+  SECTION("a consumer after a crash that has lost the drops") {
+    world.publish_numbers(0, 5);
+    world.flush();
+    world.open();
+    world.consume(1, {});
+    world.pump();
+    CHECK(world.texts(1) == Texts{"3", "4"});
+  }
+  CHECK(world.dead.size() == (dead_letter ? 3u : 0u));
+}
+
 TEST_CASE("a queue that refuses what is too much says how much it took") {
   QueueHarness world(rules([&](QueueSettings& rule) {
     rule.overflow = Overflow::reject_publish;
