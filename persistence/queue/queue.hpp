@@ -289,6 +289,8 @@ class Queue {
   void remove(const Head& head, DeadReason reason);
   void lose(Level& level, const QueueCursor::Ready& ready, Offset until);
   bool over_limit() const;
+  /// Before somebody begins to wait for a message.
+  void note_excess();
   void drop_over_limit(QueueOutput& out);
   void watch_head(QueueOutput& out);
   void add_ready(Level& level, std::uint64_t bytes);
@@ -328,6 +330,8 @@ class Queue {
   QueueSettings settings_;
   std::vector<std::unique_ptr<Level>> levels_;  ///< by priority; made when used
   std::uint64_t ready_bytes_ = 0;
+  /// What was over the limit when the first of those who wait came. It leaves at the head, like what has expired.
+  std::uint64_t excess_ = 0, excess_bytes_ = 0;
   Timestamp now_{0};
   std::uint32_t work_ = 0;  ///< messages handled in this pump
 

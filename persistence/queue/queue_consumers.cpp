@@ -64,6 +64,7 @@ Queue::Refusal Queue::consume(const ConsumerKey& key, const ConsumerSettings& se
   consumer.window = static_cast<std::int64_t>(std::min<std::uint64_t>(settings.window_bytes, kMaxWindow));
   consumer.order = subscriptions_++;
   ++subscribed_;
+  note_excess();
   choose_active();
   enlist(consumer);
   return Refusal::none;
@@ -164,7 +165,10 @@ void Queue::grant(const ConsumerKey& key, std::uint32_t messages, std::uint64_t 
   Consumer* consumer = find_consumer(key);
   if (!consumer) return;
   consumer->credit += messages;
-  if (messages > 0) consumer->told = false;
+  if (messages > 0) {
+    consumer->told = false;
+    note_excess();
+  }
   const auto most = static_cast<std::int64_t>(std::min<std::uint64_t>(consumer->settings.window_bytes, kMaxWindow));
   consumer->window += static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, kMaxWindow));
   consumer->window = std::min(consumer->window, most);
@@ -190,6 +194,7 @@ std::uint32_t Queue::revoke(const ConsumerKey& key, std::uint32_t messages) {
 Queue::Refusal Queue::get(const ConsumerKey& key, bool no_ack, std::uint64_t token) {
   if (settings_.single_active_consumer) return Refusal::single_active;
   if (by_key_.size() >= kMaxHolders) return Refusal::too_many;
+  note_excess();
   gets_.push_back({consumer_for(key).number, no_ack, token});
   return Refusal::none;
 }

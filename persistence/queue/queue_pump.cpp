@@ -139,8 +139,12 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
           lose(level, *ready, reader.gone_until());
           break;
         case MessageReader::Look::found:
-          if (!is_expired(level, ready->first, head.message)) return Look::found;
-          remove(head, DeadReason::expired);
+          if (is_expired(level, ready->first, head.message))
+            remove(head, DeadReason::expired);
+          else if ((excess_ > 0 || excess_bytes_ > 0) && over_limit())
+            remove(head, DeadReason::maxlen);
+          else
+            return Look::found;
           break;
       }
       if (++work_ >= portion(kPumpMessages)) {
@@ -168,6 +172,8 @@ void Queue::remove(const Head& head, DeadReason reason) {
     level.cursor.discard(head.ready.first, 1);
   }
   remove_ready(level, head.message.bytes);
+  excess_ -= std::min<std::uint64_t>(excess_, 1);
+  excess_bytes_ -= std::min<std::uint64_t>(excess_bytes_, head.message.bytes);
 }
 
 bool Queue::over_limit() const {
@@ -175,7 +181,14 @@ bool Queue::over_limit() const {
          (settings_.max_length_bytes && ready_bytes_ > *settings_.max_length_bytes && ready() > 0);
 }
 
+void Queue::note_excess() {
+  if (settings_.overflow != Overflow::drop_head || !gets_.empty() || !waiting_.empty()) return;
+  excess_ = settings_.max_length ? ready() - std::min(ready(), *settings_.max_length) : 0;
+  excess_bytes_ = ready_bytes_ - std::min(ready_bytes_, settings_.max_length_bytes.value_or(UINT64_MAX));
+}
+
 void Queue::drop_over_limit(QueueOutput& out) {
+  excess_ = excess_bytes_ = 0;
   if (settings_.overflow != Overflow::drop_head) return;
   while (over_limit() && work_ < portion(kPumpMessages)) {
     if (!settings_.dead_letter && !settings_.max_length_bytes) {  // no need to look at them
