@@ -197,6 +197,20 @@ TEST_CASE("a million messages are settled at once without holding up anybody") {
   check_turns(world.machine);
 }
 
+TEST_CASE("a million ranges are settled at once without holding up anybody") {
+  LongQueue long_queue;
+  auto& world = long_queue.world;
+  const QueueConsumer hoarder = long_queue.hoard();
+  Settle message;
+  message.session = hoarder.id();
+  for (std::size_t i = 0; i < kMessages; ++i)
+    message.ranges.push_back({long_queue.queue, 1, Offset(static_cast<std::int64_t>(i))});
+  watch_turns(world.machine);
+  world.in(world.own(), [&](QueueSession& actor) { actor.tell_host(0, std::move(message)); });
+  CHECK(long_queue.wait_for(0, 0));
+  check_turns(world.machine);
+}
+
 TEST_CASE("a million messages expire, or become too many, without holding up anybody") {
   LongQueue long_queue;
   auto& world = long_queue.world;
