@@ -81,7 +81,9 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
         return gate_.when_open(this, request, &QueueHostActor::remove_messages);
       },
       [this](const ClaimMessages& message) { gate_.when_open(this, message, &QueueHostActor::claim); },
-      [this](const Settle& message) { gate_.when_open(this, message, &QueueHostActor::settle); },
+      [this](Settle& message) {
+        gate_.when_open(this, std::make_shared<const Settle>(std::move(message)), &QueueHostActor::settle);
+      },
       [this](const SyncSettlements& request) { return gate_.when_open(this, request, &QueueHostActor::sync); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
   };

@@ -183,12 +183,12 @@ void QueueHostActor::get(const GetMessage& request, Promise<MessageGot> promise)
   schedule_pump(*row);
 }
 
-void QueueHostActor::settle(const Settle& settle) {
+void QueueHostActor::settle(const std::shared_ptr<const Settle>& settle) {
   SettlePlace place;
-  if (settle_some(settle, place)) return;
+  if (settle_some(*settle, place)) return;
   gate_.go_on(this, [this, settle, place]() mutable {
     flush();  // so that what has changed does not come together
-    return settle_some(settle, place);
+    return settle_some(*settle, place);
   });
 }
 
