@@ -94,7 +94,7 @@ class RequestGate {
   }
   template <class Self>
   void let_through(Self* self) {
-    if (const auto work = std::exchange(unfinished_, nullptr); work && !work()) return go_on(self, work);
+    if (auto work = std::exchange(unfinished_, nullptr); work && !work()) return go_on(self, std::move(work));
     while (steps_ > 0 && !waiting_.empty()) {
       const std::function<void()> work = std::move(waiting_.front());
       waiting_.pop_front();

@@ -223,7 +223,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void cancel_consumers(QueueId queue, const std::shared_ptr<std::set<ConsumerKey>>& consumers);
   void grant(const GrantCredit& grant);
   void get(const GetMessage& request, Promise<MessageGot> promise);
-  /// Shared: it may have a million ranges, and the gate copies what waits, and what goes on in each turn.
+  /// Shared: it may have a million ranges, and the gate copies what waits.
   void settle(const std::shared_ptr<const Settle>& settle);
   /// Of what is left of a range, so many that are about to be settled.
   void amend(Row& row, const Settle& settle, const Settle::Range& part);
