@@ -227,6 +227,7 @@ braid_tier_suite(packs directory tier_packs_test.Packing  # the rest of WithoutD
   tier_packs_test.WithoutDisks.test_no_journal_has_the_records_and_every_node_serves_them
   tier_packs_test.WithoutDisks.test_transactions_retries_and_times_are_as_on_the_disks_and_in_a_restore)
 braid_tier_suite(leaving directory tier_leaving_test)
+braid_tier_suite(answers directory tier_answers_test)  # it brings its own store
 braid_tier_suite(cluster directory tier_cluster_test)
 braid_tier_suite(trouble moto tier_trouble_test tier_test.Encrypted)
 braid_long_tier_suite("full disk" directory tier_disk_test)

@@ -123,7 +123,7 @@ class StandIns(WebCase):
 
     def test_azure_and_hadoop_are_asked_in_their_own_words(self):
         self.begin(readings=1, SIGNATURE="sv=1&sig=x")
-        azure = StandIn(self, lambda request: "<EnumerationResults></EnumerationResults>")
+        azure = StandIn(self, lambda request: "<EnumerationResults></EnumerationResults>" if request.method == "GET" else None)
         self.run_example("azure-blob", url=azure.url + "/lake")
         put, = azure.posted()
         self.assertRegex(put.path, r"^/lake/sensors/day%3D[-\d]+/sensors%2B0%2B0+\.jsonl\?sv=1&sig=x$")
