@@ -223,6 +223,9 @@ class Check {
     piece.pack.reset();
     piece.first = hole.first;
     piece.end = hole.end;
+    // An earlier check may have spent the key (Stores::put).
+    piece.chance =
+        static_cast<std::uint32_t>(look_at_tier(archive_, 0, [](Tier& tier) { return tier.loop().random(); }));
     objects::ObjectWriter writer;
     for (const objects::ObjectIndex::Block& block : index.blocks) {
       if (block.end <= hole.first) continue;

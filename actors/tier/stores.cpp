@@ -47,16 +47,19 @@ Outcome<StoreError> Stores::put(const Errand& errand, const std::string& key, st
     if (outcome) count(topic, {.put_bytes = its_bytes}), own_bytes -= its_bytes;
   count(errand.shares.size() == 1 ? errand.shares.begin()->first : errand.topic,
         {.puts = 1, .gets = outcome && reads_back, .put_bytes = own_bytes});
+  bool is_removed = false;
   if (outcome && reads_back) {
     const Bytes end = parts.back().slice(parts.back().size() - std::min(kReadBackBytes, parts.back().size()));
     const auto again = store.get(key, bytes - end.size(), end.size());
     if (!again || *again != end)
       outcome = Unexpected{StoreError{"what it took does not come back" + (again ? "" : ": " + again.error().text)}};
     // Not all stores replace what they have.
-    if (!outcome && (again || again.error().is_lost)) static_cast<void>(store.remove(key));
+    is_removed = !outcome && (again || again.error().is_lost);
+    if (is_removed) static_cast<void>(store.remove(key));
   }
   note_outcome(errand.store, "cannot be written to", outcome ? nullptr : &outcome.error());
-  return outcome;
+  if (outcome) return outcome;
+  return Unexpected{StoreError{outcome.error().text, is_removed}};
 }
 
 StoreResult<Bytes> Stores::get(const Errand& errand, const std::string& key, std::uint64_t position,

@@ -30,6 +30,7 @@ class Stores {
   const std::vector<std::string>& names() const { return names_; }
 
   /// With `reads_back` its end is fetched again: a store that takes objects and gives none must not get the only copy.
+  /// After an error that `is_lost` the key is spent: its deletion was asked for, and may arrive at any time.
   Outcome<StoreError> put(const Errand& errand, const std::string& key, std::span<const Bytes> parts, bool reads_back);
   StoreResult<Bytes> get(const Errand& errand, const std::string& key, std::uint64_t position, std::size_t length);
   Outcome<StoreError> remove(const Errand& errand, const std::string& key);

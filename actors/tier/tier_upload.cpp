@@ -220,17 +220,23 @@ void Tier::finish_object(const UploadRef& upload) {
 }
 
 void Tier::send_object(const UploadRef& upload) {
+  const auto is_key_spent = std::make_shared<bool>(false);
   const auto put = [&stores = archive_.stores, errand = upload->errand,
-                    key = upload->listings.front().extent.object_key(),
-                    parts = upload->parts] { return stores.put(errand, key, *parts, true).has_value(); };
-  aside(Archive::Work::upload, put, [this, upload](bool has_worked) {
+                    key = upload->listings.front().extent.object_key(), parts = upload->parts, is_key_spent] {
+    const auto outcome = stores.put(errand, key, *parts, true);
+    *is_key_spent = !outcome && outcome.error().is_lost;
+    return outcome.has_value();
+  };
+  aside(Archive::Work::upload, put, [this, upload, is_key_spent](bool has_worked) {
     if (has_worked) return enlist_from(upload, 0);
+    const auto give_up = [this, upload] { abandon(upload->listings.front()), end_upload(*upload, false); };
+    // Its records are gathered again, under another name. That upload knows nothing of this failure: hence the pause.
+    if (*is_key_spent) return later(archive_.settings.timeout_ms, give_up);
     const auto is_still_for_here = [this](const Listing& listing) {
       const TopicRef topic = topic_to_upload(listing.partition);
       return topic && store_of(*topic) == listing.extent.store;
     };
-    if (!std::ranges::all_of(upload->listings, is_still_for_here))
-      return abandon(upload->listings.front()), end_upload(*upload, false);
+    if (!std::ranges::all_of(upload->listings, is_still_for_here)) return give_up();
     later(upload->backoff.failed(loop().now_ms(), loop().random()), [this, upload] { send_object(upload); });
   });
 }
