@@ -28,6 +28,12 @@ std::string md5_header(std::span<const Bytes> parts) {
   return "Content-MD5: " + std::string(reinterpret_cast<const char*>(text));
 }
 
+/// Neither has anything to say about a change that it has made. A proxy's page may have the same status.
+Outcome<StoreError> done_silently(const StoreResult<HttpAnswer>& answer) {
+  if (!done(answer) || answer->body.empty()) return done(answer);
+  return Unexpected{StoreError{answer->refusal().text + ", with a text where a store has none"}};
+}
+
 struct ListWords {
   std::string_view whole, item, key, size, more;
 };
@@ -44,17 +50,17 @@ class BucketStore final : public Store {
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
     HttpRequest request{"PUT", url_of(key), {"Content-Type: application/octet-stream"}, parts};
     if (is_azure_) request.headers.insert(request.headers.end(), {"x-ms-blob-type: BlockBlob", md5_header(parts)});
-    return done(send(std::move(request)));
+    return done_silently(send(std::move(request)));
   }
 
   StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
     const std::string range = "Range: bytes=" + std::to_string(position) + "-" + std::to_string(position + length - 1);
-    return exactly(send({"GET", url_of(key), {range}, {}, length}), length);
+    return exactly(send({"GET", url_of(key), {range}, {}, length}), length, 206);
   }
 
   Outcome<StoreError> remove(const std::string& key) override {
     const auto answer = send({"DELETE", url_of(key)});
-    return answer && answer->status == 404 ? ok : done(answer);
+    return answer && answer->refusal().is_lost ? ok : done_silently(answer);
   }
 
   StoreResult<std::vector<ListedObject>> list(const std::string& folder) override {

@@ -178,14 +178,17 @@ StoreError HttpAnswer::refusal() const {
   if (const std::size_t at = text.find("\"exception\""); code.empty() && at != text.npos)
     code = text.substr(std::min(text.find_first_not_of("\": ", at + 11), text.size()));
   code = code.substr(0, std::min<std::size_t>(code.find('"'), 64));
-  return {"status " + std::to_string(status) + (code.empty() ? "" : " (" + percent_encoded(code) + ")"),
-          status == 404 || status == 416};
+  // Without a code it is a proxy's, which has no way to the store.
+  const bool is_lost = (status == 404 && !code.empty()) || status == 416;
+  return {"status " + std::to_string(status) + (code.empty() ? "" : " (" + percent_encoded(code) + ")"), is_lost};
 }
 
-StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length) {
+StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length, long status_of_part) {
   if (const auto whole = done(answer); !whole) return Unexpected{whole.error()};
-  if (answer->body.size() != length) return Unexpected{StoreError{"it has another size than it had", true}};
-  return std::move(answer->body);
+  if (answer->body.size() == length) return std::move(answer->body);
+  const bool is_shorter = answer->status == status_of_part && answer->body.size() < length;
+  return Unexpected{
+      StoreError{is_shorter ? "it has another size than it had" : "its answer is no part of an object", is_shorter}};
 }
 
 Outcome<StoreError> done(const StoreResult<HttpAnswer>& answer) {

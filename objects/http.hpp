@@ -37,8 +37,9 @@ struct HttpAnswer {
 StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const HttpRequest& request);
 /// Whether who was told to ask `from` may be sent on to `to`: never from TLS to plain text.
 bool may_follow(std::string_view from, std::string_view to);
-/// The body of an answer to a request for `length` bytes.
-StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length);
+/// The body of an answer to a request for `length` bytes. With another status than the store has for a part of an
+/// object, its size says nothing of that.
+StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length, long status_of_part);
 Outcome<StoreError> done(const StoreResult<HttpAnswer>& answer);
 
 /// All but letters, digits, "-._~" and `kept` in percent form.

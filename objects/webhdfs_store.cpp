@@ -36,7 +36,7 @@ class WebHdfsStore final : public Store {
     const std::string open = "OPEN&offset=" + std::to_string(position) + "&length=" + std::to_string(length);
     auto answer = send({"GET", url_of(key, open), {}, {}, length});
     if (answer && !answer->location.empty()) answer = send({"GET", answer->location, {}, {}, length});
-    return exactly(std::move(answer), length);
+    return exactly(std::move(answer), length, 200);
   }
 
   Outcome<StoreError> remove(const std::string& key) override {
