@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
@@ -17,6 +18,7 @@ import greedy_clients as greedy
 import launch
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel
+from kafka_requests import ask
 from secured import PASSWORD, Mqtt, basic
 from tls_case import CONNACK, CONNECT, PATIENCE_S, publish, receive
 
@@ -60,6 +62,25 @@ class AnyNode(ShardsCase):
         before = len(one.text())
         one.braid("partition", "transfer", one.id)
         eventually(lambda: f"connected to {HOST}" in one.text()[before:], one.text)
+
+    def test_kafkas_clients_are_told_one_address_for_a_node_whoever_is_asked(self):
+        """librdkafka ends its connection to a broker whose address changes, and sends again what was under way."""
+        nodes = self.formed()
+        wanted = {node.id: (HOST, node.tls_ports["kafka"]) for node in nodes}
+        for node in nodes:
+            tcp = socket.create_connection((HOST, node.tls_ports["kafka"]), PATIENCE_S)
+            with ssl.create_default_context(cafile=node.authority.certificate).wrap_socket(tcp, server_hostname="localhost") as by_name:
+                told = lambda: {each.node_id: (each.host, each.port) for each in ask(by_name, "Metadata", 9, topics=[]).brokers}
+                eventually(lambda: told() == wanted, told)
+                coordinator = ask(by_name, "FindCoordinator", 2, key="g")
+                self.assertEqual((coordinator.host, coordinator.port), wanted[coordinator.node_id])
+
+    def test_the_doctor_finds_nodes_that_give_kafkas_clients_the_same_address(self):
+        one, two, _ = nodes = self.seeds()
+        two.settings.append(f"kafka.advertised={HOST}:{one.ports['kafka']}")
+        self.serving(*self.whole(*self.start(*nodes)))
+        says = lambda: one.tries("doctor").stdout
+        eventually(lambda: re.search("advertised address +problem .* as for node", says()), says)
 
     def test_mqtt_is_one_broker(self):
         one, two, three = nodes = self.formed()

@@ -65,6 +65,15 @@ class SharedSettings(ClusterCase):
         three.kill()
         eventually(lambda: ends(one).get(three.id) == -1 < ends(one).get(two.id, -1), lambda: quorum(one))
 
+    def test_each_node_takes_the_directory_that_a_reassignments_file_for_rollback_names(self):
+        nodes = self.formed()
+        nodes[0].braid("topic", "create", "orders")
+        for node in nodes:
+            with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+                self.assertEqual(set(found(ask(connection, "Metadata", 9, name="orders"), "error_code")), {0})
+                path, = found(ask(connection, "DescribeLogDirs", 4, topics=[]), "log_dir")
+                self.assertEqual(found(ask(connection, "AlterReplicaLogDirs", 2, path=path, name="orders", partitions=[0]), "error_code"), [0])
+
     def test_a_node_alone_follows_its_file_but_for_what_was_set(self):
         one = self.node(1, "kafka.default_partitions=2")
         one.start()
