@@ -9,11 +9,11 @@ void add_kafka(std::vector<Setting>& t) {
   t.push_back(with_default_text(
       row<std::string>("kafka.advertised", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised),
                        "The `host:port` that metadata gives to Kafka clients, for those behind a proxy or NAT."),
-      "the address that the client dialled"));
+      "the address that the client dialled; in a cluster the listener's, or the node's host there"));
   t.push_back(with_default_text(
       row<std::string>("kafka.advertised_tls", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised_tls),
                        "The same for clients of `listeners.kafka.tls_port`; the certificate has to have this host."),
-      "the name (SNI) or else the address that the client dialled"));
+      "the name (SNI) or else the address that the client dialled; in a cluster the node's host there"));
   t.push_back(boolean("kafka.auto_create_topics", BRAID_FIELD(kafka_protocol.auto_create_topics),
                       "Whether a topic that a Kafka client asks for is created when the client allows it."));
   t.push_back(integer("kafka.default_partitions", BRAID_FIELD(kafka_protocol.default_partitions), 1, 100000,

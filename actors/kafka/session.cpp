@@ -23,7 +23,8 @@ namespace {
 constexpr std::size_t kMostOpenQuestions = 256;
 constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 
-/// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it.
+/// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it,
+/// by a node that is alone.
 Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
   const TlsFacts* const tls = stream.tls();
   if (const auto advertised = parse_host_port(tls ? settings.advertised_tls : settings.advertised))
@@ -191,20 +192,23 @@ bool Session::has_room_for(std::string_view frame) {
 }
 
 Endpoint Session::endpoint() const {
-  const auto& data = services_.data_elsewhere;
-  if (!data) return endpoint_;
-  const auto there = parse_host_port(is_encrypted_ ? data->tls : data->plain);
-  return there ? Endpoint{there->host, there->port} : Endpoint{};
+  return endpoint_of(node_id());
 }
 
+/// Among others a node names itself as they do, whatever was dialled: told another address for a broker, librdkafka
+/// ends its connection, and sends again what was under way.
 Endpoint Session::endpoint_of(std::int32_t node) const {
-  if (node == node_id()) return endpoint();
-  if (node == services_.settings.node_id) return endpoint_;
+  const auto of_this_listener = [this](const cluster::KafkaEndpoints& announced) {
+    const auto there = parse_host_port(is_encrypted_ ? announced.tls : announced.plain);
+    return there ? Endpoint{there->host, there->port} : Endpoint{};
+  };
+  if (const auto& data = services_.data_elsewhere; data && data->node.value == node) return of_this_listener(*data);
   const auto status = access_.member_status();
+  if (!status) return endpoint_;
   const auto known = std::ranges::find(status->brokers, NodeId{node}, &cluster::KafkaEndpoints::node);
-  if (known == status->brokers.end()) return {};
-  const auto there = parse_host_port(is_encrypted_ ? known->tls : known->plain);
-  return there ? Endpoint{there->host, there->port} : Endpoint{};
+  const Endpoint noted = known == status->brokers.end() ? Endpoint{} : of_this_listener(*known);
+  const bool is_shared = !noted.host.empty() && status->brokers.size() > 1;
+  return node == services_.settings.node_id && !is_shared ? endpoint_ : noted;
 }
 
 bool Session::has_gap_lasted(const NumberedBatch& behind) {
