@@ -274,6 +274,7 @@ bool needs_only_catalog(ApiKey key) {
                            describe_topic_partitions,
                            list_groups,
                            list_transactions,
+                           alter_replica_log_dirs,
                            describe_log_dirs};
   return std::find(all.begin(), all.end(), key) != all.end();
 }
