@@ -23,12 +23,16 @@ Finding compare_clocks(std::int64_t before_ms, std::int64_t theirs_ms, std::int6
               " s from the broker's: times of records, and with them retention, will be off"};
 }
 
-Finding follow_advertised(const Endpoint& dialled, const std::string& cluster_id, std::int32_t node,
-                          const HostPort& address) {
+Finding follow_advertised(const Endpoint& dialled, const KafkaClient::Cluster& cluster, std::int32_t node) {
+  const HostPort& address = cluster.advertised.at(node);
   const Endpoint told = dialled.at(address);
   const std::string says = "Kafka's clients are sent to " + told.text() + " for node " + std::to_string(node);
+  for (const auto& [other, its] : cluster.advertised)
+    if (other != node && dialled.at(its).text() == told.text())
+      return {"advertised address", Verdict::problem,
+              says + ", as for node " + std::to_string(other) + ": change listeners.kafka.bind or kafka.advertised"};
   try {
-    if (KafkaClient(told).describe_cluster().id != cluster_id) fail("another cluster answers there");
+    if (KafkaClient(told).describe_cluster().id != cluster.id) fail("another cluster answers there");
   } catch (const Failure& failure) {
     return {"advertised address", Verdict::problem, says + ", but " + failure.text + ": change kafka.advertised"};
   }
@@ -45,7 +49,7 @@ void examine_from_outside(Call& call, const std::function<void(const Finding&)>&
   try {
     const Endpoint dialled = find_endpoint(call, "kafka");
     const auto cluster = KafkaClient(dialled).describe_cluster();
-    for (const auto& [node, address] : cluster.advertised) note(follow_advertised(dialled, cluster.id, node, address));
+    for (const auto& each : cluster.advertised) note(follow_advertised(dialled, cluster, each.first));
   } catch (const Failure& failure) {
     note({"advertised address", Verdict::warning, "could not be asked for: " + failure.text});
   }
