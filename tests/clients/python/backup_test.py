@@ -183,3 +183,29 @@ class Backup(CommandCase):
         self.assertEqual(self.all_that_it_has(), original)
         self.assertEqual(self.json("braid cluster status")["state"], "alone")
         self.sh("braid health && braid produce orders more")
+
+    def test_and_grows_again_on_the_machines_and_with_the_files_that_it_had(self):
+        cluster = ClusterCase()
+        cluster.setUp()
+        self.addCleanup(cluster.doCleanups)
+        first, *others = nodes = cluster.formed(SECRET)
+        cluster.kcat(first, "-P", "-t", "orders", input="kept")
+        others[0].braid("backup", self.here / "copy")
+        for node in nodes:
+            node.empty()
+        self.assertEqual(first.on_data("restore", self.here / "copy").returncode, 0)
+        first.settings.remove(cluster.seed_list)
+        first.start()
+        token = "cluster.join_token=" + first.braid("cluster", "join-token")["token"]
+        for node in others:
+            node.settings.append(token)
+        cluster.whole(first, *cluster.start(*others))
+
+        first.settings.append(cluster.seed_list)
+        for node in others:
+            node.settings.remove(token)
+        for node in nodes:
+            node.kill()
+        cluster.whole(*cluster.start(*nodes))
+        first.kill()
+        self.assertEqual(cluster.records(cluster.serving(*others), "orders"), ["kept"])

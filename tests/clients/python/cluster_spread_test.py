@@ -127,6 +127,15 @@ class Lending(SpreadCase):
                 self.is_spread(topic, two, one, three)
         self.has_each_once(two, topic, sent)
 
+    def test_the_metrics_count_elections(self):
+        nodes = self.formed()
+        before = nodes[0].status()
+        dead, *others = sorted(nodes, key=lambda node: node.id != before["leader"])
+        won = lambda: sum(node.figure("shard_terms_won_total") for node in others)
+        won_before, led = won(), dead.figure_of_shards("led")
+        dead.kill()
+        eventually(lambda: won() >= won_before + led and all(node.figure("cluster_term") > before["term"] for node in others), won)
+
     def test_metadata_names_no_node_whose_connections_have_ended(self):
         """franz-go asks at once, and not again for five seconds."""
         nodes = self.formed()
