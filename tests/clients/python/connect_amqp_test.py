@@ -4,6 +4,7 @@
 import os
 import pathlib
 import shutil
+import signal
 import struct
 import tempfile
 import time
@@ -11,6 +12,7 @@ import unittest
 
 import pika
 import proton
+from pika import frame, spec
 from proton.utils import BlockingConnection
 
 from broker import HOST, eventually, unique
@@ -48,6 +50,15 @@ def queue_address(queue):
 
 def exchange_address(exchange):
     return f"/exchange/{exchange}/order.1" if LONG else f"/exchanges/{exchange}/order.1"
+
+
+def frames_of(*methods):
+    return b"".join(frame.Method(int(each.NAME.split(".")[0] != "Connection"), each).marshal() for each in methods)
+
+
+# What a broker says before a first publish. Its last is also for a client that has only come to log in.
+OPENING = [frames_of(spec.Connection.Start(server_properties={})), frames_of(spec.Connection.Tune()), frames_of(spec.Connection.OpenOk()),
+           frames_of(spec.Channel.OpenOk()), frames_of(spec.Confirm.SelectOk(), spec.Connection.CloseOk())]
 
 
 class Amqp(PeerCase):
@@ -216,6 +227,34 @@ class Amqp(PeerCase):
         self.produce("orders", [reading(0)])
         self.stand_still(self.far, names, lambda: self.produce("orders", [reading(1)]))
         self.assert_all_here("all-orders", 2)
+
+    def test_a_sink_that_is_blocked_says_why_and_waits_as_long_as_the_broker_is_there(self):
+        far = FarBraid("limits.disk_free_bytes=1024TiB")
+        self.addCleanup(far.end)
+        self.topic("jobs")
+        self.produce("jobs", [bytes(500_000)] * 40)  # more than a socket holds
+        name = self.connector("lavinmq", far.ports["amqp"], timeout="2s", **{"batch.bytes": "16MiB", "batch.time": "1s"})
+        self.complains(name, "blocks publishers: low on disk")
+        before = self.status(name)["failures"]
+        far.freeze()
+        self.wait_for(name, lambda status: status["failures"] > before and "does not answer" in status["error"])
+        far.process.send_signal(signal.SIGCONT)
+        self.complains(name, "low on disk")
+        self.braid("connect", "delete", name, "--yes")
+
+    def test_a_batch_that_is_blocked_for_longer_than_the_timeout_is_sent_once(self):
+        self.topic("jobs")
+        self.produce("jobs", [reading(0)])
+        # The second is its answer to the heartbeat that comes behind a timeout.
+        port = self.liar(*OPENING, frames_of(spec.Connection.Blocked("low on memory")), frames_of(spec.Connection.Unblocked(), spec.Basic.Ack(1)))
+        status = self.drained(self.connector("lavinmq", port, timeout="2s"))
+        self.assertEqual((status["failures"], status["state"]), (0, "running"))
+
+    def test_a_node_that_blocks_for_want_of_a_majority_is_given_up(self):
+        self.topic("jobs")
+        self.produce("jobs", [reading(0)])
+        name = self.connector("lavinmq", self.liar(*OPENING, frames_of(spec.Connection.Blocked("the node has no majority"))), timeout="1s")
+        self.wait_for(name, lambda status: status["failures"] and "no majority" in status["error"])
 
     def test_each_service_logs_in_its_way(self):
         far = FarBraid("amqp.bare_addresses=true", users=["artemis", "RootManageSharedAccessKey"])
