@@ -75,9 +75,10 @@ void read_properties(const BasicProperties& properties, Record& into) {
 }  // namespace
 
 struct AmqpClient::Channel {
-  explicit Channel(const Endpoint& endpoint) : socket(endpoint) {}
+  Channel(const Endpoint& endpoint, std::string its_vhost) : socket(endpoint), vhost(std::move(its_vhost)) {}
 
   Socket socket;
+  const std::string vhost;
   amqp::Decoder decoder{kMostAmqpFrameBytes, amqp::Decoder::Peer::server};
   std::uint32_t frame_max = 0;
   std::uint64_t published = 0;
@@ -85,6 +86,7 @@ struct AmqpClient::Channel {
   std::uint16_t prefetch = 0;
   std::int64_t heartbeat_ms = 0;
   std::optional<amqp::DeliveryTag> unacknowledged;
+  std::optional<std::string> blocked_for;  ///< the broker's reason
 
   const std::string& short_text(const std::string& text) const {
     if (!fits_short_text(text)) socket.fail("AMQP has no room for a name of more than 255 bytes", Trouble::mistake);
@@ -115,9 +117,26 @@ struct AmqpClient::Channel {
         return std::get<Answer>(answer);
   }
 
+  /// A broker that is short of memory or disk keeps what it was sent, and takes it when that is over: who gave up and
+  /// sent it again would have it there twice. For any other reason, as a lost majority, another server may do better.
+  void await_more() {
+    const Endpoint& endpoint = socket.endpoint();
+    const bool waits = blocked_for && blocked_for->find("low on") != std::string::npos && endpoint.held_up;
+    const auto why = [&] {
+      return endpoint.text() + (blocked_for ? " blocks publishers: " + *blocked_for : " does not answer");
+    };
+    if (waits) endpoint.held_up(why());
+    while (!socket.send_or_receive()) {
+      if (!waits) socket.fail(why(), Trouble::away);
+      // Its silence says nothing now. It is there if it lets another in, and resets a connection that it has forgotten.
+      AmqpClient(endpoint, vhost).close();
+      amqp::encode_heartbeat(socket.outbox());
+    }
+  }
+
   /// Views of these are good until the next call.
   amqp::Frame next_frame() {
-    for (amqp::Frame frame;; socket.receive_more()) {
+    for (amqp::Frame frame;; await_more()) {
       const auto step = decoder.next(socket.received(), frame);
       if (step.status == amqp::Decoder::Status::frame) return socket.take(step.bytes), frame;
       if (step.status != amqp::Decoder::Status::need_more) check(decoder.error());
@@ -186,6 +205,8 @@ struct AmqpClient::Channel {
       open.erase(first, end);
     };
     const amqp::Method answer = next_method();
+    if (const auto* blocked = std::get_if<amqp::ConnectionBlocked>(&answer)) blocked_for.emplace(blocked->reason);
+    if (std::holds_alternative<amqp::ConnectionUnblocked>(answer)) blocked_for.reset();
     settle(std::get_if<amqp::BasicAck>(&answer), true);
     settle(std::get_if<amqp::BasicNack>(&answer), false);
     const auto* returned = std::get_if<amqp::BasicReturn>(&answer);
@@ -204,13 +225,14 @@ struct AmqpClient::Channel {
 };
 
 AmqpClient::AmqpClient(const Endpoint& endpoint, const std::string& vhost, std::uint16_t heartbeat_s)
-    : channel_(std::make_unique<Channel>(endpoint)) {
+    : channel_(std::make_unique<Channel>(endpoint, vhost)) {
   Channel& it = *channel_;
   it.socket.outbox().raw(amqp::protocol_header);
   it.next_method();
   amqp::TableWriter properties;
   properties.put("product", "braid").open_table("capabilities");
-  properties.put("authentication_failure_close", true).put("consumer_cancel_notify", true).close();
+  properties.put("authentication_failure_close", true).put("consumer_cancel_notify", true);
+  properties.put("connection.blocked", true).close();
   const std::string login =
       endpoint.user.empty() ? std::string("\0guest\0guest", 12) : '\0' + endpoint.user + '\0' + endpoint.password;
   amqp::ConnectionStartOk start{properties.table(), "PLAIN", {login}};

@@ -19,6 +19,7 @@ namespace {
 constexpr std::int64_t kMostDialMs = 5000, kLookAtEndingMs = 100;
 /// Answers that are gathered while a large batch is still being sent.
 constexpr std::size_t kMostReadAheadBytes = 128u << 20;
+constexpr const char* kTakesNothing = " takes nothing more; the broker's log says why";
 
 /// The alert of the other side, mostly.
 std::string tls_reason() {
@@ -85,7 +86,7 @@ void Socket::dial() {
 void Socket::prepare_tls() {
   const std::shared_ptr<SSL_CTX> context(::SSL_CTX_new(::TLS_client_method()), ::SSL_CTX_free);
   ::SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE);
+  SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   // Else OpenSSL asks the terminal for the password of a locked key.
   ::SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return 0; });
   if (!(endpoint_.ca.empty() ? ::SSL_CTX_set_default_verify_paths(context.get())
@@ -122,23 +123,34 @@ bool Socket::would_block(long returned) const {
   return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
 }
 
-void Socket::flush() {
-  for (std::string_view bytes = outbox_.view(); !bytes.empty();) {
-    const std::size_t size = std::min<std::size_t>(bytes.size(), 1 << 20);
+bool Socket::send_some() {
+  while (sent_ < outbox_.size()) {
+    const std::string_view bytes = outbox_.view().substr(sent_, 1 << 20);
     ::ERR_clear_error();
-    const long sent = tls_ ? ::SSL_write(tls_.get(), bytes.data(), static_cast<int>(size))
-                           : ::write(socket_.number, bytes.data(), size);
+    const long sent = tls_ ? ::SSL_write(tls_.get(), bytes.data(), static_cast<int>(bytes.size()))
+                           : ::write(socket_.number, bytes.data(), bytes.size());
     if (sent > 0) {
-      bytes.remove_prefix(static_cast<std::size_t>(sent));
+      sent_ += static_cast<std::size_t>(sent);
       continue;
     }
+    if (!would_block(sent)) fail(endpoint_.text() + kTakesNothing, Trouble::away);
     // The other side may not read on before its own answers are read.
     const short events = received().size() < kMostReadAheadBytes ? POLLIN | POLLOUT : POLLOUT;
-    const short ready = would_block(sent) ? wait_for(socket_.number, events, endpoint_.patience_ms) : short{0};
-    if (!ready) fail(endpoint_.text() + " takes nothing more; the broker's log says why", Trouble::away);
-    if (ready & POLLIN) read_some();
+    const short ready = wait_for(socket_.number, events, endpoint_.patience_ms);
+    if (!ready) return false;
+    if ((ready & POLLIN) && read_some()) return true;
   }
-  outbox_.truncate(0);
+  outbox_.truncate(sent_ = 0);
+  return true;
+}
+
+void Socket::flush() {
+  while (outbox_.size() != 0)
+    if (!send_some()) fail(endpoint_.text() + kTakesNothing, Trouble::away);
+}
+
+bool Socket::send_or_receive() {
+  return outbox_.size() != 0 ? send_some() : receive_within(endpoint_.patience_ms);
 }
 
 bool Socket::read_some() {

@@ -31,6 +31,8 @@ struct Endpoint {
   std::int64_t patience_ms = 30000;
   std::size_t most_message_bytes = 1u << 30;  ///< that are received
   const std::atomic<bool>* is_ending = nullptr;
+  /// Who has this waits beyond the patience for a broker that says why it takes nothing now, and is told that.
+  std::function<void(std::string sentence)> held_up = {};
 
   std::string text() const { return address.host + ":" + std::to_string(address.port); }
   /// The same user at another node.
@@ -62,6 +64,9 @@ class Socket {
   bool receive_within(std::int64_t wait_ms);
   /// For an answer that is due.
   void receive_more();
+  /// For who has to hear the other side while that does not read: a part of `flush`, up to the next thing that comes,
+  /// or with nothing to send a wait for that. False when no byte has moved within the patience.
+  bool send_or_receive();
 
   /// For a connection that may be silent for long: whether to send what the other side has to answer, as it has to be
   /// each `most_apart_ms` at least. After a yes `receive_within` fails when nothing comes, within the patience.
@@ -77,6 +82,8 @@ class Socket {
   void shake_hands();
   /// The events that have come; none after that time.
   short wait_for(int socket, short events, std::int64_t wait_ms) const;
+  /// Until the outbox is empty, or something has come. False when the patience is over.
+  bool send_some();
   /// False when nothing is there.
   bool read_some();
   /// Of a call that has moved no bytes: whether it only has to wait.
@@ -85,7 +92,7 @@ class Socket {
   Endpoint endpoint_;
   ByteWriter outbox_;
   std::string buffer_;
-  std::size_t taken_ = 0;
+  std::size_t sent_ = 0, taken_ = 0;  ///< of these two
   std::int64_t pinged_ms_ = steady_ms();
   std::optional<std::int64_t> unanswered_since_ms_;
   Descriptor socket_;

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -96,6 +97,8 @@ struct Task {
   Options options;
   std::size_t index = 0, count = 1;     ///< among the connector's tasks. A partition is of one task
   std::atomic<bool> is_ending = false;  ///< who waits for long looks at it
+  /// For a sink that waits beyond `timeout` because its target has asked for that: why. It is shown until `write` ends.
+  std::function<void(std::string)> held_up = {};
 };
 
 class Sink {

@@ -70,7 +70,8 @@ void open_any(const Task& task, const std::function<void(const clients::Endpoint
                                 options.text("password"),
                                 options.number("timeout"),
                                 static_cast<std::size_t>(options.number("max_size")) + kEnvelopeBytes,
-                                &task.is_ending};
+                                &task.is_ending,
+                                task.held_up};
   std::string reasons;
   for (const std::string& server : list_in(options.text("servers"))) try {
       return open(model.at(parse_host_port(server).value()));

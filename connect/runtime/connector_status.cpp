@@ -15,6 +15,7 @@ constexpr std::size_t kMeasuredAtOnce = 64, kMostPositionsShown = 2000;
 }  // namespace
 
 void Connector::measure(std::function<void(const std::vector<Measured>&)> done) {
+  for (const auto& each : tasks_) each->look_for_hold_up();
   const auto all = std::make_shared<std::vector<Measured>>();
   const auto step = [this, all](std::size_t i, const std::function<void()>& next) {
     const Input& input = (*all)[i].input;

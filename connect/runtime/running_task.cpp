@@ -78,13 +78,21 @@ void RunningTask::have_ended() {
   if (ended_) ground_.shard.after(0, std::exchange(ended_, nullptr));
 }
 
+void RunningTask::show_error(std::string error, const char* outlook) {
+  if (error_.empty()) ++*ground_.failing;
+  if (error != error_) ground_.say("task " + std::to_string(index_) + outlook + error, true);
+  error_ = std::move(error);
+}
+
+void RunningTask::look_for_hold_up() {
+  if (std::string why = worker_->take_hold_up(); !why.empty()) show_error(std::move(why), " waits: ");
+}
+
 void RunningTask::fail(std::string error, std::function<void()> again) {
   if (is_ending_) return have_ended();
   has_begun_ = true;
   ++*ground_.failures;
-  if (error_.empty()) ++*ground_.failing;
-  if (error != error_) ground_.say("task " + std::to_string(index_) + " will try again: " + error, true);
-  error_ = std::move(error);
+  show_error(std::move(error), " will try again: ");
   pause_ms_ =
       std::min(std::max(2 * pause_ms_, plan_->options.number("retry.first")), plan_->options.number("retry.most"));
   // Not all tasks come back to a server in the same moment.

@@ -37,7 +37,9 @@ class RunningTask : protected Mortal {
   /// It begins nothing more. `ended` when what is under way is committed, or has failed.
   void end(std::function<void()> ended);
 
-  /// Empty unless the last attempt has failed.
+  /// A driver that is held up cannot call the loop, so somebody has to look now and then.
+  void look_for_hold_up();
+  /// Empty unless the last attempt has failed, or this one is held up.
   const std::string& error() const { return error_; }
   bool has_begun() const { return has_begun_; }
 
@@ -70,6 +72,8 @@ class RunningTask : protected Mortal {
   const std::shared_ptr<Worker> worker_;
 
  private:
+  void show_error(std::string error, const char* outlook);
+
   std::string error_;
   std::int64_t pause_ms_ = 0, held_bytes_ = 0, most_letter_bytes_ = 0;
   std::size_t pausing_ = 0;

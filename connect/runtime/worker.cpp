@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <thread>
+#include <utility>
 
 namespace braid::connect {
 namespace {
@@ -27,7 +28,14 @@ std::shared_ptr<Worker> Worker::start(ext::Thread& thread, PlanRef plan, std::si
 Worker::Worker(PlanRef its_plan, std::size_t index, Turn turn)
     : plan(std::move(its_plan)),
       task{plan->options, index, static_cast<std::size_t>(plan->options.number("tasks"))},
-      turn_(std::move(turn)) {}
+      turn_(std::move(turn)) {
+  task.held_up = [this](std::string why) { exchange_hold_up(harmless(std::move(why))); };
+}
+
+std::string Worker::exchange_hold_up(std::string why) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(hold_up_, std::move(why));
+}
 
 void Worker::open(std::string_view position) {
   for (std::int64_t left_ms = plan->options.number("timeout"); left_ms > 0; left_ms -= kLookForTurnMs) {
@@ -56,12 +64,13 @@ std::string Worker::attempt(std::string_view position, const std::function<void(
   try {
     if (!is_open_) open(position);
     work();
-    return {};
+    error.clear();
   } catch (const std::exception& thrown) {
-    if (*thrown.what() != '\0') error = harmless(thrown.what());
+    if (std::string said = harmless(thrown.what()); !said.empty()) error = std::move(said);
   } catch (...) {
   }
-  close();
+  if (!error.empty()) close();
+  exchange_hold_up({});
   return error;
 }
 

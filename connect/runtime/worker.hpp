@@ -4,6 +4,7 @@
 #pragma once
 
 #include <braid/extension.hpp>
+#include <mutex>
 
 #include "connect/runtime/plan.hpp"
 
@@ -28,6 +29,8 @@ class Worker {
   std::string harmless(std::string text) const;
   /// Applies `filter` and `transform`. False: it is passed over. Throws Refused.
   bool shape(Item& item) const;
+  /// For the loop: what `held_up` was told within the attempt that is under way, if that is news.
+  std::string take_hold_up() { return exchange_hold_up({}); }
 
   const PlanRef plan;
   Task task;                                  ///< its `is_ending` is for the loop too
@@ -38,10 +41,13 @@ class Worker {
  private:
   void open(std::string_view position);
   void close();
+  std::string exchange_hold_up(std::string why);
 
   Turn turn_;
   bool is_open_ = false;
   std::vector<std::string> secrets_;
+  std::mutex mutex_;
+  std::string hold_up_;  ///< under it
 };
 
 /// Opens a driver and no more. `done` gets what is wrong, or an empty text.
