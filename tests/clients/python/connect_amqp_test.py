@@ -256,6 +256,11 @@ class Amqp(PeerCase):
         name = self.connector("lavinmq", self.liar(*OPENING, frames_of(spec.Connection.Blocked("the node has no majority"))), timeout="1s")
         self.wait_for(name, lambda status: status["failures"] and "no majority" in status["error"])
 
+    def test_what_was_confirmed_before_a_connection_failed_is_not_sent_again(self):
+        self.topic("jobs")
+        self.produce("jobs", map(reading, range(3)))
+        self.drained(self.connector("lavinmq", self.liar(*OPENING, frames_of(spec.Basic.Ack(1))), timeout="500ms"))
+
     def test_each_service_logs_in_its_way(self):
         far = FarBraid("amqp.bare_addresses=true", users=["artemis", "RootManageSharedAccessKey"])
         self.addCleanup(far.end)

@@ -187,6 +187,12 @@ class Mqtt(PeerCase):
         status = self.wait_for(name, lambda status: status["messages"] == 4)
         self.assertEqual(status["dead_letters"], 0)
 
+    def test_what_was_acknowledged_before_a_connection_failed_is_not_sent_again(self):
+        self.topic("sensors")
+        self.produce("sensors", map(reading, range(3)))
+        first_is_taken = b"\x40\2\0\1"
+        self.drained(self.connector("mqtt", self.liar(CONNACK, first_is_taken), timeout="500ms"))
+
     def test_what_a_server_says_is_not_believed(self):
         self.assertIn("the broker's packet", self.complaint("mqtt", self.liar(b"HTTP/1.1 400 Bad Request\r\n\r\n")))
         self.complains(self.connector("mqtt-source", self.liar(CONNACK, b"\x32\xff\xff\xff\x7f\0\1a\0\1\0")), "too large")
