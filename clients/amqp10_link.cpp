@@ -273,9 +273,9 @@ void Amqp10Link::write_message(std::string_view message) {
 }
 
 Refusals Amqp10Link::send(const Records& records) {
+  sending_ = Sending{records.size()};
   attach();
   ByteWriter message;
-  sending_ = Sending{records.size()};
   for (std::size_t place = 0; place < sending_.end; ++place) {
     message.truncate(0);
     encode_message(message, records[place]);
@@ -286,7 +286,7 @@ Refusals Amqp10Link::send(const Records& records) {
     // No range of an answer goes around the end of the numbers.
     while (place < sending_.end && (credit_ == 0 || (delivery_count_ == 0 && !sending_.open.empty()))) take_answer();
     if (place >= sending_.end) break;
-    sending_.open[delivery_count_] = place;
+    sending_.await_answer(delivery_count_, place);
     write_message(message.view());
   }
   while (sending_.awaits_answers()) take_answer();

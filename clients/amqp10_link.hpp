@@ -24,6 +24,8 @@ class Amqp10Link {
 
   /// Durable; returns when all have their outcome.
   Refusals send(const Records& records);
+  /// How far that has come, when it has failed.
+  const Sending& sending() const { return sending_; }
   /// Of a sender that was idle: fails if the broker has ended the link.
   void check_usable();
 

@@ -82,6 +82,7 @@ struct AmqpClient::Channel {
   amqp::Decoder decoder{kMostAmqpFrameBytes, amqp::Decoder::Peer::server};
   std::uint32_t frame_max = 0;
   std::uint64_t published = 0;
+  Sending sending{0};  ///< by that number
   bool confirms = false;
   std::uint16_t prefetch = 0;
   std::int64_t heartbeat_ms = 0;
@@ -193,7 +194,7 @@ struct AmqpClient::Channel {
   }
 
   /// A nack may overtake the acks of earlier publishes, which wait for a disk.
-  void take_confirm(const Records& records, Sending& sending) {
+  void take_confirm(const Records& records) {
     auto& open = sending.open;
     const auto settle = [&](const auto* confirm, bool is_taken) {
       if (!confirm) return;
@@ -250,18 +251,22 @@ AmqpClient::~AmqpClient() = default;
 
 Refusals AmqpClient::publish(const Records& records) {
   Channel& it = *channel_;
+  Sending& sending = it.sending = Sending{records.size()};
   if (!std::exchange(it.confirms, true)) it.ask<amqp::ConfirmSelectOk>(amqp::ConfirmSelect{});
-  Sending sending{records.size()};
   for (std::size_t place = 0; place < sending.end; ++place) {
-    while (sending.open.size() >= kMostUnconfirmed) it.take_confirm(records, sending);
+    while (sending.open.size() >= kMostUnconfirmed) it.take_confirm(records);
     if (place >= sending.end) break;
     if (const char* const reason = it.write_publish(records[place]))
       sending.refuse(place, {reason});
     else
-      sending.open.emplace_hint(sending.open.end(), ++it.published, place);
+      sending.await_answer(++it.published, place);
   }
-  while (sending.awaits_answers()) it.take_confirm(records, sending);
+  while (sending.awaits_answers()) it.take_confirm(records);
   return std::move(sending.refusals);
+}
+
+const Sending& AmqpClient::sending() const {
+  return channel_->sending;
 }
 
 void AmqpClient::check_usable() {

@@ -17,6 +17,8 @@ class AmqpClient {
 
   /// Persistent and mandatory; returns when all are confirmed.
   Refusals publish(const Records& records);
+  /// How far that has come, when it has failed.
+  const Sending& sending() const;
   /// Of a publisher that was idle: fails if the broker has ended the connection.
   void check_usable();
 

@@ -142,14 +142,14 @@ std::optional<std::string> MqttClient::write_publish(const Record& record, mqtt:
   return std::nullopt;
 }
 
-void MqttClient::take_publish_answer(Sending& sending) {
-  auto& open = sending.open;
+void MqttClient::take_publish_answer() {
+  auto& open = sending_.open;
   const auto settle = [&](const auto* answer, bool is_last) {
     const auto found = answer ? open.find(answer->packet_id.value) : open.end();
     if (found == open.end()) return false;
     if (mqtt::is_failure(answer->reason))
-      sending.refuse(found->second, {.reason = sentence_of(answer->reason, answer->properties, "refused"),
-                                     .is_for_now = !is_for_good(answer->reason)});
+      sending_.refuse(found->second, {.reason = sentence_of(answer->reason, answer->properties, "refused"),
+                                      .is_for_now = !is_for_good(answer->reason)});
     if (is_last || mqtt::is_failure(answer->reason))
       open.erase(found);
     else
@@ -163,26 +163,26 @@ void MqttClient::take_publish_answer(Sending& sending) {
 }
 
 Refusals MqttClient::publish(const Records& records, std::uint8_t qos, bool retain) {
+  sending_ = Sending{records.size()};
   if (qos > most_qos_) socket_.fail("the broker has no QoS above " + std::to_string(most_qos_));
-  Sending sending{records.size()};
   mqtt::Publish model;
   model.qos = static_cast<mqtt::QoS>(qos);
   model.retain = retain;
-  for (std::size_t place = 0; place < sending.end; ++place) {
+  for (std::size_t place = 0; place < sending_.end; ++place) {
     const auto id = static_cast<std::uint16_t>(qos == 0 ? 0 : place % UINT16_MAX + 1);
-    while (sending.open.size() >= window_ || sending.open.contains(id)) take_publish_answer(sending);
-    if (place >= sending.end) break;
+    while (sending_.open.size() >= window_ || sending_.open.contains(id)) take_publish_answer();
+    if (place >= sending_.end) break;
     model.packet_id = PacketId(id);
     if (auto reason = write_publish(records[place], model))
-      sending.refuse(place, {std::move(*reason)});
+      sending_.refuse(place, {std::move(*reason)});
     else if (qos != 0)
-      sending.open[id] = place;
+      sending_.await_answer(id, place);
   }
-  while (sending.awaits_answers()) take_publish_answer(sending);
-  if (qos != 0) return std::move(sending.refusals);
+  while (sending_.awaits_answers()) take_publish_answer();
+  if (qos != 0) return std::move(sending_.refusals);
   mqtt::encode_pingreq(socket_.outbox());
   if (!std::holds_alternative<mqtt::Pingresp>(next_answer())) socket_.fail("the broker does not answer with PINGRESP");
-  return std::move(sending.refusals);
+  return std::move(sending_.refusals);
 }
 
 void MqttClient::check_usable() {

@@ -26,6 +26,8 @@ class MqttClient {
 
   /// Returns when all are acknowledged; at QoS 0, when the broker has read them.
   Refusals publish(const Records& records, std::uint8_t qos, bool retain);
+  /// How far that has come, when it has failed.
+  const Sending& sending() const { return sending_; }
   /// Of a publisher that was idle: fails if the broker has ended the connection.
   void check_usable();
 
@@ -56,13 +58,14 @@ class MqttClient {
   void take_subscription_answer(const mqtt::Packet& packet);
   /// Or why it cannot be sent.
   std::optional<std::string> write_publish(const Record& record, mqtt::Publish message);
-  void take_publish_answer(Sending& sending);
+  void take_publish_answer();
   void check(mqtt::ReasonCode reason, const mqtt::Properties& properties, const std::string& what) const;
   const std::string& checked_text(const std::string& text) const;
 
   Socket socket_;
   const mqtt::ProtocolLevel level_;
   mqtt::Decoder decoder_;
+  Sending sending_{0};  ///< by packet identifier
   std::deque<Delivery> inbox_;
   std::size_t inbox_bytes_ = 0;
   std::vector<std::pair<PacketId, mqtt::QoS>> unacknowledged_;

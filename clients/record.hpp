@@ -42,7 +42,18 @@ struct Sending {
   std::size_t end;
   std::map<std::uint64_t, std::size_t> open = {};  ///< places, by the number that the protocol gives them
   Refusals refusals = {};
+  std::size_t unsent = 0;  ///< the place behind the last that was open
 
+  void await_answer(std::uint64_t number, std::size_t place) {
+    open.emplace_hint(open.end(), number, place);
+    unsent = place + 1;
+  }
+  /// All records before it have their answer.
+  std::size_t first_unanswered() const {
+    std::size_t first = std::min(end, unsent);
+    for (const auto& each : open) first = std::min(first, each.second);
+    return first;
+  }
   void refuse(std::size_t place, Refusal refusal) {
     if (refusal.is_for_now) end = std::min(end, place);
     refusals[place] = std::move(refusal);

@@ -53,6 +53,7 @@ class Publisher final : public peer::RecordSink {
     record.key = routing_key_.text(item);
   }
   clients::Refusals send(const clients::Records& records) override { return client_->publish(records); }
+  const clients::Sending& sending() const override { return client_->sending(); }
 
   const Pattern routing_key_;
   std::optional<AmqpClient> client_;
@@ -112,6 +113,7 @@ class Sender final : public peer::RecordSink {
     record.key = subject_ ? subject_->text(item) : item.item().key;
   }
   clients::Refusals send(const clients::Records& records) override { return link_->send(records); }
+  const clients::Sending& sending() const override { return link_->sending(); }
 
   const std::optional<Pattern> subject_;
   std::optional<Amqp10Link> link_;

@@ -80,6 +80,7 @@ class Publisher final : public peer::RecordSink {
   clients::Refusals send(const clients::Records& records) override {
     return client_->publish(records, qos_of(task_), task_.options.flag("retain"));
   }
+  const clients::Sending& sending() const override { return client_->sending(); }
 
   const std::optional<Pattern> topic_;
   std::optional<MqttClient> client_;

@@ -151,6 +151,16 @@ clients::Record RecordSink::record_of(const Item& item) {
   return record;
 }
 
+clients::Refusals RecordSink::refusals_of(const clients::Records& records) try {
+  return send(records);
+} catch (const Unavailable& failure) {
+  const std::size_t place = sending().first_unanswered();
+  if (place >= records.size()) throw;
+  clients::Refusals refusals = sending().refusals;
+  refusals[place] = {.reason = failure.what(), .is_for_now = true};
+  return refusals;
+}
+
 std::vector<Rejection> RecordSink::write(std::span<const Item> items) {
   bool is_fresh = used_ms_ && clients::steady_ms() - *used_ms_ < kMostIdleMs;
   try {
@@ -168,7 +178,7 @@ std::vector<Rejection> RecordSink::write(std::span<const Item> items) {
     } catch (const Refused& refusal) {
       reasons[index] = refusal.what();
     }
-  for (const auto& [place, refusal] : send(records)) {
+  for (const auto& [place, refusal] : refusals_of(records)) {
     if (refusal.is_for_now) throw Interrupted(refusal.reason, indexes[place], rejections_of(reasons));
     if (!(refusal.is_unroutable && drops_unroutable_)) reasons[indexes[place]] = refusal.reason;
   }

@@ -83,6 +83,9 @@ class RecordSink : public Sink {
   /// Sets topic and key. May throw Refused.
   virtual void address(const ItemView& item, clients::Record& record) = 0;
   virtual clients::Refusals send(const clients::Records& records) = 0;
+  virtual const clients::Sending& sending() const = 0;
+  /// A connection that fails on the way refuses for now the first record that has no answer.
+  clients::Refusals refusals_of(const clients::Records& records);
   clients::Record record_of(const Item& item);
 
   std::optional<std::int64_t> used_ms_;
