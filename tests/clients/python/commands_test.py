@@ -427,6 +427,17 @@ class Diagnosis(CommandCase):
         self.ends_well(demo)
         self.assertEqual((list(self.here.glob("braid-dev-*")), "has stopped:" in demo.said()), ([], False))
 
+    def test_a_demo_says_when_its_messages_are_refused(self):
+        ports = launch.Ports()
+        free = "".join(f" --set listeners.{name}.port=0" for name in ("mqtt", "kafka", "amqp"))
+        self.env.update(BRAID_BROKER=f"{HOST}:{ports.numbers[0]}", TMPDIR=str(self.here))
+        demo = self.begin(f"braid demo {free} --set listeners.http.port={ports.numbers[0]}")
+        demo.says("Ctrl-C")
+        self.sh("braid policy set full --pattern '^invoices' --define max-length-bytes=1 --define overflow=reject-publish")
+        demo.says("the plant has stopped: the broker has refused a message")
+        demo.send_signal(signal.SIGINT)
+        self.ends_well(demo)
+
     def test_a_passing_broker_whose_terminal_is_closed_stops_in_order_and_leaves_nothing(self):
         held = launch.Ports()
         for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), held.numbers):
