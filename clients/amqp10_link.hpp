@@ -23,7 +23,7 @@ class Amqp10Link {
   Amqp10Link(const Endpoint& endpoint, Amqp10Node node);
 
   /// Durable; returns when all have their outcome.
-  Refusals send(const Records& records);
+  [[nodiscard]] Refusals send(const Records& records);
   /// How far that has come, when it has failed.
   const Sending& sending() const { return sending_; }
   /// Of a sender that was idle: fails if the broker has ended the link.

@@ -16,7 +16,7 @@ class AmqpClient {
   ~AmqpClient();
 
   /// Persistent and mandatory; returns when all are confirmed.
-  Refusals publish(const Records& records);
+  [[nodiscard]] Refusals publish(const Records& records);
   /// How far that has come, when it has failed.
   const Sending& sending() const;
   /// Of a publisher that was idle: fails if the broker has ended the connection.

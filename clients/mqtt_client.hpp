@@ -25,7 +25,7 @@ class MqttClient {
   explicit MqttClient(const Endpoint& endpoint, const MqttSession& session = {});
 
   /// Returns when all are acknowledged; at QoS 0, when the broker has read them.
-  Refusals publish(const Records& records, std::uint8_t qos, bool retain);
+  [[nodiscard]] Refusals publish(const Records& records, std::uint8_t qos, bool retain);
   /// How far that has come, when it has failed.
   const Sending& sending() const { return sending_; }
   /// Of a publisher that was idle: fails if the broker has ended the connection.

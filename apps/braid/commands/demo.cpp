@@ -65,11 +65,12 @@ void run_plant(Call& call, const std::stop_token& stop) {
   for (int beat = 0; !stop.stop_requested(); ++beat, std::this_thread::sleep_for(kBeat)) {
     const std::string room = std::string("sensors/") + kRooms[beat % 3], number = std::to_string(1000 + beat);
     const std::string celsius = std::to_string(17 + beat % 3 * 2 + beat / 40 % 3) + '.' + std::to_string(beat * 7 % 10);
-    sensor.publish({{room + "/temperature", {}, R"({"celsius":)" + celsius + "}", {{"unit", "C"}}}}, 1, true);
-    if (beat % 20 == 0) sensor.publish({{room + "/alarm", {}, R"({"door":"open"})"}}, 1, false);
+    check_sent(
+        sensor.publish({{room + "/temperature", {}, R"({"celsius":)" + celsius + "}", {{"unit", "C"}}}}, 1, true));
+    if (beat % 20 == 0) check_sent(sensor.publish({{room + "/alarm", {}, R"({"door":"open"})"}}, 1, false));
     if (beat % 2 == 0)
       shop.produce({{"orders", "order-" + number, R"({"id":)" + number + R"(,"total":)" + celsius + "}"}});
-    if (beat % 4 == 0) office.publish({{"", "invoices", R"({"order":)" + number + "}"}});
+    if (beat % 4 == 0) check_sent(office.publish({{"", "invoices", R"({"order":)" + number + "}"}}));
     // It catches up once a minute.
     if (beat % 240 == 239) call.ask("POST", "/api/v1/groups/billing/seek", Json::Object{{"to", "end"}});
     display.receive(0, ignore), display.acknowledge();
