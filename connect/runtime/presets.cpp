@@ -39,7 +39,13 @@ constexpr Option kOptionsOfAll[] = {
     {"filter", Kind::text, "", "An expression: messages of which it is not true are passed over."},
     {"transform", Kind::pattern, "", "What the value becomes."},
     {"dead_letters", Kind::text, "", "The topic for what is never taken. Empty: `connect-dead-NAME`."},
-    {"retry.first", Kind::duration, "100ms", "The pause behind a failure; it doubles with each.", {}, 1, kHourMs},
+    {"retry.first",
+     Kind::duration,
+     "100ms",
+     "The pause behind a failure; it doubles with each, and halves with one that has got further.",
+     {},
+     1,
+     kHourMs},
     {"retry.most", Kind::duration, "10s", "The longest such pause.", {}, 1, kHourMs},
 };
 constexpr Option kOptionsOfSinks[] = {
