@@ -2,9 +2,10 @@
 #
 # The sink for Redis, against Redis; in the long suite against Valkey too.
 import json
+import pathlib
 import subprocess
 
-from broker import HOST
+from broker import HOST, eventually
 from connect_case import free_port, reading
 from databases import BROUGHT, PASSWORD, Database, DatabaseCase, output_of
 
@@ -107,6 +108,18 @@ class Sink(DatabaseCase):
         self.sink("frozen", ["a"], into="list", positions="at", timeout="1s")
         self.assert_gives_up_on_frozen_server("frozen", "b", "does not answer")
         self.assertEqual(self.ask("LRANGE", "frozen", "0", "-1"), ["a", "b"])
+
+    def test_a_connector_that_is_deleted_waits_no_longer_for_a_frozen_server(self):
+        def has_thread():
+            try:
+                return any("braid-extension" in each.read_text() for each in pathlib.Path(f"/proc/{self.broker.process.pid}/task").glob("*/comm"))
+            except OSError:  # one has just ended
+                return has_thread()
+        with self.server.frozen():
+            self.apply(self.sink_settings("gone", timeout="1h"))
+            eventually(has_thread)
+            self.braid("connect", "delete", "gone", "--yes")
+            eventually(lambda: not has_thread(), "the end of its thread")
 
     def test_kill_the_target(self):
         self.sink("loaded", partitions=4, positions="at", tasks=2)
