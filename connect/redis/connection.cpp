@@ -36,7 +36,8 @@ clients::Endpoint endpoint_of(const Task& task) {
           .ca = options.text("tls.ca"),
           .certificate = options.text("tls.certificate"),
           .key = options.text("tls.key"),
-          .patience_ms = options.number("timeout")};
+          .patience_ms = options.number("timeout"),
+          .is_ending = &task.is_ending};
 }
 
 Reply reply_of(const redisReply& read) {
