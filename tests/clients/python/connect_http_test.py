@@ -130,6 +130,22 @@ class StandIns(WebCase):
         self.assertEqual(json.loads(value)["n"], number)
         self.assertIn(reason, why)
 
+    def test_what_a_page_with_the_status_200_has_answered_is_sent_again(self):
+        self.begin(readings=1)
+        page = "<html>Back soon</html>"
+        for number, (preset, wrong, right) in enumerate((
+                ("splunk", page, {"text": "Success", "code": 0}), ("loki", page, (204, "")), ("influxdb2", page, (204, "")),
+                ("clickhouse", page, ""), ("clickhouse", "Code: 252. DB::Exception: Too many parts", ""))):
+            with self.subTest(preset=preset, wrong=wrong):
+                sent = lambda: [each.body for each in server.requests if each.body]
+                server = StandIn(self, lambda request: wrong if request.body and len(sent()) == 1 else right)
+                self.run_example(preset, name=f"sink-{number}", url=server.url)
+                self.assertEqual(sent(), sent()[:1] * 2)
+
+    def test_an_address_at_which_influxdb_shows_its_page_fails_the_probe(self):
+        self.begin()
+        self.assertIn("<html>", self.probe(self.example_settings("influxdb2", url=StandIn(self, lambda request: "<html></html>").url)))
+
     def test_elasticsearch_and_opensearch(self):
         self.begin(readings=40)
         for preset, login in (("elasticsearch", "ApiKey a-token"), ("opensearch", BASIC)):
@@ -291,6 +307,17 @@ class Sources(WebCase):
         self.numbers(25)
         there[0] = 48
         self.assertEqual(self.numbers(48), list(range(48)))
+
+    def test_a_whole_answer_that_follows_one_without_news_is_not_passed_over(self):
+        self.begin()
+        def answer(request):  # nothing is new when a cursor is first asked for
+            after = int(request.path.removeprefix("/orders?after="))
+            return {"n": after + (after < 3 and [each.path for each in server.requests].count(request.path) > 2), "after": after}
+        server = StandIn(self, answer)
+        self.example("http-source", url=server.url, interval="20ms", split=None, list=None, key=None, first_cursor="0")
+        said = lambda got: [json.loads(each.value()) for each in got]
+        got = said(self.records("orders", lambda got: {"n": 3, "after": 3} in said(got)))
+        self.assertEqual([each["n"] for each in got if each["n"] > each["after"]], [1, 2, 3])
 
     def test_a_webhook_that_was_answered_is_kept_and_one_without_its_signature_is_refused(self):
         self.begin()

@@ -121,6 +121,22 @@ class StandIns(WebCase):
         bodies = (objects | late).values()
         self.assertEqual(sorted(json.loads(line)["n"] for body in bodies for line in body.splitlines()), list(range(100)))
 
+    def hadoop(self, *to_renames):
+        """These are the first answers to RENAME."""
+        to_renames = iter(to_renames)
+        def answer(request):
+            if "op=CREATE" in request.path:
+                return 307, "", {"Location": server.url + "/data"}
+            return {"FileStatuses": {}} if request.method == "GET" else next(to_renames, None) if "op=RENAME" in request.path else (201, "")
+        server = StandIn(self, answer)
+        return server
+
+    def test_a_file_of_hadoop_is_not_taken_for_named_when_a_page_or_a_no_has_answered(self):
+        self.begin(readings=1)
+        hadoop = self.hadoop("<html><script async=true></script></html>", {"boolean": False})
+        self.run_example("hdfs", url=hadoop.url)
+        self.assertEqual(sum("op=RENAME" in each.path for each in hadoop.requests), 3)
+
     def test_azure_and_hadoop_are_asked_in_their_own_words(self):
         self.begin(readings=1, SIGNATURE="sv=1&sig=x")
         azure = StandIn(self, lambda request: "<EnumerationResults></EnumerationResults>" if request.method == "GET" else None)
@@ -128,7 +144,7 @@ class StandIns(WebCase):
         put, = azure.posted()
         self.assertRegex(put.path, r"^/lake/sensors/day%3D[-\d]+/sensors%2B0%2B0+\.jsonl\?sv=1&sig=x$")
         self.assertEqual((put.headers["x-ms-blob-type"], put.body.decode()), ("BlockBlob", reading(0)[1] + "\n"))
-        hadoop = StandIn(self, lambda request: (307, "", {"Location": hadoop.url + "/data"}) if "CREATE" in request.path else {"FileStatuses": {}})
+        hadoop = self.hadoop()
         self.run_example("hdfs", url=hadoop.url)
         _, data, rename = hadoop.posted()
         self.assertEqual(data.body[:4], b"PAR1")

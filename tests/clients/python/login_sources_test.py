@@ -133,6 +133,15 @@ class SourcesTest(SecuredCase):
         self.assertEqual(self.paho("slow").code, 0x88)
         self.assertEqual([self.status("proxy"), self.status("ada", "theirs"), self.status("admin")], [503, 200, 200])
 
+    def test_who_is_refused_by_the_source_that_let_it_in_gets_no_grace_for_another_that_is_away(self):
+        said, ports = [200, {"result": "allow", "roles": ["staff"]}], launch.Ports()
+        self.addCleanup(ports.name.close)
+        self.start(f"security.http.url={self.serve(lambda _: said)}", f"security.ldap.url=ldap://{HOST}:{ports.numbers[0]}",
+                   "security.ldap.user_dn=cn=%u,o=us", "security.sources.cache=off", "security.sources.grace=1h")
+        for status, result, expected in ((200, "allow", 200), (500, "", 200), (200, "deny", 503), (500, "", 503)):
+            said[0], said[1]["result"] = status, result
+            self.assertEqual(self.status("ada", "theirs"), expected, (status, result))
+
     def test_a_service_with_a_certificate_of_another_name_gets_no_password(self):
         asked = []
         self.start("security.http.url=" + self.serve(lambda question: asked.append(question) or (200, {"result": "allow"}), "elsewhere"))
