@@ -87,15 +87,23 @@ std::optional<Leftover> read_splunk(const HttpAnswer& answer, std::size_t count)
 }  // namespace
 
 std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& answer, std::size_t count) {
+  // With the status 200 too, if it had begun to tell of its progress.
+  if (dialect == "clickhouse" && answer.body.view().starts_with("Code:")) fail_by_clickhouse(answer);
   if (answer.is_done()) {
     if (dialect == "elasticsearch") return read_bulk(answer, count);
     if (dialect == "bigquery") return read_bigquery(answer, count);
     if (dialect == "doris") return read_doris(answer);
-  } else {
-    if (dialect == "splunk" && answer.status == 400) return read_splunk(answer, count);
-    if (dialect == "clickhouse" && answer.body.view().starts_with("Code:")) fail_by_clickhouse(answer);
+    if (dialect == "clickhouse" || dialect == "empty") expect_silence(answer);
+    // Not only 0: with others it warns that its queue is nearly full.
+    if (dialect == "splunk" && number_in(json_of(answer), "code") < 0)
+      throw Unavailable("its answer is not one of the collector: " + summary_of(answer));
   }
+  if (dialect == "splunk" && answer.status == 400) return read_splunk(answer, count);
   return std::nullopt;
+}
+
+void expect_silence(const HttpAnswer& answer) {
+  if (!expect_done(answer).body.empty()) throw Unavailable("its answer is not one to a write: " + summary_of(answer));
 }
 
 }  // namespace braid::connect::http

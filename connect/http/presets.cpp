@@ -101,6 +101,7 @@ std::vector<Preset> http_presets() {
        {{"path", "/loki/api/v1/push"},
         {"request", "array"},
         {"envelope", R"({"streams":$messages})"},
+        {"answers", "empty"},
         {"most_bytes", "2MiB"},
         {"body", R"({"stream":{{labels}},"values":[["${timestamp * 1000000 + offset mod 1000000}","{{line}}"]]})"}},
        {{"labels", pattern, R"({"topic":"${topic}"})", "A JSON object of texts."},

@@ -107,8 +107,8 @@ const Driver& sink_driver() {
       {"most_bytes", size, "8MiB", "Of the messages in such a request, before compression.", {}, 1},
       {"compression", choice, "none", "Of the body.", "none gzip"},
       {"dead_statuses", text, "400 413 422", "These make dead letters. All others but 2xx are tried again."},
-      {"answers", choice, "status", "Whose answers say more than their status.",
-       "status elasticsearch clickhouse doris splunk bigquery"},
+      {"answers", choice, "status", "Whose answers say more than their status. `empty`: they have no body.",
+       "status empty elasticsearch clickhouse doris splunk bigquery"},
       {"probe", text, "", "A path that has to answer a GET with 2xx. Empty: it only connects."}};
   static const std::vector<Option> options = Endpoint::options_with({std::begin(kOwn), std::end(kOwn)});
   static const Driver driver{

@@ -2,7 +2,7 @@
 //
 // Line protocol over HTTP. Servers take what they can of a request and refuse the rest; halving finds that, and what
 // is written again meanwhile replaces itself.
-#include "connect/http/bulk_sink.hpp"
+#include "connect/http/answers.hpp"
 #include "connect/influx/line.hpp"
 #include "connect/influx/presets.hpp"
 
@@ -14,7 +14,7 @@ class InfluxSink final : public http::BulkSink {
   explicit InfluxSink(const Task& task) : BulkSink(task, {5000, 4 << 20}), lines_(task.options) {
     // No lines: that asks for the log-in and the database. Some servers refuse it for being empty.
     const http::HttpAnswer answer = post("");
-    if (answer.status != 400) http::expect_done(answer);
+    if (answer.status != 400) http::expect_silence(answer);
   }
 
  private:
@@ -35,7 +35,7 @@ class InfluxSink final : public http::BulkSink {
     const http::HttpAnswer answer = post(http::joined(pieces, ""));
     if (answer.status == 400 || answer.status == 413 || answer.status == 422) throw Refused(http::summary_of(answer));
     if (answer.status == 429) return http::put_off_by(answer, pieces.size());
-    http::expect_done(answer);
+    http::expect_silence(answer);
     return {};
   }
 
