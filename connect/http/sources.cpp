@@ -92,6 +92,7 @@ class PollSource final : public Source {
 
  private:
   bool has_cursor() const { return !options_.text("cursor").empty(); }
+  bool leads_on() const { return !next_cursor_.empty() && next_cursor_ != cursor_; }
 
   void ask_for_page() try {
     HttpRequest request{"GET",
@@ -107,6 +108,8 @@ class PollSource final : public Source {
     if (has_cursor() && is_of_last && !page_.empty() && next_cursor_.empty())
       throw Refused("its last message has no cursor");
     if (next_cursor_.size() > 4000) throw Refused("its cursor is too long");
+    // What was taken of a whole answer at this cursor did not lead on. One that does is another.
+    if (options_.text("split") == "none" && leads_on()) taken_ = 0;
     has_page_ = true;
   } catch (const Refused& why) {
     throw Unavailable(std::string("its answer is of no use: ") + why.what());
@@ -114,7 +117,7 @@ class PollSource final : public Source {
 
   /// True if there is another cursor now.
   bool end_page() {
-    const bool turns = !next_cursor_.empty() && next_cursor_ != cursor_;
+    const bool turns = leads_on();
     due_ms_ = steady_ms() + (turns && !page_.empty() ? 0 : options_.number("interval"));
     if (turns) cursor_ = next_cursor_;
     if (turns || !has_cursor()) taken_ = 0;
