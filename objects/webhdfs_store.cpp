@@ -11,6 +11,14 @@ namespace {
 /// Keys have three parts.
 constexpr int kDeepestFolder = 3;
 
+/// What the name node says under that name. A proxy's page may have the same status.
+StoreResult<Json> said_as(std::string_view name, const StoreResult<HttpAnswer>& answer) {
+  if (const auto whole = done(answer); !whole) return Unexpected{whole.error()};
+  const Json said = parse_json(answer->body.view()).value_or({});
+  if (!said.find(name)) return Unexpected{StoreError{"its answer has no " + std::string(name)}};
+  return *said.find(name);
+}
+
 class WebHdfsStore final : public Store {
  public:
   WebHdfsStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
@@ -24,12 +32,15 @@ class WebHdfsStore final : public Store {
     const auto written = done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
     if (!written) return written;
     const std::string rename = url_of(unfinished, "RENAME&destination=/" + percent_encoded(setting_.prefix + key, "/"));
-    if (extras_.replaces) return done(send({"PUT", rename + "&renameoptions=OVERWRITE"}));
-    const auto named = send({"PUT", rename});
-    if (!done(named) || named->body.view().find("true") != std::string_view::npos) return done(named);
+    const auto answer = send({"PUT", rename + (extras_.replaces ? "&renameoptions=OVERWRITE" : "")});
+    if (extras_.replaces && answer && answer->body.empty()) return done(answer);
+    const auto is_named = said_as("boolean", answer);
+    if (!is_named) return Unexpected{is_named.error()};
+    if (*is_named == Json(true)) return ok;
     // An earlier try may have got through.
-    const auto there = done(send({"GET", url_of(key, "GETFILESTATUS")}));
-    return there ? done(send({"DELETE", url_of(unfinished, "DELETE")})) : there;
+    const auto there = said_as("FileStatus", send({"GET", url_of(key, "GETFILESTATUS")}));
+    if (!there) return Unexpected{there.error()};
+    return remove_file(unfinished);
   }
 
   StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
@@ -41,7 +52,7 @@ class WebHdfsStore final : public Store {
 
   Outcome<StoreError> remove(const std::string& key) override {
     for (const std::string& path : {key + std::string(kUnfinished), key})
-      if (const auto removed = done(send({"DELETE", url_of(path, "DELETE")})); !removed) return removed;
+      if (const auto removed = remove_file(path); !removed) return removed;
     // Refused while it has anything.
     static_cast<void>(send({"DELETE", url_of(key.substr(0, key.rfind('/')), "DELETE&recursive=false")}));
     return ok;
@@ -54,14 +65,19 @@ class WebHdfsStore final : public Store {
   }
 
  private:
+  /// It says no of what is not there.
+  Outcome<StoreError> remove_file(const std::string& path) {
+    const auto said = said_as("boolean", send({"DELETE", url_of(path, "DELETE")}));
+    if (!said) return Unexpected{said.error()};
+    return ok;
+  }
+
   Outcome<StoreError> list_into(std::vector<ListedObject>& found, const std::string& folder, int depth) {
     const auto answer = send({"GET", url_of(folder, "LISTSTATUS")});
     if (answer && answer->status == 404 && answer->body.view().find("FileNotFound") != std::string_view::npos)
       return ok;
-    if (!done(answer)) return done(answer);
-    const Json said = parse_json(answer->body.view()).value_or({});
-    const Json* files = said.find("FileStatuses");
-    if (!files) return Unexpected{StoreError{"its answer is no list"}};
+    const auto files = said_as("FileStatuses", answer);
+    if (!files) return Unexpected{files.error()};
     for (const Json& file : files->items("FileStatus")) {
       const std::string key = folder + file.text("pathSuffix");
       const std::int64_t* bytes = file.find("length") ? file.find("length")->get<std::int64_t>() : nullptr;
