@@ -49,6 +49,11 @@ std::optional<std::string> owner_of_token(std::string_view token, const Accounts
   return same_secret(digest(Hash::sha256, token), user ? user->token_digest : "") ? name : std::nullopt;
 }
 
+/// A password that a source took is stamped with its address.
+bool is_of_source(const Remembered::Entry& entry, const SourceSettings& sources) {
+  return entry.stamp == sources.http_url || entry.stamp == sources.ldap_url;
+}
+
 /// Also when the clock was put back.
 bool is_within(std::int64_t span_ms, std::int64_t since_ms, std::int64_t now_ms) {
   return std::abs(now_ms - since_ms) < span_ms;
@@ -107,7 +112,8 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
   if (claim.secret.empty() || !is_valid_name(claim.user)) return refused("no password, or no name of a user");
   const auto known = passwords_.find(both_of(claim));
   if (known && password && known->stamp == password->stamp()) return accepted({claim.user}, *accounts);
-  if (known && !password && known->stamp.empty() && is_within(settings_.sources.cache_ms, known->since_ms, now_ms))
+  if (known && !password && is_of_source(*known, settings_.sources) &&
+      is_within(settings_.sources.cache_ms, known->since_ms, now_ms))
     return vouched(known->principal, *accounts);
   return std::nullopt;
 }
@@ -165,16 +171,15 @@ Verdict Verifier::ask_sources(const Question& question) {
       // One that stumbles over a name is still there for all others.
       if (!away.ends_with(kUnclearAnswer)) failed_ms_[i] = now_ms;
     } else if (*answer) {
-      passwords_.put(both_of(claim), {**answer, now_ms});
+      passwords_.put(both_of(claim), {**answer, now_ms, all[i].first});
       return vouched(**answer, *accounts);
+    } else if (const auto taken = passwords_.find(both_of(claim)); taken && taken->stamp == all[i].first) {
+      passwords_.forget(both_of(claim));  // it has taken its yes back, whether or not the other is there
     }
   }
-  if (away.empty()) {
-    passwords_.forget(both_of(claim));
-    return refused("no source knows that user with that password");
-  }
+  if (away.empty()) return refused("no source knows that user with that password");
   const auto known = passwords_.find(both_of(claim));
-  if (known && known->stamp.empty() && is_within(sources.cache_ms + sources.grace_ms, known->since_ms, now_ms))
+  if (known && is_of_source(*known, sources) && is_within(sources.cache_ms + sources.grace_ms, known->since_ms, now_ms))
     return vouched(known->principal, *accounts);
   return {Verdict::Is::unavailable, away};
 }
