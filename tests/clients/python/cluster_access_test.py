@@ -3,6 +3,7 @@
 # Who is let in, and who may what, through a node that has missed a change or only passes a request on; and what
 # strangers can do to the port between nodes.
 import contextlib
+import fcntl
 import http.client
 import json
 import os
@@ -18,10 +19,11 @@ import kafka_requests
 from broker import HOST, eventually
 from cluster_case import SECRET, ClusterCase
 from kafka_requests import ask, found
-from secured import PASSWORD, basic
+from secured import PASSWORD, basic, rule
 from tls_case import PATIENCE_S
 
 CLUSTER, LITERAL, ALL, ALLOW = 4, 3, 2, 3
+AUTHENTICATION_FAILED = 58
 
 
 class Access(ClusterCase):
@@ -99,6 +101,32 @@ class Access(ClusterCase):
                         ("GET", "/api/v1/node/settings"), ("POST", "/api/v1/doctor", {})):
             self.assertEqual(self.send(two, *request).getresponse().status, 503, request)
         eventually(lambda: one.address in two.tries("node", "status").stdout)
+
+    def test_a_node_knows_the_users_that_came_and_went_while_it_read_its_journals(self):
+        """Kafka's clients give up for good when they are told that their password is wrong."""
+        one, two, _ = self.formed(*self.secured)
+
+        def add_rules(names):
+            rules = [rule(f"allow user:{name} read topic:news") for name in names]
+            self.assertLess(self.send(one, "POST", "/api/v1/rules", {"add": rules}, **basic("admin")).getresponse().status, 300)
+
+        def log_in(user):
+            with socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S) as connection:
+                return kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code
+
+        self.administrator(one, "eve")
+        self.assertEqual(two.stop(), 0)
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with open(min(two.data.glob("journal/*/*.journal"))) as file:
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)  # who opens it waits until it is closed here
+            two.launch()
+            eventually(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, two.text)
+            for change in range(40):  # which the node goes through first
+                add_rules(f"device-{change}-{number}" for number in range(100))
+            self.administrator(one, "ada")
+            one.braid("user", "delete", "eve")
+        eventually(lambda: two.listens("kafka"), pause_s=0.001)
+        self.assertEqual((log_in("eve"), log_in("ada")), (AUTHENTICATION_FAILED, 0))
 
     def test_a_node_that_was_away_changes_nothing_for_a_deleted_user_of_kafka(self):
         one, two, three = self.formed(*self.secured)

@@ -223,6 +223,7 @@ TEST_CASE("a data node whose term is over reads nothing until it has given up it
   link->show(cluster::MemberStatus{});  // no member, as when its disk refuses
   world.on(loop, [&] { lease.look(); });
   REQUIRE(!reads());
+  REQUIRE(!world.run_until(reads, 60'000));
   has_residents = false;
   CHECK(world.run_until(reads, 60'000));
 }
