@@ -25,7 +25,7 @@ void ReadLease::look() {
   const auto followed_at_ms = is_in_cluster ? followed_at_ms_() : std::nullopt;
   const bool has_served = std::exchange(serves_, followed_at_ms.has_value());
   const bool was_warned = std::exchange(is_warned_, serves_ && cluster::may_be_replaced(*status));
-  if (now_ms >= late_at_ms_ || (is_warned_ && !was_warned)) {
+  if ((is_in_cluster && now_ms >= late_at_ms_) || (is_warned_ && !was_warned)) {
     looks_left_ = std::make_shared<int>(static_cast<int>(kLongestDoubtMs / kLookInDoubtMs));
     barrier_.wait([left = looks_left_](const cluster::MemberAnswer&) { *left = 0; });
   }

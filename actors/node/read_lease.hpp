@@ -10,6 +10,7 @@
 // - Heartbeats say nothing of a way to the catalog's leader that fails alone. On a sign of that
 //   (cluster/may_be_replaced.hpp) it asks a majority of the catalog first.
 // - So does a loop of any node that is late: the answers that it finds are old, as are its clients' requests.
+//   One that begins is late too: its users and rules are those from before the node read its journals.
 //
 // docs/cluster.md says what is left.
 #pragma once
@@ -49,7 +50,7 @@ class ReadLease {
   cluster::ReadBarrier& barrier_;
   const std::function<bool()> is_deposed_;
   const FollowedAt followed_at_ms_;
-  std::int64_t late_at_ms_ = INT64_MAX;
+  std::int64_t late_at_ms_ = INT64_MIN;
   bool serves_ = false, is_warned_ = false;  ///< at the last look
   /// For which it still waits for a majority. Counted, since the loop may stand still again.
   std::shared_ptr<int> looks_left_ = std::make_shared<int>(0);
