@@ -77,7 +77,7 @@ class Simulation(unittest.TestCase):
     def test_no_mixture_of_faults_breaks_a_promise(self):
         for scenario, share in MIXTURES.items():
             with self.subTest(scenario.name):
-                seeds = max(round(share * SEEDS), 1)
+                seeds = max(round(share * SEEDS), 3 if scenario.stem == "guests" else 1)  # faults may leave no peace for a guest
                 *verdicts, total = self.events(scenario, f"--seeds=1..{seeds}")
                 struck = sum((collections.Counter(verdict["faults"]) for verdict in verdicts), collections.Counter())
                 print(total, dict(struck))
