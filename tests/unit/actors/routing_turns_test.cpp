@@ -2,6 +2,7 @@
 //
 // However much work a few bytes of a client make, a loop does it in short pieces: no handler takes more than ten
 // milliseconds of the processor. Nothing is lost or out of order for it, and the client that sent them waits.
+#include "actors/routing/shared_groups.hpp"
 #include "model/batch_builder.hpp"
 #include "mqtt_world.hpp"
 #include "support/seed.hpp"
@@ -43,6 +44,22 @@ struct Room {
   std::vector<MqttSim*> all;
   std::string topic;
 };
+
+constexpr std::string_view kCrowdedFilter = "$share/g/t";
+constexpr std::uint64_t kFirstAbsent = 1ull << 40;
+
+/// As a start does it, but without the sessions, which would take a test too long.
+void add_absent_members(MqttWorld& world, std::uint64_t from, std::uint64_t to) {
+  auto& services = world.node().services(0);
+  while (from < to) {
+    const auto some = std::make_shared<std::vector<braid::Subscribe>>();
+    for (; from < to && some->size() < 500; ++from)
+      some->push_back({kFirstAbsent + from, 0, false, {}, {{Bytes::copy(kCrowdedFilter), {.qos = 1}}}, false});
+    const std::uint64_t expected = services.metrics.mqtt_subscriptions + some->size();
+    tell_from_outside(services.routers[0], RestoreSubscriptions{some});
+    REQUIRE(world.world().run_until([&] { return services.metrics.mqtt_subscriptions == expected; }, 600'000));
+  }
+}
 
 }  // namespace
 
@@ -114,4 +131,77 @@ TEST_CASE("a batch that inflates to much holds up nobody, and one that inflates 
     CHECK(client.received.size() == large + 2);
     check_turns(world.machine());
   }
+}
+
+TEST_CASE("very many members join one shared subscription, and leave it, without holding up anybody") {
+  constexpr std::uint64_t members = 100'000, at_once = 500;
+  MqttWorld world(test_seed(), Room::allow_many);
+  add_absent_members(world, 0, members - at_once);
+  watch_turns(world.machine());
+  add_absent_members(world, members - at_once, members);
+  check_turns(world.machine());
+  auto& services = world.node().services(0);
+  for (std::uint64_t gone = 0; gone < members;) {
+    for (std::uint64_t i = 0; i < at_once; ++i, ++gone)
+      tell_from_outside(services.routers[0], ForgetSession{kFirstAbsent + gone, {Bytes::copy(kCrowdedFilter)}});
+    REQUIRE(world.world().run_until([&] { return services.metrics.mqtt_subscriptions == members - gone; }, 600'000));
+  }
+  check_turns(world.machine());
+}
+
+TEST_CASE("who has the turn in a shared subscription keeps it when others leave") {
+  routing::SharedGroups groups;
+  constexpr std::uint32_t members = 100;
+  std::uint32_t group = 0;
+  for (std::uint32_t i = 0; i < members; ++i) group = groups.join(kCrowdedFilter, {i, 1, false, false, 0}).group;
+  const auto ready = [](const routing::Posting&) { return routing::Standing::ready; };
+  const std::uint32_t kept = GENERATE(0u, 50u, 99u);
+  REQUIRE(groups.choose(group, ready, {.from = kept, .stays = true})->subscriber() == kept);
+  for (std::uint32_t i = 0; i < members; ++i) {
+    if (i != kept) REQUIRE(groups.leave(kCrowdedFilter, i).existed);
+    REQUIRE(groups.choose(group, ready, {.stays = true})->subscriber() == kept);
+  }
+  CHECK(groups.leave(kCrowdedFilter, kept).last);
+}
+
+TEST_CASE("very many shared subscriptions, and a message for all of them, hold up nobody") {
+  constexpr std::size_t clients = 200, groups_of_each = 500;
+  MqttWorld world(test_seed(), Room::allow_many);
+  watch_turns(world.machine());
+  std::vector<MqttSim*> all;
+  for (std::size_t i = 0; i < clients; ++i) {
+    MqttSim& one = *all.emplace_back(&world.client({.client_id = "s" + std::to_string(i)}));
+    MqttPackets out;
+    for (std::size_t group = 0; group < groups_of_each; ++group)
+      out.subscribe("$share/" + std::to_string(i * groups_of_each + group) + "/t", 0);
+    one.write(out.finish());
+    REQUIRE(one.wait([&] { return one.subacks.size() == groups_of_each; }, 600'000));
+  }
+  auto& publisher = world.client({.client_id = "p"});
+  check_turns(world.machine());
+  publisher.publish_and_wait("t", "x");
+  for (auto* one : all) REQUIRE(one->wait_received(groups_of_each, 600'000));
+  check_turns(world.machine());
+  world.run_for(1000);
+  for (const auto* one : all) REQUIRE(one->received.size() == groups_of_each);
+}
+
+TEST_CASE("what a member leaves finds another among thousands that are away without holding up anybody") {
+  constexpr std::size_t messages = 1000;
+  MqttWorld world(test_seed(), Room::allow_many);
+  auto& lazy = world.client(lasting("lazy"));
+  lazy.acknowledges = false;
+  REQUIRE(lazy.subscribe(std::string(kCrowdedFilter), 1) == 1);
+  MqttPackets out;
+  for (std::size_t i = 0; i < messages; ++i) out.publish("t", std::to_string(i));
+  world.client({.client_id = "p"}).write(out.finish());
+  REQUIRE(lazy.wait_received(messages, 600'000));
+  add_absent_members(world, 0, 10'000);
+  auto& keen = world.client({.client_id = "keen"});
+  REQUIRE(keen.subscribe(std::string(kCrowdedFilter), 1) == 1);
+  watch_turns(world.machine());
+  lazy.drop();
+  REQUIRE(keen.wait_received(messages, 600'000));
+  check_turns(world.machine());
+  CHECK(std::ranges::is_permutation(keen.payloads(), lazy.payloads()));
 }
