@@ -1,8 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/routing/shared_groups.hpp"
 
-#include <algorithm>
-
 namespace braid::routing {
 
 SharedGroups::Joined SharedGroups::join(std::string_view shared_filter, const Posting& member) {
@@ -22,14 +20,7 @@ SharedGroups::Joined SharedGroups::join(std::string_view shared_filter, const Po
     numbers_.emplace(groups_[at->second].number, at->second);
   }
   joined.group = at->second;
-  auto& members = groups_[at->second].members;
-  const auto same = std::find_if(members.begin(), members.end(),
-                                 [&](const Posting& one) { return one.subscriber() == member.subscriber(); });
-  joined.existed = same != members.end();
-  if (joined.existed)
-    *same = member;
-  else
-    members.push_back(member);
+  joined.existed = members_.put(groups_[at->second].members, member);
   return joined;
 }
 
@@ -39,20 +30,18 @@ SharedGroups::Left SharedGroups::leave(std::string_view shared_filter, std::uint
   if (name == names_.end()) return left;
   left.group = name->second;
   Group& group = groups_[left.group];
-  const auto at = std::find_if(group.members.begin(), group.members.end(),
-                               [&](const Posting& one) { return one.subscriber() == subscriber; });
-  if (at == group.members.end()) return left;
-  left.existed = true;
-  const auto position = static_cast<std::size_t>(at - group.members.begin());
-  group.members.erase(at);
-  if (group.turn > position) --group.turn;
-  if (group.turn >= group.members.size()) group.turn = 0;
-  if (!group.members.empty()) return left;
+  const std::uint32_t next = members_.view(group.members)[group.turn].subscriber();
+  left.existed = members_.remove(group.members, subscriber);
+  const auto members = members_.view(group.members);
+  // The last member has taken the place that became free. If it was its turn, it still is.
+  if (group.turn == members.size())
+    while (group.turn > 0 && members[--group.turn].subscriber() != next) {
+    }
+  if (!members.empty()) return left;
   left.last = true;
   if (const auto at_number = numbers_.find(group.number);
       at_number != numbers_.end() && at_number->second == left.group)
     numbers_.erase(at_number);
-  group.members = {};
   free_.push_back(left.group);
   names_.erase(name);
   return left;

@@ -11,10 +11,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "actors/routing/subscription_index.hpp"
@@ -71,25 +71,26 @@ class SharedGroups {
   template <class StandingOf>
   const Posting* choose(std::uint32_t group, StandingOf standing, Turn turn = {}) {
     Group& one = groups_[group];
-    const std::size_t count = one.members.size();
+    const auto members = members_.view(one.members);
+    const std::size_t count = members.size();
     std::size_t best = count;
     Standing best_standing = Standing::unfit;
     if (turn.from) one.turn = *turn.from % count;
     for (std::size_t i = 0, at = one.turn; i < count && best_standing != Standing::ready; ++i, ++at) {
       if (at >= count) at = 0;
-      const Standing his = standing(one.members[at]);
+      const Standing his = standing(members[at]);
       if (his >= best_standing) continue;
       best = at;
       best_standing = his;
     }
     if (best == count) return nullptr;
     one.turn = turn.stays ? best : best + 1 < count ? best + 1 : 0;
-    return &one.members[best];
+    return &members[best];
   }
   /// Whether `fits(const Posting&)` holds for any member.
   template <class Fits>
   bool any(std::uint32_t group, Fits fits) const {
-    return std::any_of(groups_[group].members.begin(), groups_[group].members.end(), fits);
+    return std::ranges::any_of(members_.view(groups_[group].members), fits);
   }
   std::size_t size() const { return names_.size(); }
 
@@ -98,10 +99,12 @@ class SharedGroups {
     std::uint64_t number = 0;
     const std::string* name = nullptr;  ///< its key in names_
     std::size_t turn = 0;
-    std::vector<Posting> members;
+    PostingLists::List members = PostingLists::empty;
   };
-  std::unordered_map<std::string, std::uint32_t> names_;
-  std::unordered_map<std::uint64_t, std::uint32_t> numbers_;
+  // Trees, since a hash table moves all that it has whenever it grows.
+  std::map<std::string, std::uint32_t> names_;
+  std::map<std::uint64_t, std::uint32_t> numbers_;
+  PostingLists members_;
   std::vector<Group> groups_;
   std::vector<std::uint32_t> free_;
 };
