@@ -175,9 +175,11 @@ bool Router::next_record(Routing& routing) {
 bool Router::match(Routing& routing) {
   if (!index_.go_on(match_, steps_, [&](std::span<const routing::Posting> found) { deliver(routing, found); }))
     return false;
+  for (; !matched_groups_.empty(); matched_groups_.pop_back()) {
+    if (steps_ == 0) return false;
+    to_member(matched_groups_.back(), routing.publication, nobody, &routing);
+  }
   routing.matching = false;
-  for (const auto group : matched_groups_) to_member(group, routing.publication, nobody, &routing);
-  matched_groups_.clear();
   return true;
 }
 
