@@ -21,6 +21,8 @@ namespace braid::mqtt {
 namespace {
 /// Messages that the queue may send in one turn, though the client's window is larger.
 constexpr std::uint32_t kDeliveredAtOnce = 2500;
+/// Messages that a router gives to other members in one go: for each it may have to pass all who are away.
+constexpr std::size_t kOfferedAtOnce = 32;
 }  // namespace
 
 void Session::take_up(const LastingSession& session) {
@@ -412,19 +414,11 @@ void Session::leave_lasting() {
     std::vector<Offset> offsets;
     std::vector<Delivery> deliveries;
   };
-  std::unordered_map<std::uint64_t, Offer> offers;
-  if (!session_ends())
-    lasting_->window.each([&](const StoredWindow::Sent& sent) {
-      if (!sent.shared) return;
-      auto& offer = offers[sent.shared->share];
-      offer.offsets.push_back(sent.offset);
-      offer.deliveries.push_back(*sent.shared);
-    });
   awaited_ = 1;
   const auto one_done = [this] {
     if (--awaited_ == 0) stop_consuming();
   };
-  for (auto& [share, offer] : offers) {
+  const auto make = [&](std::uint64_t share, Offer offer) {
     ++awaited_;
     ask(
         this, access_.router(routing::SharedGroups::loop_of(share, services_.loops)),
@@ -435,7 +429,17 @@ void Session::leave_lasting() {
           one_done();
         },
         [one_done](caf::error) { one_done(); });
-  }
+  };
+  std::unordered_map<std::uint64_t, Offer> offers;
+  if (!session_ends())
+    lasting_->window.each([&](const StoredWindow::Sent& sent) {
+      if (!sent.shared) return;
+      auto& offer = offers[sent.shared->share];
+      if (offer.offsets.size() == portion(kOfferedAtOnce)) make(sent.shared->share, std::exchange(offer, {}));
+      offer.offsets.push_back(sent.offset);
+      offer.deliveries.push_back(*sent.shared);
+    });
+  for (auto& [share, offer] : offers) make(share, std::move(offer));
   one_done();
 }
 

@@ -351,6 +351,7 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
   const std::uint32_t besides = slot_of(request.session);
   if (request.to_connected) {
     const bool somebody = groups_.any(*group, [&](const routing::Posting& member) {
+      spend(1);
       return member.subscriber() != besides && subscribers_[member.subscriber()].connected;
     });
     if (!somebody) return promise.deliver({false});
