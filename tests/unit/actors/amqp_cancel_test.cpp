@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
-// answered at once, and their reads take as long as the disk does. And the end of very many consumers at once.
+// answered at once, and their reads take as long as the disk does. And the end of very many consumers, or
+// exclusive queues, at once.
 #include <map>
 #include <optional>
 
@@ -23,6 +24,8 @@ namespace {
 /// A connection with a channel; it counts the methods that it is sent.
 class CancellingClient final : public StreamHandler {
  public:
+  static constexpr std::uint16_t kChannels = 128;
+
   CancellingClient(SimWorld& world, Loop& loop) : world_(world), loop_(loop) {
     world_.on(loop_, [this] {
       loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
@@ -39,7 +42,7 @@ class CancellingClient final : public StreamHandler {
     start.response.text = std::string_view("\0guest\0guest", 12);
     say(start, 0);
     REQUIRE(hears("connection.tune", 1));
-    say(amqp::ConnectionTuneOk{1, 131072, 0}, 0);
+    say(amqp::ConnectionTuneOk{kChannels, 131072, 0}, 0);
     say(amqp::ConnectionOpen{}, 0);
     open_channel();
     REQUIRE(hears("basic.qos-ok", 1));
@@ -219,6 +222,35 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   request.exclusive = true;
   next.say(request);
   CHECK(next.hears("basic.consume-ok", 1));
+}
+
+TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
+  constexpr std::size_t kRounds = 280, kWatchedRounds = 5;
+  free_memory_as_a_broker_does();
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  for (std::uint16_t channel = 2; channel <= CancellingClient::kChannels; ++channel)
+    client.say(amqp::ChannelOpen{}, channel);
+  const auto name_of_queue = [](std::size_t number) { return std::string(200, 'q') + std::to_string(number); };
+  std::size_t queues = 0;
+  for (std::size_t round = 0; round < kRounds; ++round) {
+    if (round + kWatchedRounds == kRounds) watch_turns(it.machine());
+    for (std::uint16_t channel = 1; channel <= CancellingClient::kChannels; ++channel) {
+      const std::string name = name_of_queue(queues++);
+      amqp::QueueDeclare declare;
+      declare.queue = name;
+      declare.exclusive = true;
+      client.say(declare, channel);
+    }
+    REQUIRE(client.hears("queue.declare-ok", queues));
+  }
+  check_turns(it.machine());
+
+  client.say(amqp::ConnectionClose{}, 0);
+  REQUIRE(client.hears("connection.close-ok", 1));
+  check_turns(it.machine());
+  const auto vhost = it.node().services(0).amqp.find("/");
+  for (std::size_t number = 0; number < queues; ++number) REQUIRE(vhost->find_queue(name_of_queue(number)) == nullptr);
 }
 
 }  // namespace braid::test
