@@ -29,6 +29,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -149,6 +150,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// When publishes have arrived, or consumers have ended: it waits for both.
   void go_on_leaving();
   /// An exclusive queue may go before its connection, and its name may be another queue's then.
+  bool is_own_queue(const std::string& name) const;
   void forget_gone_exclusive_queues();
   void drop_exclusive_queues();
   void finish_leaving();
@@ -411,7 +413,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Fifo<ConsumersByTag> ending_;
   std::uint32_t ended_in_turn_ = 0;
   std::vector<ChannelNumber> touched_;  ///< channels that something happened to in this turn
-  std::vector<std::string> exclusive_queues_;
+  std::set<std::string> exclusive_queues_;
+  std::size_t exclusive_before_next_look_ = 0;   ///< for those that are gone
   std::uint32_t deletions_ = 0;                  ///< of queues, not answered yet
   std::vector<ConsumerCancelled> late_notices_;  ///< that wait for these answers
 

@@ -24,6 +24,8 @@ constexpr std::int64_t kLingerMs = 200;
 /// Consumers. Each is a message to its host.
 constexpr std::uint32_t kEndedInTurn = 250;
 constexpr std::size_t kFreedOnLoop = 1000;
+/// Exclusive queues. Each is an open request, and CAF looks through all of these for each answer.
+constexpr std::size_t kDroppedAtOnce = 256;
 
 /// The client's own channel.close among what waits on its channel.
 bool has_close(const std::deque<Bytes>& backlog) {
@@ -175,21 +177,27 @@ void Session::go_on_leaving() {
   if (phase_ == Phase::leaving && flights_.empty() && ending_.empty()) drop_exclusive_queues();
 }
 
-void Session::forget_gone_exclusive_queues() {
-  std::erase_if(exclusive_queues_, [this](const std::string& queue) {
-    const QueuePlace* place = vhost_->find_queue(queue);
-    return vhost_->deleted() || !place || place->exclusive_to != connection_number(id());
-  });
+bool Session::is_own_queue(const std::string& name) const {
+  const QueuePlace* place = vhost_->find_queue(name);
+  return !vhost_->deleted() && place && place->exclusive_to == connection_number(id());
 }
 
+void Session::forget_gone_exclusive_queues() {
+  std::erase_if(exclusive_queues_, [this](const std::string& name) { return !is_own_queue(name); });
+  exclusive_before_next_look_ = 2 * exclusive_queues_.size();
+}
+
+/// What is left when the session ends meanwhile, the hosts delete.
 void Session::drop_exclusive_queues() {
-  forget_gone_exclusive_queues();
-  const auto left = std::make_shared<std::size_t>(exclusive_queues_.size());
-  if (*left == 0) return finish_leaving();
-  const auto one_less = [this, left] {
-    if (--*left == 0) turn([this] { finish_leaving(); });
+  std::vector<std::string> names;
+  while (!exclusive_queues_.empty() && names.size() < portion(kDroppedAtOnce))
+    if (auto next = exclusive_queues_.extract(exclusive_queues_.begin()); is_own_queue(next.value()))
+      names.push_back(std::move(next.value()));
+  if (names.empty()) return finish_leaving();
+  const auto one_less = [this, left = std::make_shared<std::size_t>(names.size())] {
+    if (--*left == 0) turn([this] { drop_exclusive_queues(); });
   };
-  for (auto& name : std::exchange(exclusive_queues_, {})) {
+  for (const std::string& name : names) {
     const DropQueue request{vhost_->name(), name, false, false, connection_number(id())};
     if (const auto definitions = access_.define(request))
       ask(

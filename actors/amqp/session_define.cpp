@@ -119,10 +119,8 @@ void Session::handle(Channel& channel, const QueueDeclare& method) {
         there, request, QueueDeclare::info.id, [this, exclusive, nowait](Channel& still, const QueueDefined& reply) {
           if (reply.refusal) return fail(still, *reply.refusal, QueueDeclare::info.id);
           still.last_queue = reply.name;
-          if (exclusive && exclusive_queues_.size() == exclusive_queues_.capacity()) forget_gone_exclusive_queues();
-          if (exclusive &&
-              std::find(exclusive_queues_.begin(), exclusive_queues_.end(), reply.name) == exclusive_queues_.end())
-            exclusive_queues_.push_back(reply.name);
+          if (exclusive_queues_.size() > exclusive_before_next_look_) forget_gone_exclusive_queues();
+          if (exclusive) exclusive_queues_.insert(reply.name);
           if (!nowait)
             write(still.number, QueueDeclareOk{reply.name, as_count(reply.messages), as_count(reply.consumers)});
         });
@@ -171,7 +169,7 @@ void Session::handle(Channel& channel, const QueueDelete& method) {
     await_definitions<QueueDropped>(there, request, QueueDelete::info.id,
                                     [this, nowait, name = request.name](Channel& still, const QueueDropped& reply) {
                                       if (reply.refusal) return fail(still, *reply.refusal, QueueDelete::info.id);
-                                      std::erase(exclusive_queues_, name);
+                                      exclusive_queues_.erase(name);
                                       if (!nowait) write(still.number, QueueDeleteOk{as_count(reply.messages)});
                                       finish_deletion(still);
                                     });
