@@ -88,6 +88,21 @@ TEST_CASE("a message for very many queues, and the end of their virtual host, ho
   CHECK(many.ready() == 0);
 }
 
+TEST_CASE("a policy comes into force for very many queues without holding up anybody") {
+  ManyQueues many;
+  auto& world = many.world;
+  const Bytes rules = AmqpWorld::table([](amqp::TableWriter& table) { table.put("max-length", std::int64_t{5}); });
+  const amqp::DefinePolicy policy{"many", "short", "^q", amqp::PolicyTarget::all, 0, rules};
+  REQUIRE(AmqpWorld::said(world.define<amqp::Defined>(policy).refusal) == "ok");
+  check_turns(world.machine);
+  std::size_t limited = 0;
+  for (std::size_t loop = 0; loop < AmqpWorld::loops; ++loop)
+    for (const auto& queue :
+         world.call<QueuesDescribed>(world.own(), world.services(0).queues[loop], DescribeQueues{}).queues)
+      if (queue.settings.max_length == std::uint64_t{5}) ++limited;
+  CHECK(limited == kQueues);
+}
+
 TEST_CASE("thousands of queues and their bindings come back at a start without holding up anybody") {
   constexpr std::size_t queues = 8000, bindings = 2 * queues;
   AmqpWorld world;
