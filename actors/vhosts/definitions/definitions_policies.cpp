@@ -7,6 +7,7 @@
 #include "actors/queues/delays.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "model/portion.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -186,13 +187,30 @@ void DefinitionsKeeper::change_queues(const std::map<std::uint32_t, std::vector<
   const auto one_less = [missing, finished = std::move(finished)] {
     if (--*missing == 0) finished();
   };
-  const auto change = [this, missing, one_less](const QueueHost& host, const QueuesDescribed& described) {
+  for (const auto& [at, ids] : queues) {
+    ++*missing;
+    change_queues_at(at, std::make_shared<std::deque<QueueId>>(ids.begin(), ids.end()), one_less);
+  }
+  one_less();
+}
+
+void DefinitionsKeeper::change_queues_at(std::uint32_t at, const std::shared_ptr<std::deque<QueueId>>& queues,
+                                         const std::function<void()>& finished) {
+  if (queues->empty()) return finished();
+  DescribeQueues some;
+  for (; !queues->empty() && some.queues.size() < portion(kQueuesPerQuestion); queues->pop_front())
+    some.queues.push_back(queues->front());
+  const auto missing = std::make_shared<std::size_t>(1);
+  const auto one_less = [this, at, queues, finished, missing] {
+    if (--*missing == 0) change_queues_at(at, queues, finished);
+  };
+  const auto change = [this, at, missing, one_less](const QueuesDescribed& described) {
     for (const QueueDescription& queue : described.queues) {
       const auto wanted = wanted_settings(queue);
       if (!wanted || *wanted == queue.settings) continue;
       ++*missing;
       ask(
-          this, host, ChangeQueue{queue.queue, *wanted},
+          this, services_.queues[at], ChangeQueue{queue.queue, *wanted},
           [one_less, text = queue.name](const QueueChanged& changed) {
             // In force nevertheless, and set right again at the next start.
             if (changed.error == QueueErrc::storage_failed)
@@ -201,23 +219,9 @@ void DefinitionsKeeper::change_queues(const std::map<std::uint32_t, std::vector<
           },
           [one_less](const caf::error&) { one_less(); });
     }
+    one_less();
   };
-  for (const auto& [at, ids] : queues) {
-    const QueueHost host = services_.queues[at];
-    for (std::size_t from = 0; from < ids.size(); from += kQueuesPerQuestion) {
-      const auto begin = ids.begin() + static_cast<std::ptrdiff_t>(from);
-      const auto count = std::min(kQueuesPerQuestion, ids.size() - from);
-      ++*missing;
-      ask(
-          this, host, DescribeQueues{{begin, begin + static_cast<std::ptrdiff_t>(count)}},
-          [host, change, one_less](const QueuesDescribed& described) {
-            change(host, described);
-            one_less();
-          },
-          [one_less](const caf::error&) { one_less(); });
-    }
-  }
-  one_less();
+  ask(this, services_.queues[at], std::move(some), change, [one_less](const caf::error&) { one_less(); });
 }
 
 }  // namespace braid::amqp
