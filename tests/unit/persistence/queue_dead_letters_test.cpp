@@ -113,6 +113,23 @@ TEST_CASE("a limit in bytes counts the messages that came after the state was wr
   CHECK(world.get(true)->text == "abcde");
 }
 
+TEST_CASE("a limit in bytes does not count after a crash what was acknowledged out of order") {
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.max_length_bytes = 10; }));
+  world.consume(1, {.prefetch = 2});
+  world.publish({"1111", "2222"});
+  world.pump();
+  world.queue->stop(QueueHarness::key(1), false, false);
+  world.publish({"333", "444"});
+  world.pump();
+  world.flush();
+  world.settle(1, QueueHarness::Message(world.held[1].back()));
+  world.flush();
+  world.open();
+  world.pump();
+  CHECK(world.queue->ready() == 3);
+  CHECK(world.queue->bytes() == 10);
+}
+
 TEST_CASE("a message that cannot be read when its bytes are counted keeps nobody from the others") {
   QueueHarness world(rules([&](QueueSettings& rule) { rule.max_length_bytes = 10; }));
   world.publish({"1"});
