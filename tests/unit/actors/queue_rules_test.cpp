@@ -292,6 +292,17 @@ TEST_CASE("new rules are in force at once and after a restart; what a queue is s
         QueueErrc::unknown_queue);
 }
 
+TEST_CASE("a long queue that is given a limit in bytes knows from the next start on that it is full") {
+  OneQueue world;
+  for (int i = 0; i < 40; ++i) world.publish({std::string(200'000, 'x')});
+  QueueSettings settings;
+  settings.max_length_bytes = 40 * 200'000;
+  settings.overflow = Overflow::reject_publish;
+  CHECK(world.call<QueueChanged>(world.own(), 0, ChangeQueue{world.queue, settings}).error == QueueErrc::none);
+  world.stop_and_start();
+  CHECK(world.QueueWorld::publish(0, {world.queue}, {"too much"}).refused.size() == 1);
+}
+
 TEST_CASE("dead letters that cannot be routed now wait in the log until somebody takes them") {
   QueueWorld world;
   const auto name = world.neighbours(1)[0];
