@@ -200,6 +200,10 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
   row->queue.settings.max_priority = priorities;
   Active& active = activate(*row);
   active.queue.change(row->queue.settings);
+  if (row->queue.settings.max_length_bytes) {  // else a start would have all to count that came without this limit
+    active.queue.touch_positions();
+    mark_dirty(*row);
+  }
   used(*row);
   watch_expiry(*row);
   schedule_pump(*row);
