@@ -250,6 +250,14 @@ class Amqp(PeerCase):
         status = self.drained(self.connector("lavinmq", port, timeout="2s"))
         self.assertEqual((status["failures"], status["state"]), (0, "running"))
 
+    def test_a_blocked_sink_that_is_deleted_ends_however_short_its_timeout(self):
+        self.topic("jobs")
+        self.produce("jobs", [reading(0)])
+        name = self.connector("lavinmq", self.liar(*OPENING, frames_of(spec.Connection.Blocked("low on memory"))), timeout="100ms")
+        self.complains(name, "low on memory")
+        self.braid("connect", "delete", name, "--yes")
+        eventually(lambda: not self.has_thread(), "the end of its thread")
+
     def test_a_node_that_blocks_for_want_of_a_majority_is_given_up(self):
         self.topic("jobs")
         self.produce("jobs", [reading(0)])

@@ -170,6 +170,13 @@ class Connecting:
             status, answer = 0, error
         return answer if status == 200 else {"state": "unknown", "error": str(answer), "lag": None}
 
+    def has_thread(self):
+        """Of any task."""
+        try:
+            return any("braid-extension" in each.read_text() for each in pathlib.Path(f"/proc/{self.broker.process.pid}/task").glob("*/comm"))
+        except OSError:  # one has just ended
+            return self.has_thread()
+
     def logs(self, name):
         return "\n".join(each["text"] for each in self.http("GET", f"/ext/connect/v1/connectors/{name}/logs")[1]["lines"])
 

@@ -2,7 +2,6 @@
 #
 # The sink for Redis, against Redis; in the long suite against Valkey too.
 import json
-import pathlib
 import subprocess
 
 from broker import HOST, eventually
@@ -110,16 +109,11 @@ class Sink(DatabaseCase):
         self.assertEqual(self.ask("LRANGE", "frozen", "0", "-1"), ["a", "b"])
 
     def test_a_connector_that_is_deleted_waits_no_longer_for_a_frozen_server(self):
-        def has_thread():
-            try:
-                return any("braid-extension" in each.read_text() for each in pathlib.Path(f"/proc/{self.broker.process.pid}/task").glob("*/comm"))
-            except OSError:  # one has just ended
-                return has_thread()
         with self.server.frozen():
             self.apply(self.sink_settings("gone", timeout="1h"))
-            eventually(has_thread)
+            eventually(self.has_thread)
             self.braid("connect", "delete", "gone", "--yes")
-            eventually(lambda: not has_thread(), "the end of its thread")
+            eventually(lambda: not self.has_thread(), "the end of its thread")
 
     def test_kill_the_target(self):
         self.sink("loaded", partitions=4, positions="at", tasks=2)
