@@ -57,8 +57,8 @@ short Socket::wait_for(int socket, short events, std::int64_t wait_ms) const {
     const std::int64_t left_ms = std::max<std::int64_t>(until_ms - steady_ms(), 0);
     ::pollfd wanted{socket, events, 0};
     if (::poll(&wanted, 1, static_cast<int>(std::min(left_ms, kLookAtEndingMs))) > 0) return wanted.revents;
-    if (left_ms <= kLookAtEndingMs) return 0;
     if (endpoint_.is_ending && *endpoint_.is_ending) fail("no longer waiting for " + endpoint_.text(), Trouble::away);
+    if (left_ms <= kLookAtEndingMs) return 0;
   }
 }
 
