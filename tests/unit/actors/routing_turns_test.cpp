@@ -189,7 +189,7 @@ TEST_CASE("very many shared subscriptions, and a message for all of them, hold u
   for (const auto* one : all) REQUIRE(one->received.size() == groups_of_each);
 }
 
-TEST_CASE("what a member leaves finds another among thousands that are away without holding up anybody") {
+TEST_CASE("what a member leaves finds another among thousands that are away, in order and without holding up anybody") {
   constexpr std::size_t messages = 1000;
   free_memory_as_a_broker_does();
   MqttWorld world(test_seed(), Room::allow_many);
@@ -207,5 +207,5 @@ TEST_CASE("what a member leaves finds another among thousands that are away with
   lazy.drop();
   REQUIRE(keen.wait_received(messages, 600'000));
   check_turns(world.machine());
-  CHECK(std::ranges::is_permutation(keen.payloads(), lazy.payloads()));
+  CHECK(keen.payloads() == lazy.payloads());
 }
