@@ -430,15 +430,19 @@ void Session::leave_lasting() {
         },
         [one_done](caf::error) { one_done(); });
   };
-  std::unordered_map<std::uint64_t, Offer> offers;
+  std::vector<const StoredWindow::Sent*> left;
   if (!session_ends())
     lasting_->window.each([&](const StoredWindow::Sent& sent) {
-      if (!sent.shared) return;
-      auto& offer = offers[sent.shared->share];
-      if (offer.offsets.size() == portion(kOfferedAtOnce)) make(sent.shared->share, std::exchange(offer, {}));
-      offer.offsets.push_back(sent.offset);
-      offer.deliveries.push_back(*sent.shared);
+      if (sent.shared) left.push_back(&sent);
     });
+  std::ranges::sort(left, {}, &StoredWindow::Sent::offset);
+  std::unordered_map<std::uint64_t, Offer> offers;
+  for (const StoredWindow::Sent* sent : left) {
+    auto& offer = offers[sent->shared->share];
+    if (offer.offsets.size() == portion(kOfferedAtOnce)) make(sent->shared->share, std::exchange(offer, {}));
+    offer.offsets.push_back(sent->offset);
+    offer.deliveries.push_back(*sent->shared);
+  }
   for (auto& [share, offer] : offers) make(share, std::move(offer));
   one_done();
 }
