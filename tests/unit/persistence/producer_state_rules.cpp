@@ -240,6 +240,43 @@ TEST_CASE("The producers are known after two deaths in a row, with and without a
   }
 }
 
+TEST_CASE("A producer that wrote behind the last checkpoint is not taken for idle after a death") {
+  JournalFixture fixture;
+  fixture.open();
+  const PartitionId partition(3);
+  const auto append = [&](ProducerId producer, std::int32_t sequence, Timestamp now) {
+    const Offset base = fixture.journal->state(partition).end;
+    REQUIRE(fixture.journal->append({.partition = partition,
+                                     .shard = ShardId(1),
+                                     .batch = produced(base.value, producer, kEpoch, sequence, 1),
+                                     .base_offset = base,
+                                     .last_offset = base,
+                                     .arrived = now},
+                                    [](Errc) {}) == Errc::none);
+    fixture.journal->producers(partition).appended(producer, kEpoch, batch_at(sequence, base.value), now);
+    fixture.loop.run();
+  };
+  const Timestamp early(1'000'000), late(2'000'000);
+  const ProducerId idle(1), newcomer(2);
+  append(idle, 0, early);
+  append(kProducer, 0, early);
+  REQUIRE(fixture.checkpoint() == Errc::none);
+  append(kProducer, 1, late);
+  append(newcomer, 0, late);
+  fixture.kill();
+  fixture.open();
+  ProducerStates& states = fixture.journal->producers(partition);
+  SECTION("when there are too many") {
+    states.keep_at_most(2);
+  }
+  SECTION("when its time would be over without that batch") {
+    states.expire(late, 500'000);
+  }
+  CHECK_FALSE(states.all().contains(idle));
+  CHECK(states.check(kProducer, kEpoch, 1, 1).duplicate);
+  CHECK(states.check(newcomer, kEpoch, 0, 0).duplicate);
+}
+
 TEST_CASE("A batch that failed to be written is no duplicate when it comes again") {
   for (const auto operation : {SimDisk::Operation::write, SimDisk::Operation::sync}) {
     JournalFixture fixture;
