@@ -144,3 +144,19 @@ TEST_CASE("a session's queue at its limit refuses what is too much, and says how
   CHECK(journal.state(queue_partition(all[0], 0)).end == Offset(static_cast<std::int64_t>(limit)));
   CHECK(journal.state(queue_partition(all[1], 0)).end == Offset(3));
 }
+
+TEST_CASE("what a session has acknowledged just before a crash does not count against its limits") {
+  QueueWorld world(test_seed());
+  const QueueId queue = session_queue(ShardId(0), 1);
+  store(world, {queue}, {"acknowledged"});
+  store(world, {queue}, {"in flight"});
+  auto noted = std::make_shared<Noted>();
+  const auto session = world.session(noted);
+  world.consume(session, 0, queue, 0);
+  REQUIRE(world.wait([&] { return noted->messages.size() == 2; }));
+  world.settle(session, 0, noted->messages[0]);
+  world.sync(0);
+  world.restart();
+  world.call<SessionQueuesKept>(world.own(), 0, KeepSessionQueues{ShardId(0), {queue}});
+  CHECK(store(world, {queue}, std::vector<std::string>(MqttSettings().max_queued_messages, "x")).refused == 1);
+}
