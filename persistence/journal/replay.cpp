@@ -16,7 +16,7 @@ ProducerStates& producers_of(Row& row) {
 
 void note_producer(Row& row, const EntryHeader& header, const Bytes& body) {
   const auto batch = read_batch_header(body);
-  if (batch && batch->has_producer()) producers_of(row).appended(*batch, body, header.base_offset, Timestamp(-1));
+  if (batch && batch->has_producer()) producers_of(row).appended(*batch, body, header.base_offset, header.arrived);
 }
 
 void restore_transactions(Row& row, const Bytes& encoded) {
