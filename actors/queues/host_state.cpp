@@ -154,13 +154,13 @@ void QueueHostActor::start() {
       count_amendments(row, queue.amended_bytes());
       // Held: dead letters that have to arrive. In sessions nothing happens by itself.
       if (!is_session_queue(id) && (row.ready > 0 || queue.held() > 0)) waking_.push_back(id);
-      if (sound) {
-        if (!is_session_queue(id) || !queue.is_plain()) continue;
-        // What the position says the log has to say from now on.
+      // What the position says the log has to say from now on: the limits of a session that rests go by its log.
+      if (const auto first = queue.first(0); first && is_session_queue(id)) {
         const PartitionId partition = queue_partition(id, 0);
-        if (shard.logs->state(partition).log_start < *queue.first(0))
-          shard.logs->set_log_start(partition, *queue.first(0), [](Errc) {});
-        plain.push_back(id);
+        if (shard.logs->state(partition).log_start < *first) shard.logs->set_log_start(partition, *first, [](Errc) {});
+      }
+      if (sound) {
+        if (is_session_queue(id) && queue.is_plain()) plain.push_back(id);
         continue;
       }
       row.saved.clear();
