@@ -145,6 +145,27 @@ TEST_CASE("a message that cannot be read when its bytes are counted keeps nobody
   CHECK(world.texts(1) == Texts{"1", "22"});
 }
 
+TEST_CASE("what the log has lost does not count against a limit in bytes for good") {
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.max_length_bytes = 10; }));
+  world.publish({"111"});
+  world.publish({"lost!"});
+  SECTION("from when its turn has come") {
+    world.publish({"22"});
+    world.log[0].erase(world.log[0].begin() + 1);
+    world.queue->failed(0);
+    world.publish({"333", "444"});
+  }
+  SECTION("nor after a restart, if it was the last") {
+    world.flush();
+    world.log[0].pop_back();
+    world.open();
+    world.publish({"22", "333"});
+  }
+  world.pump();
+  CHECK(world.queue->ready() == 3);
+  CHECK(world.queue->bytes() == 8);
+}
+
 TEST_CASE("what is too much before somebody comes for a message is not his, and what comes afterwards is") {
   const bool dead_letter = GENERATE(false, true), in_bytes = GENERATE(false, true);
   QueueHarness world(rules([&](QueueSettings& rule) {
