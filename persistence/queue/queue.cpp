@@ -92,6 +92,7 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
   });
   const std::uint64_t dead = kept_dead_bytes_ - dead_before;
   // A limit needs them exactly: an error would stay until the queue is empty, which a full one may never be.
+  if (settings_.max_length_bytes && counted > stored.end) counted = first, bytes = 0;  // it has counted what is lost
   if (settings_.max_length_bytes) level.uncounted = counted, level.uncounted_end = stored.end;
   const bool is_guessed = !settings_.max_length_bytes && (stored.position.empty() || !stored.is_current);
   if (level.cursor.ready() > 0) add_ready(level, is_guessed ? stored.bytes : bytes - std::min(bytes, dead));
@@ -132,7 +133,10 @@ void Queue::arrived(std::uint8_t priority, const Bytes& batch, Offset base, std:
 }
 
 void Queue::failed(std::uint8_t priority) {
-  if (Level* level = find_level(priority)) level->readers[kFresh].clear();
+  Level* level = find_level(priority);
+  if (!level) return;
+  level->readers[kFresh].clear();
+  level->recounted_end = Offset(0);
 }
 
 void Queue::add_ready(Level& level, std::uint64_t bytes) {

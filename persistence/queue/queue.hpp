@@ -224,8 +224,9 @@ class Queue {
     std::set<std::uint64_t> kept_pages;
     std::uint64_t ready_bytes = 0, held_bytes = 0;  ///< of bodies
     std::uint64_t received = 0;                     ///< messages
-    /// After a restart: these came behind the position, so their bytes have to be read from the log.
+    /// The bytes of these have to be read from the log: they came behind the position, or behind what was lost.
     Offset uncounted{0}, uncounted_end{0};
+    Offset recounted_end{0};  ///< what the log lacks before here is not among the bytes
     std::array<MessageReader, kStreams> readers;
     std::array<bool, kStreams> reading{};
     Offset arrived_from{INT64_MAX};  ///< has arrived since the last pump

@@ -147,7 +147,7 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
             return Look::found;
           break;
       }
-      if (++work_ >= portion(kPumpMessages)) {
+      if (++work_ >= portion(kPumpMessages) || level.uncounted < level.uncounted_end) {
         out.again = true;
         return Look::waiting;
       }
@@ -159,7 +159,12 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
 void Queue::lose(Level& level, const QueueCursor::Ready& ready, Offset until) {
   const std::int64_t count = std::min<std::int64_t>(ready.count, until.value - ready.first.value);
   level.cursor.discard(ready.first, static_cast<std::uint32_t>(std::max<std::int64_t>(count, 1)));
-  remove_ready(level, 0);
+  // How many bytes these had nobody knows any more, and a limit would count them until the queue is empty.
+  const bool counts_anew = settings_.max_length_bytes && ready.first >= level.recounted_end;
+  remove_ready(level, counts_anew ? level.ready_bytes : 0);
+  if (!counts_anew) return;
+  level.uncounted = level.cursor.next();
+  level.uncounted_end = level.recounted_end = level.cursor.end();
 }
 
 void Queue::remove(const Head& head, DeadReason reason) {
