@@ -47,6 +47,15 @@ TEST_CASE_METHOD(SecondMachine, "a node finds itself among the seeds, or says th
   CHECK(found("127.0.0.1:7400,127.0.0.2:7400") == "127.0.0.2:7400 on 127.0.0.2");
 }
 
+TEST_CASE_METHOD(SecondMachine, "a node whose name says nothing of its network listens on the seeds' kind of address") {
+  dns["six"] = "fd00::1";
+  dns["self"] = "::1";
+  CHECK(found("debian:7400,six:7400") == "debian:7400 on ::");
+  CHECK(found("braid-4.late:7400,six:7400") == "braid-4.late:7400 on ::");
+  CHECK(found("a:7400,self:7400") == "self:7400 on ::");
+  CHECK(found("six:7400,b:7400") == "b:7400 on 0.0.0.0");
+}
+
 TEST_CASE_METHOD(SecondMachine, "a node that grows is as far in reach as its clients' ports") {
   CHECK(found("") == "127.0.0.1:7400 on 127.0.0.1");
   settings.mqtt.bind = "0.0.0.0";
