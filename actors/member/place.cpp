@@ -76,12 +76,21 @@ std::string guess_host(const Settings& settings, const std::vector<std::string>&
   return seeds.empty() && settings.cluster.bind.empty() ? "127.0.0.1" : machine.host_name();
 }
 
-/// Not what a name resolves to here: Debian gives a machine's own name an address on loopback.
-std::string bind_for(const std::string& host, const ThisMachine& machine) {
+/// Not what a name resolves to here: Debian gives a machine's own name an address on loopback, and one of IPv4 also
+/// where the network has none. Then, and while DNS lacks the name, the seeds tell which kind the others dial.
+std::string bind_for(const std::string& host, const std::vector<std::string>& seeds, const ThisMachine& machine) {
   if (host == "localhost") return "127.0.0.1";
   if (is_ip_address(host) && is_own_ip(machine, host)) return host;
-  const auto ips = machine.resolve(host);
-  return !ips.empty() && ips.front().find(':') != std::string::npos ? "::" : "0.0.0.0";
+  std::vector<std::string> names{host};
+  for (const std::string& seed : seeds)
+    if (const auto at = parse_host_port(seed)) names.push_back(at->host);
+  for (const std::string& name : names) {
+    const auto ips = machine.resolve(name);
+    if (ips.empty()) continue;
+    if (ips.front().find(':') != std::string::npos) return "::";
+    if (!is_loopback(ips.front())) break;
+  }
+  return "0.0.0.0";
 }
 
 }  // namespace
@@ -115,7 +124,7 @@ Result<cluster::ReplicaOptions, std::string> find_place(const Settings& settings
   }
   const auto own = parse_host_port(place.address);
   if (!own || is_wildcard(own->host)) return Unexpected{"no node can be reached at '" + place.address + "'"};
-  place.bind = given.bind.empty() ? bind_for(own->host, machine) : given.bind;
+  place.bind = given.bind.empty() ? bind_for(own->host, place.seeds, machine) : given.bind;
   // Who is no seed forms nothing.
   if (!given.join_token.empty() && std::erase(place.seeds, place.address) != 0 && place.seeds.empty())
     return Unexpected{"the node to join is at " + place.address +
