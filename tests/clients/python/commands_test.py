@@ -433,7 +433,7 @@ class Diagnosis(CommandCase):
         self.env.update(BRAID_BROKER=f"{HOST}:{ports.numbers[0]}", TMPDIR=str(self.here))
         demo = self.begin(f"braid demo {free} --set listeners.http.port={ports.numbers[0]}")
         demo.says("Ctrl-C")
-        self.sh("braid policy set full --pattern '^invoices' --define max-length-bytes=1 --define overflow=reject-publish")
+        self.sh("braid policy set full --pattern '^invoices' --define max-length=0 --define overflow=reject-publish")
         demo.says("the plant has stopped: the broker has refused a message")
         demo.send_signal(signal.SIGINT)
         self.ends_well(demo)
