@@ -202,17 +202,38 @@ TEST_CASE("a node that serves is up, whatever it has to say of clocks", "[member
   }
 }
 
+namespace {
+struct LeasedNetwork final : HoldingNetwork {
+  Result<std::unique_ptr<Listener>, std::string> listen(const std::string&, std::uint16_t, Accepted) override {
+    return Unexpected{std::string("it has no ports")};
+  }
+  void connect(const std::string&, std::uint16_t, std::int64_t, Connected) override {}
+  void read_until(std::int64_t ms) override { until_ms = ms; }
+  bool holds_back() const override { return false; }
+  void when_read_on(std::function<void()>) override {}
+  std::int64_t until_ms = INT64_MAX;
+};
+}  // namespace
+
+TEST_CASE("a node that begins keeps its clients waiting only for a leader of the catalog that is in reach",
+          "[member]") {
+  const bool is_in_reach = GENERATE(true, false);
+  LeasedNetwork network;
+  SimWorld world({.seed = 1});
+  Loop& loop = world.add_node("one").loop();
+  const auto link = std::make_shared<cluster::MemberLink>();
+  cluster::ReadBarrier barrier(loop, *link);
+  ReadLease lease(loop, network, *link, barrier, [] { return false; });
+  cluster::MemberStatus status{};
+  status.replica.leader.emplace().node = NodeId{2};
+  status.replica.peers[NodeId{is_in_reach ? 2 : 3}] = 0;
+  link->show(status);
+  world.on(loop, [&] { lease.look(); });
+  CHECK((network.until_ms <= loop.now_ms()) == is_in_reach);
+}
+
 TEST_CASE("a data node whose term is over reads nothing until it has given up its residents", "[member]") {
-  struct Told final : HoldingNetwork {
-    Result<std::unique_ptr<Listener>, std::string> listen(const std::string&, std::uint16_t, Accepted) override {
-      return Unexpected{std::string("it has no ports")};
-    }
-    void connect(const std::string&, std::uint16_t, std::int64_t, Connected) override {}
-    void read_until(std::int64_t ms) override { until_ms = ms; }
-    bool holds_back() const override { return false; }
-    void when_read_on(std::function<void()>) override {}
-    std::int64_t until_ms = INT64_MAX;
-  } network;
+  LeasedNetwork network;
   SimWorld world({.seed = 1});
   Loop& loop = world.add_node("one").loop();
   const auto link = std::make_shared<cluster::MemberLink>();
