@@ -16,6 +16,10 @@ static_assert(kReadLeaseMs > kRoundEveryMs && kReadLeaseMs > cluster::rest_tick_
 /// Without a majority it has found out by then what it leads no more, and its clients and probes are owed an answer.
 constexpr std::int64_t kLongestDoubtMs = 4000, kLookInDoubtMs = 20;
 
+bool reaches_leader(const cluster::ReplicaStatus& own) {
+  return own.leader && (*own.leader == own.replica || own.peers.contains(own.leader->node));
+}
+
 }  // namespace
 
 void ReadLease::look() {
@@ -26,10 +30,12 @@ void ReadLease::look() {
   const bool has_served = std::exchange(serves_, followed_at_ms.has_value());
   const bool was_warned = std::exchange(is_warned_, serves_ && cluster::may_be_replaced(*status));
   if ((is_in_cluster && now_ms >= late_at_ms_) || (is_warned_ && !was_warned)) {
+    only_begins_ = late_at_ms_ == INT64_MIN && !is_warned_;
     looks_left_ = std::make_shared<int>(static_cast<int>(kLongestDoubtMs / kLookInDoubtMs));
     barrier_.wait([left = looks_left_](const cluster::MemberAnswer&) { *left = 0; });
   }
   if (has_served && !serves_) *looks_left_ = 0;  // it promises nothing any more
+  if (only_begins_ && !reaches_leader(status->replica)) *looks_left_ = 0;
   late_at_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
   const bool holds = is_in_cluster && (is_deposed_() || *looks_left_ > 0);
   const std::int64_t until_ms = holds     ? 0

@@ -10,7 +10,8 @@
 // - Heartbeats say nothing of a way to the catalog's leader that fails alone. On a sign of that
 //   (cluster/may_be_replaced.hpp) it asks a majority of the catalog first.
 // - So does a loop of any node that is late: the answers that it finds are old, as are its clients' requests.
-//   One that begins is late too: its users and rules are those from before the node read its journals.
+//   One that begins is late too: its users and rules are those from before the node read its journals. It waits only
+//   while the catalog's leader is in reach: else it would learn nothing, and keep clients from asking another node.
 //
 // docs/cluster.md says what is left.
 #pragma once
@@ -54,6 +55,7 @@ class ReadLease {
   bool serves_ = false, is_warned_ = false;  ///< at the last look
   /// For which it still waits for a majority. Counted, since the loop may stand still again.
   std::shared_ptr<int> looks_left_ = std::make_shared<int>(0);
+  bool only_begins_ = false;  ///< that is why it waits, or did last
   TimerId next_look_;
 };
 
