@@ -11,12 +11,17 @@
 
 namespace braid::cluster {
 
+/// Of the catalog, which it may be itself.
+inline bool reaches_leader(const ReplicaStatus& own) {
+  return own.leader && (*own.leader == own.replica || own.peers.contains(own.leader->node));
+}
+
 /// Whether, if this is the data node, a successor could be named without its hearing of it.
 inline bool may_be_replaced(const MemberStatus& status) {
   if (!status.data || status.data->copies.size() <= 1) return false;
   const ReplicaStatus& own = status.replica;
   if (own.phase != Phase::member || !status.reaches_majority()) return true;
-  if (own.leader && (*own.leader == own.replica || own.peers.contains(own.leader->node))) return false;
+  if (reaches_leader(own)) return false;
   return std::ranges::any_of(own.peers, [&](const auto& peer) { return peer.second > own.catalog.applied_index; });
 }
 

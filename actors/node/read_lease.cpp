@@ -16,10 +16,6 @@ static_assert(kReadLeaseMs > kRoundEveryMs && kReadLeaseMs > cluster::rest_tick_
 /// Without a majority it has found out by then what it leads no more, and its clients and probes are owed an answer.
 constexpr std::int64_t kLongestDoubtMs = 4000, kLookInDoubtMs = 20;
 
-bool reaches_leader(const cluster::ReplicaStatus& own) {
-  return own.leader && (*own.leader == own.replica || own.peers.contains(own.leader->node));
-}
-
 }  // namespace
 
 void ReadLease::look() {
@@ -35,7 +31,7 @@ void ReadLease::look() {
     barrier_.wait([left = looks_left_](const cluster::MemberAnswer&) { *left = 0; });
   }
   if (has_served && !serves_) *looks_left_ = 0;  // it promises nothing any more
-  if (only_begins_ && !reaches_leader(status->replica)) *looks_left_ = 0;
+  if (only_begins_ && !cluster::reaches_leader(status->replica)) *looks_left_ = 0;
   late_at_ms_ = is_in_cluster ? now_ms + kReadLeaseMs : INT64_MAX;
   const bool holds = is_in_cluster && (is_deposed_() || *looks_left_ > 0);
   const std::int64_t until_ms = holds     ? 0
