@@ -3,7 +3,6 @@
 # Who is let in, and who may what, through a node that has missed a change or only passes a request on; and what
 # strangers can do to the port between nodes.
 import contextlib
-import fcntl
 import http.client
 import json
 import os
@@ -115,12 +114,7 @@ class Access(ClusterCase):
                 return kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code
 
         self.administrator(one, "eve")
-        self.assertEqual(two.stop(), 0)
-        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
-        with open(min(two.data.glob("journal/*/*.journal"))) as file:
-            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)  # who opens it waits until it is closed here
-            two.launch()
-            eventually(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, two.text)
+        with self.reading_its_journals(two):
             for change in range(40):  # which the node goes through first
                 add_rules(f"device-{change}-{number}" for number in range(100))
             self.administrator(one, "ada")

@@ -3,6 +3,7 @@
 # What the tests of a cluster share: real processes, each with ports and a directory of its own, and their operator.
 import base64
 import contextlib
+import fcntl
 import http.client
 import json
 import os
@@ -161,6 +162,17 @@ class ClusterCase(unittest.TestCase):
         for node in nodes:
             node.says("; ready")
         return nodes
+
+    @contextlib.contextmanager
+    def reading_its_journals(self, node):
+        """Stops it and starts it again; it gets no further meanwhile."""
+        self.assertEqual(node.stop(), 0)
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with open(min(node.data.glob("journal/*/*.journal"))) as file:
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)  # who opens it waits until it is closed here
+            node.launch()
+            eventually(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, node.text)
+            yield
 
     def formed(self, *settings):
         nodes = self.whole(*self.start(*self.seeds(*settings)))

@@ -2,7 +2,6 @@
 #
 # Real processes form a cluster, go on without one, take new ones, and refuse who does not belong (docs/cluster.md).
 import contextlib
-import fcntl
 import http.client
 import itertools
 import os
@@ -71,12 +70,7 @@ class Forming(ClusterCase):
         self.assertNotIn("mqtt on", late.text())
 
     def is_stopped_while_it_reads(self, node):
-        self.assertEqual(node.stop(), 0)
-        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
-        with open(min(node.data.glob("journal/*/*.journal"))) as file:
-            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)  # who opens it waits until it is closed here
-            node.launch()
-            eventually(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) == fcntl.F_UNLCK, node.text)
+        with self.reading_its_journals(node):
             self.assertEqual(node.stop(), 0, node.text())
         self.assertNotIn("mqtt on", node.text()[node.logged:])
         node.start()
