@@ -12,7 +12,6 @@
 #include "codecs/amqp/encoder.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_faults.hpp"
-#include "support/allocator.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
 #include "unit/actors/turns.hpp"
@@ -182,7 +181,6 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   enum class Ending { closed, failed, connection_closed, connection_lost };
   const Ending ending = GENERATE(Ending::closed, Ending::failed, Ending::connection_closed, Ending::connection_lost);
   CAPTURE(ending);
-  free_memory_as_a_broker_does();
   CancelWorld it;
   std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
   amqp::QueueDeclare declare;
@@ -226,7 +224,6 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
 
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
   constexpr std::size_t kRounds = 280, kWatchedRounds = 5;
-  free_memory_as_a_broker_does();
   CancelWorld it;
   CancellingClient client(it.world(), it.clients);
   for (std::uint16_t channel = 2; channel <= CancellingClient::kChannels; ++channel)

@@ -2,7 +2,6 @@
 //
 // An exchange that leads to very many queues, and the end of all of them: a few bytes of a client, and nobody waits.
 #include "amqp_world.hpp"
-#include "support/allocator.hpp"
 #include "turns.hpp"
 
 namespace braid::test {
@@ -90,7 +89,6 @@ TEST_CASE("a message for very many queues, and the end of their virtual host, ho
 }
 
 TEST_CASE("a policy comes into force for very many queues without holding up anybody") {
-  free_memory_as_a_broker_does();
   ManyQueues many;
   auto& world = many.world;
   const Bytes rules = AmqpWorld::table([](amqp::TableWriter& table) { table.put("max-length", std::int64_t{5}); });

@@ -3,7 +3,6 @@
 // A queue may have a million messages, and a consumer may hold all of them. Whatever becomes of them at once holds up
 // nobody, and nothing is lost or out of order for it.
 #include "queue_world.hpp"
-#include "support/allocator.hpp"
 #include "turns.hpp"
 
 namespace braid::test {
@@ -131,7 +130,6 @@ TEST_CASE("a session with thousands of consumers of one queue ends without holdi
   constexpr std::size_t consumers = 10'000;
   QueueSettings settings;
   settings.single_active_consumer = GENERATE(false, true);
-  free_memory_as_a_broker_does();
   QueueWorld world;
   const QueueId queue = world.declare(world.neighbours(1).front(), settings).queue;
   const QueueConsumer session = world.session(std::make_shared<Noted>());
@@ -145,7 +143,6 @@ TEST_CASE("a session with thousands of consumers of one queue ends without holdi
 
 TEST_CASE("thousands of consumers are told that their queue is deleted without holding up anybody") {
   constexpr std::size_t consumers = 10'000;
-  free_memory_as_a_broker_does();
   QueueWorld world;
   DeleteQueue request;
   request.queue = world.declare(world.neighbours(1).front()).queue;
@@ -161,7 +158,6 @@ TEST_CASE("thousands of consumers are told that their queue is deleted without h
 TEST_CASE("thousands of queues go with their last consumer without holding up anybody") {
   QueueSettings settings;
   settings.auto_delete = true;
-  free_memory_as_a_broker_does();
   QueueWorld world;
   const QueueConsumer session = world.session(std::make_shared<Noted>());
   for (const std::string& name : world.neighbours(5000))

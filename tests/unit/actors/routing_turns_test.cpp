@@ -5,7 +5,6 @@
 #include "actors/routing/shared_groups.hpp"
 #include "model/batch_builder.hpp"
 #include "mqtt_world.hpp"
-#include "support/allocator.hpp"
 #include "support/seed.hpp"
 #include "turns.hpp"
 
@@ -136,7 +135,6 @@ TEST_CASE("a batch that inflates to much holds up nobody, and one that inflates 
 
 TEST_CASE("very many members join one shared subscription, and leave it, without holding up anybody") {
   constexpr std::uint64_t members = 100'000, at_once = 500;
-  free_memory_as_a_broker_does();
   MqttWorld world(test_seed(), Room::allow_many);
   add_absent_members(world, 0, members - at_once);
   watch_turns(world.machine());
@@ -168,7 +166,6 @@ TEST_CASE("who has the turn in a shared subscription keeps it when others leave"
 
 TEST_CASE("very many shared subscriptions, and a message for all of them, hold up nobody") {
   constexpr std::size_t clients = 200, groups_of_each = 500;
-  free_memory_as_a_broker_does();
   MqttWorld world(test_seed(), Room::allow_many);
   watch_turns(world.machine());
   std::vector<MqttSim*> all;
@@ -191,7 +188,6 @@ TEST_CASE("very many shared subscriptions, and a message for all of them, hold u
 
 TEST_CASE("what a member leaves finds another among thousands that are away, in order and without holding up anybody") {
   constexpr std::size_t messages = 1000;
-  free_memory_as_a_broker_does();
   MqttWorld world(test_seed(), Room::allow_many);
   auto& lazy = world.client(lasting("lazy"));
   lazy.acknowledges = false;
