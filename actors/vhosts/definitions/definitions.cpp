@@ -172,7 +172,7 @@ void DefinitionsKeeper::start_batch() {
   now_ = std::exchange(next_, {});
   parts_missing_ = 1;
   if (!now_.changes.empty()) {
-    const auto changes = std::make_shared<const std::vector<DefinitionChange>>(std::move(now_.changes));
+    const auto changes = std::make_shared<const DefinitionChanges>(std::move(now_.changes));
     parts_missing_ += replicas_.size();
     // A loop that is gone has nobody left who could ask it.
     for (const auto& replica : replicas_)

@@ -50,7 +50,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// Called when a batch is everywhere; false: the catalog has not stored it yet.
   using Answer = std::function<void(bool stored)>;
   struct Batch {
-    std::vector<DefinitionChange> changes;
+    DefinitionChanges changes;
     std::vector<DefinitionEdit> edits;
     std::vector<Answer> answers;
     bool empty() const { return changes.empty() && edits.empty() && answers.empty(); }

@@ -3,8 +3,8 @@
 // How changes reach the other loops: an actor on each that applies them to the loop's directory and says so.
 #pragma once
 
+#include <deque>
 #include <memory>
-#include <vector>
 
 #include "actors/vhosts/definitions/interface.hpp"
 #include "runtime/loop.hpp"
@@ -12,9 +12,11 @@
 
 namespace braid::amqp {
 
+/// One policy makes a change for every queue: a vector would move them all each time that it grows.
+using DefinitionChanges = std::deque<DefinitionChange>;
 /// Shared by all loops.
 struct DefinitionsChanged {
-  std::shared_ptr<const std::vector<DefinitionChange>> changes;
+  std::shared_ptr<const DefinitionChanges> changes;
 };
 struct DefinitionsSeen {};
 using DefinitionReplica = Interface<Answers<DefinitionsChanged, DefinitionsSeen>>;
