@@ -7,6 +7,7 @@ import collections
 import json
 import os
 import pathlib
+import shutil
 import signal
 import statistics
 import subprocess
@@ -24,6 +25,7 @@ from clusters import BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, Shor
 PAYLOADS = (100, 1024)
 KAFKA_SYNCS = "flush.messages=1"
 SETTLE_S = 3
+REST_S = 8  # Braid begins to free the files of a topic some seconds behind its deletion
 # Idempotent, as Java's is by default, and so with five requests under way. Else librdkafka sends one a millisecond for each
 # partition whether they are answered or not, and Kafka takes one of a connection at a time.
 PRODUCER_ALONE = {"consumers": 0, "idempotent": 1}
@@ -52,8 +54,16 @@ def side_by_side(ours, theirs):
 SIDE_BY_SIDE = ("messages a second: Braid, peer (the load's core)", "times", "CPU for each, us", "ratio")
 
 
+def let_disk_rest(directory):
+    """Until the files of the load before are gone: what it costs to free them is told by `freeing`."""
+    free = -sys.maxsize
+    while free + (16 << 20) < (free := shutil.disk_usage(directory).free):
+        os.sync()
+        time.sleep(REST_S)
+
+
 def produce(cluster, options, **load):
-    os.sync()
+    let_disk_rest(cluster.directory)
     with laps.load(cluster, **PRODUCER_ALONE, **load) as running:
         running.next(SETTLE_S)
         return median(f"{cluster.kind.name} {load}", [running.next(options.seconds) for _ in range(options.runs)])
