@@ -54,8 +54,9 @@ Offset Tier::retention_start(PartitionId partition, const Log& log, const TopicS
   Offset start = log_start(partition, local.log_start);
   if (!settings.deletes_old()) return start;
   const Timestamp now = services.expiry_clock.now();
+  Journal& journal = services.journal_of(log.shard);
   // What is in both places counts once.
-  std::uint64_t bytes = local.bytes + log.extents.bytes();
+  std::uint64_t bytes = std::min(local.bytes, journal.weigh(partition)) + log.extents.bytes();
   for (auto at = log.extents.behind(local.log_start); at != log.extents.all().end(); ++at) bytes -= at->bytes;
   for (const Extent& extent : log.extents.all()) {
     const bool is_old = settings.retention_ms >= 0 && extent.newest().value < now.value - settings.retention_ms;
@@ -67,7 +68,6 @@ Offset Tier::retention_start(PartitionId partition, const Log& log, const TopicS
     bytes -= its_bytes;
   }
   if (start < local.log_start) return start;
-  const Journal& journal = services.journal_of(log.shard);
   const Offset on_disk = journal.retention_start(partition, now, settings.retention_ms, settings.retention_bytes);
   return std::max(start, std::min(on_disk, services.log_of(log.shard).committed_end(partition)));
 }

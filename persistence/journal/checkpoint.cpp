@@ -6,6 +6,9 @@
 //     end on disk, segments, producers, transactions; then a 0
 //   CRC32C of all that
 //
+// A segment's length stands behind it, so its own `end_distance` is free to say, by a 0, that its sizes are estimated.
+// Programs that know nothing of that do not look at it.
+//
 // Version 1 has the number of partitions before them instead of the ones and the zero; version 2 knows of no batches
 // that were moved or erased, version 3 of no shards, version 4 of no transactions.
 #include "persistence/journal/checkpoint.hpp"
@@ -126,6 +129,7 @@ bool decode_stored_segment(ByteReader& in, Store& store, Row& row, std::uint32_t
   segment.file = file_id;
   if (!row.segments.empty() && segment.first_offset < row.end) return false;
   const Offset end(segment.first_offset.value + static_cast<std::int64_t>(length));
+  segment.is_estimated = segment.is_sealed() && segment.end_distance == 0;
   segment.end_distance = static_cast<std::uint32_t>(std::min<std::uint64_t>(length, Segment::kFar));
   if (!segment.is_sealed()) {
     const std::uint8_t flags = in.u8();
@@ -263,7 +267,8 @@ void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
   out.varint(static_cast<std::uint64_t>(std::min(row.disk_end, end).value));
   out.varint(parts_.size());
   for (const Part& part : parts_) {
-    const Segment& segment = row.segments[part.segment];
+    Segment segment = row.segments[part.segment];
+    if (segment.is_estimated) segment.end_distance = 0;
     out.varint(segment.file);
     encode_segment(segment, out);
     if (segment.is_sealed()) {

@@ -15,6 +15,7 @@
 #include "persistence/journal/retention.hpp"
 #include "persistence/journal/rewriter.hpp"
 #include "persistence/journal/sealer.hpp"
+#include "persistence/journal/weigher.hpp"
 #include "persistence/journal/writer.hpp"
 
 namespace braid {
@@ -31,6 +32,7 @@ class FileJournal final : public Journal {
         writer_(store_, [this](FileInfo& file) { seal(file); }),
         mover_(store_, writer_, sealer_),
         rewriter_(store_, mover_),
+        weigher_(store_),
         checkpointer_(store_, writer_, sealer_, mover_) {
     writer_.resume(recovered.open, recovered.next_id, recovered.last_id, recovered.last_end,
                    std::move(recovered.synced_note));
@@ -125,6 +127,13 @@ class FileJournal final : public Journal {
                          std::int64_t retention_bytes) const override {
     const Row* row = find(partition);
     return row ? journal::retention_start(store_, *row, now, retention_ms, retention_bytes) : Offset(0);
+  }
+
+  std::uint64_t weigh(PartitionId partition) override {
+    const Row* row = find(partition);
+    if (!row) return 0;
+    weigher_.add(*row);
+    return certain_bytes(*row);
   }
 
   std::vector<DamagedRange> damaged_ranges() const override { return store_.damages.left(store_.partitions); }
@@ -254,6 +263,7 @@ class FileJournal final : public Journal {
   Writer writer_;
   Mover mover_;
   Rewriter rewriter_;
+  Weigher weigher_;
   Checkpointer checkpointer_;
   bool sealing_scheduled_ = false;
 };

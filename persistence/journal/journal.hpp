@@ -272,6 +272,9 @@ class Journal {
   /// stays for size; time may empty the log. Granularity: a file's share of the partition, a batch in the open file.
   virtual Offset retention_start(PartitionId, Timestamp now, std::int64_t retention_ms,
                                  std::int64_t retention_bytes) const = 0;
+  /// The bytes that a log has for certain, which is what `retention_start` counts. LogState::bytes has an estimate
+  /// beside them for what is left where a sealed file's share was cut; this call has that looked up, soon.
+  virtual std::uint64_t weigh(PartitionId) = 0;
   /// What is known to be damaged and still between the start and the end of its log, at most max_damaged_ranges. From
   /// recovery, and from reads that met it; grows with reads and shrinks as log starts move and partitions go.
   virtual std::vector<DamagedRange> damaged_ranges() const = 0;

@@ -133,9 +133,10 @@ void refresh_front(Store& store, Row& row, Segment& segment, const List& list, c
 }
 
 /// What lies of a sealed segment from `first` to before `end`. Its section in the footer stays as it is and readers
-/// keep within these offsets, so what the part weighs is estimated.
+/// keep within these offsets, so what the part weighs is estimated, until `weigh_parts`.
 Segment part_of(const Segment& segment, Offset first, Offset end) {
   Segment part = segment;
+  part.is_estimated = true;
   if (segment.end_distance != Segment::kFar) {
     const double share = static_cast<double>(end.value - first.value) / segment.end_distance;
     part.bytes = static_cast<std::uint32_t>(segment.bytes * share);
@@ -420,6 +421,24 @@ bool erase_range(Store& store, Row& row, Offset first, Offset behind) {
   row.erased = true;
   refresh_max_timestamp(row);
   return true;
+}
+
+void weigh_parts(Store& store, Row& row, std::uint32_t file, std::uint32_t place, const BatchIndex& section) {
+  for (std::size_t i = 0; i < row.segments.size(); ++i) {
+    Segment& part = row.segments[i];
+    if (!part.is_estimated || part.file != file || part.place != place) continue;
+    const Offset end = row.segment_end(i);
+    count_out(store, row, part);
+    part.is_estimated = false;
+    part.bytes = part.stored_bytes = 0;
+    for (std::size_t at = find_batch(section, part.first_offset);
+         at < section.size() && section[at].last_offset() < end; ++at) {
+      const Weight weight = weight_of(section[at]);
+      part.bytes += weight.bytes;
+      part.stored_bytes += weight.stored_bytes;
+    }
+    count_in(store, row, part);
+  }
 }
 
 void drop_partition(Store& store, std::uint32_t row_number) {

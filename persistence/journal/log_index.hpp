@@ -32,6 +32,8 @@ bool move_segment(Store&, Row&, const Segment&, Offset end);
 bool erase_range(Store&, Row&, Offset first, Offset behind);
 /// Moves the log start forward; batches wholly before it go.
 void move_start(Store&, Row&, Offset log_start);
+/// What the log has left of the section at this place gets its exact sizes.
+void weigh_parts(Store&, Row&, std::uint32_t file, std::uint32_t place, const BatchIndex& section);
 void drop_partition(Store&, std::uint32_t row);
 /// Raft takes entries back, by one in this file: with their producers' states, and with a word for the footer.
 void cut_log(Store&, FileInfo&, ShardId, const LogCut&);

@@ -27,8 +27,9 @@ struct Segment {
   std::uint32_t file = kMemoryFile;
   /// Sealed: position of the section in the footer. Otherwise number of the list (FileInfo::lists, MemoryLog).
   std::uint32_t place = 0;
-  std::uint32_t section_length = 0;  ///< 0: not sealed
-  std::uint32_t bytes = 0;           ///< of the batches, as readers get them
+  std::uint32_t section_length : 31 = 0;  ///< 0: not sealed
+  bool is_estimated : 1 = false;          ///< the two sizes: it was cut when it was sealed, see weigher.hpp
+  std::uint32_t bytes = 0;                ///< of the batches, as readers get them
   std::uint32_t stored_bytes = 0;  ///< what they take of the file: a shared batch counts once for all of its partitions
   std::uint32_t arrived_s = 0;     ///< when the last of them had come, see format.hpp; known when sealed or moved
   Offset first_offset;

@@ -5,11 +5,12 @@
 #include <cassert>
 
 #include "persistence/journal/log_index.hpp"
+#include "persistence/journal/weigher.hpp"
 
 namespace braid::journal {
 namespace {
 
-/// Calls visit(end, bytes, newest) for the pieces that retention can drop, oldest first, while it returns true:
+/// Calls visit(end, certain bytes, newest) for the pieces that retention can drop, oldest first, while it returns true:
 /// single batches where the index is in memory, a file's share otherwise. What is newest in a piece has the later of
 /// its own time and its arrival: devices that were away and imports bring old records, which are to be read first.
 template <class Visit>
@@ -20,7 +21,8 @@ void walk(const Store& store, const Row& row, Visit visit) {
       // Of files from before times of arrival were written, only when they were changed last is known.
       const Timestamp arrived =
           segment.arrived_s != 0 ? from_seconds(segment.arrived_s) : store.files.find(segment.file)->arrivals.latest();
-      if (!visit(row.segment_end(i), segment.bytes, std::max(segment.max_timestamp, arrived))) return;
+      const std::uint32_t bytes = segment.is_estimated ? 0 : segment.bytes;
+      if (!visit(row.segment_end(i), bytes, std::max(segment.max_timestamp, arrived))) return;
     } else if (segment.is_memory()) {
       for (const MemoryBatch& batch : store.memory.list(segment.place))
         if (!visit(Offset(batch.last_offset.value + 1), batch.bytes.size(),
@@ -50,7 +52,7 @@ Offset retention_start(const Store& store, const Row& row, Timestamp now, std::i
       return true;
     });
   if (retention_bytes >= 0) {
-    std::uint64_t left = row.bytes;
+    std::uint64_t left = certain_bytes(row);
     walk(store, row, [&](Offset end, std::uint64_t bytes, Timestamp) {
       if (end >= row.end || left < bytes || left - bytes < static_cast<std::uint64_t>(retention_bytes)) return false;
       left -= bytes;

@@ -278,6 +278,7 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   if (const std::string& name = place->topic->name;
       place->topic->internal && name != kAuditTopic && name != kSchemasTopic && !name.starts_with(kExtensionTopics))
     return;
+  journal.weigh(partition);  // on followers too: they tell their sizes, and may lead
   const bool is_tiers = services_.cold && (!services_.cold->is_loaded() || services_.cold->has(partition));
   if (settings.compacts() && !is_tiers) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
   if (TransactionIndex* transactions = journal.transactions(partition)) {

@@ -49,3 +49,36 @@ TEST_CASE("Retention by size does not count what compaction has taken out of a s
   let_pass(fixture, since);
   CHECK(start_for_size(fixture, 400) == Offset(0));
 }
+
+TEST_CASE("A compacted log that was weighed has its exact size, and retention goes by it") {
+  const auto before = GENERATE(Since::no_restart, Since::crash, Since::orderly_restart);
+  const auto after = GENERATE(Since::no_restart, Since::orderly_restart);
+  CAPTURE(static_cast<int>(before), static_cast<int>(after));
+  JournalFixture fixture;
+  fixture.open();
+  compact_large_record(fixture, plain_batch(4, 50));
+  let_pass(fixture, before);
+  CHECK(fixture.journal->weigh(kFirst) == 250);
+  fixture.loop.run();
+  let_pass(fixture, after);
+  CHECK(fixture.journal->state(kFirst).bytes == 350);
+  CHECK(fixture.journal->weigh(kFirst) == 350);
+  CHECK(start_for_size(fixture, 251) == Offset(0));
+  CHECK(start_for_size(fixture, 250) == Offset(1));
+}
+
+TEST_CASE("A log whose start has moved into a sealed file is weighed too, unless it is dropped meanwhile") {
+  JournalFixture fixture;
+  fixture.open();
+  for (const PartitionId partition : {kFirst, kSecond}) {
+    REQUIRE(fixture.append(partition, plain_batch(0, 2000)) == Errc::none);
+    REQUIRE(fixture.append(partition, plain_batch(1, 100), 1000) == Errc::none);
+  }
+  fixture.journal->rewritable_end(kFirst, true);
+  REQUIRE(fixture.append(kThird, plain_batch(2)) == Errc::none);
+  REQUIRE(fixture.journal->rewritable_end(kSecond, false) == Offset(1001));
+  for (const PartitionId partition : {kFirst, kSecond}) REQUIRE(fixture.set_log_start(partition, 1) == Errc::none);
+  for (const PartitionId partition : {kFirst, kSecond}) CHECK(fixture.journal->weigh(partition) == 0);
+  REQUIRE(fixture.drop(kFirst) == Errc::none);
+  CHECK(fixture.journal->state(kSecond).bytes == 100);
+}
