@@ -425,6 +425,21 @@ TEST_CASE_METHOD(Fixture, "a large binding and many headers cost their sum, not 
   CHECK(route("x", "", with(TableWriter().put("7", false).put("7", true))).empty());
 }
 
+TEST_CASE_METHOD(Fixture, "a binding goes in the same time however many ask for the same header") {
+  TableWriter arguments;
+  SECTION("for none") {}
+  SECTION("for one twice") {
+    arguments.put("x-match", "any").put("h", 1).put("h", 1);
+  }
+  queue("few");
+  queue("many");
+  for (std::uint32_t i = 0; i < 50'000; ++i)
+    bind(i < Vhost::bindings_at_once ? "few" : "many", "amq.headers", std::to_string(i), arguments.table());
+  REQUIRE(vhost.bindings() == 50'000);
+  CHECK(processor_time_of([&] { vhost.trim_queue(*vhost.find_queue("few")); }) < CLOCKS_PER_SEC / 100);
+  CHECK(route("amq.headers", "", with(TableWriter().put("h", 1))) == "many");
+}
+
 TEST_CASE_METHOD(Fixture, "a consistent-hash exchange spreads by weight, and moves little when a queue comes") {
   declare("c", "x-consistent-hash");
   queue("one");
