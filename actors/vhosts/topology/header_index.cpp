@@ -129,37 +129,33 @@ std::size_t HeaderIndex::hanging_at(std::uint64_t hash) const {
 }
 
 void HeaderIndex::add(std::uint32_t binding, const Table& arguments) {
-  const Entry entry{binding, arguments};
-  if (mode_of(arguments).any)
-    return each_asked(arguments, [&](std::uint64_t hash) {
-      entries_[hash].push_back(entry);
-      ++hanging_;
-    });
+  std::vector<Hook>& hooks = hooks_[binding];
+  const auto hang = [&](std::optional<std::uint64_t> hash) {
+    std::vector<Entry>& list = list_at(hash);
+    list.push_back({binding, static_cast<std::uint32_t>(hooks.size()), arguments});
+    hooks.push_back({hash, list.size() - 1});
+    ++hanging_;
+  };
+  if (mode_of(arguments).any) return each_asked(arguments, hang);
   std::optional<std::uint64_t> least;
   each_asked(arguments, [&](std::uint64_t hash) {
     if (!least || hanging_at(hash) < hanging_at(*least)) least = hash;
   });
-  (least ? entries_[*least] : unconditional_).push_back(entry);  // "all" of nothing always matches
-  ++hanging_;
+  hang(least);  // "all" of nothing always matches
 }
 
-bool HeaderIndex::take_off(std::uint64_t hash, std::uint32_t binding) {
-  const auto found = entries_.find(hash);
-  if (found == entries_.end()) return false;
-  const std::size_t gone = std::erase_if(found->second, [=](const Entry& one) { return one.binding == binding; });
-  hanging_ -= gone;
-  if (found->second.empty()) entries_.erase(found);
-  return gone > 0;
-}
-
-void HeaderIndex::remove(std::uint32_t binding, const Table& arguments) {
-  const bool any = mode_of(arguments).any;
-  bool done = false;
-  each_asked(arguments, [&](std::uint64_t hash) {
-    if (any || !done) done = take_off(hash, binding) || done;
-  });
-  if (any || done) return;
-  hanging_ -= std::erase_if(unconditional_, [=](const Entry& one) { return one.binding == binding; });
+/// The last of each list takes its place.
+void HeaderIndex::remove(std::uint32_t binding) {
+  for (const Hook& hook : hooks_[binding]) {
+    std::vector<Entry>& list = list_at(hook.hash);
+    const Entry last = list.back();
+    hooks_[last.binding][last.hook].place = hook.place;
+    list[hook.place] = last;
+    list.pop_back();
+    if (hook.hash && list.empty()) entries_.erase(*hook.hash);
+    --hanging_;
+  }
+  hooks_.erase(binding);
 }
 
 }  // namespace braid::amqp

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -34,6 +35,7 @@ class HeaderIndex {
  public:
   struct Entry {
     std::uint32_t binding;
+    std::uint32_t hook;  ///< which of that binding's
     Table arguments;
   };
   /// What a match works in; one serves all exchanges.
@@ -48,9 +50,12 @@ class HeaderIndex {
 
   /// `binding` is a number of the owner's choice; `arguments` stay where they are until it is removed.
   void add(std::uint32_t binding, const Table& arguments);
-  void remove(std::uint32_t binding, const Table& arguments);
+  void remove(std::uint32_t binding);
   /// About: a binding that asks for any of a thousand fields hangs at a thousand places.
-  std::size_t memory_bytes() const { return hanging_ * (sizeof(Entry) + sizeof(decltype(entries_)::value_type)); }
+  std::size_t memory_bytes() const {
+    return hanging_ * (sizeof(Entry) + sizeof(Hook) + sizeof(decltype(entries_)::value_type)) +
+           hooks_.size() * sizeof(decltype(hooks_)::value_type);
+  }
 
   /// Calls `each(binding)` once for each that matches.
   template <class Each>
@@ -61,6 +66,12 @@ class HeaderIndex {
   }
 
  private:
+  /// Where a binding hangs, so that it is not searched for among all that hang there.
+  struct Hook {
+    std::optional<std::uint64_t> hash;  ///< nothing: among the unconditional
+    std::size_t place;
+  };
+
   void collect(const Table& headers, Scratch&) const;
   std::uint64_t hash_of(std::string_view name) const;
   std::uint64_t hash_of(const Field& field) const;
@@ -68,12 +79,13 @@ class HeaderIndex {
   template <class Visit>
   void each_asked(const Table& arguments, Visit&& visit) const;
   std::size_t hanging_at(std::uint64_t hash) const;
-  bool take_off(std::uint64_t hash, std::uint32_t binding);
+  std::vector<Entry>& list_at(std::optional<std::uint64_t> hash) { return hash ? entries_[*hash] : unconditional_; }
 
   std::uint64_t seed_;
   std::unordered_map<std::uint64_t, std::vector<Entry>> entries_;
   std::vector<Entry> unconditional_;
-  std::size_t hanging_ = 0;  ///< entries of all of them
+  std::unordered_map<std::uint32_t, std::vector<Hook>> hooks_;  ///< by binding
+  std::size_t hanging_ = 0;                                     ///< entries of all of them
 };
 
 }  // namespace braid::amqp

@@ -140,7 +140,7 @@ void Vhost::unindex(std::uint32_t at) {
     case ExchangeType::headers:
       if (!source.header_index) return;
       header_index_bytes_ -= source.header_index->memory_bytes();
-      source.header_index->remove(at, Table(binding.arguments));
+      source.header_index->remove(at);
       header_index_bytes_ += source.header_index->memory_bytes();
       return;
     case ExchangeType::consistent_hash:
