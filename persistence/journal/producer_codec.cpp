@@ -5,20 +5,12 @@
 // one.
 #include "persistence/journal/producer_codec.hpp"
 
-#include <algorithm>
-#include <vector>
-
 namespace braid::journal {
 
 void encode_producers(const ProducerStates& states, Offset end, ByteWriter& out) {
-  // In order of id, so that equal states yield equal bytes and a simulated run replays bit by bit.
-  std::vector<ProducerId> ids;
-  ids.reserve(states.all().size());
-  for (const auto& [id, producer] : states.all()) ids.push_back(id);
-  std::sort(ids.begin(), ids.end());
-  out.varint(ids.size());
-  for (const ProducerId id : ids) {
-    const ProducerStates::Producer& producer = states.all().at(id);
+  out.varint(states.all().size());
+  // In no order: sorting and finding each again would be most of the time. The same calls yield the same bytes.
+  for (const auto& [id, producer] : states.all()) {
     std::uint8_t count = producer.count;
     while (count > 0 && producer.batches[count - 1u].last_offset >= end) --count;
     out.zigzag64(id.value);

@@ -33,7 +33,7 @@ class ProducerStates {
   /// Judges a batch before it is appended. Sequences wrap from 2^31-1 to 0. An unknown producer may begin anywhere;
   /// a new epoch begins at 0.
   Verdict check(ProducerId, ProducerEpoch, std::int32_t first_sequence, std::int32_t last_sequence) const;
-  /// Notes a batch that was appended. `now` is when, -1 during recovery: idle producers expire by it.
+  /// Notes a batch that was appended. `now` is when, in recovery too: idle producers expire by it. -1 if not known.
   void appended(ProducerId, ProducerEpoch, ProducerBatch, Timestamp now);
   /// The same for any batch with a producer, which lies at `base_offset`: of a transaction, or its marker, too.
   void appended(const BatchHeader& header, const Bytes& batch, Offset base_offset, Timestamp now);
