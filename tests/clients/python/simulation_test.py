@@ -371,6 +371,25 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
             declared += len(again)
         self.assertGreaterEqual(declared, 6 * len(streams))
 
+    def test_the_answer_to_a_deletion_says_what_it_did_whatever_else_is_asked_at_that_time(self):
+        made = {"queues/%2F": '{"durable": false}', "exchanges/%2F": '{"type": "fanout"}', "vhosts": "{}",
+                "policies/%2F": '{"pattern": "^$", "definition": {"max-length": 1}}'}
+        paths = {f"/api/{kind}/n{number}": body for kind, body in made.items() for number in range(20)}
+        faults = []
+        for number, (path, body) in enumerate(paths.items()):
+            ask = {"at": f"{3000 + 20 * number}ms", "do": "request", "node": 1}
+            faults += [ask | {"line": f"PUT {path}", "body": body}]
+            faults += [ask | {"at": f"{3000 + 20 * number + later}ms", "line": f"DELETE {path}"} for later in (number % 10, number % 10)]
+            faults += [ask | {"at": "7s", "line": f"GET {path}"}]
+        for seed in range(1, 5):
+            said = collections.defaultdict(set)
+            for event in self.events(f"{CLIENTS}faults: {json.dumps(faults)}\n", f"--seed={seed}"):
+                if event["event"] == "answered":
+                    said[event["to"]].add(event["status"])
+            for path in paths:
+                self.assertIn((said[f"PUT {path}"], said[f"DELETE {path}"], said[f"GET {path}"]),
+                              [({201}, {404}, {200}), ({201}, {204, 404}, {404}), ({201}, {204}, {404})], (seed, path))
+
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""
         few, many = (max(self.events(CLIENTS.replace("8s", "4s"), f"--nodes={nodes}")[-1]["sent_bytes"]) for nodes in (9, 18))
