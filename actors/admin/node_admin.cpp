@@ -48,28 +48,37 @@ AdminError no_topic(const std::string& name) {
   return {Errc::unknown_topic, "there is no topic '" + name + "'"};
 }
 
-/// Has AMQP's definitions changed; `answer` is what is said of it when that is done.
-template <class Request>
-void define(AdminAgent* self, const Services& services, const Request& request, bool answer,
-            const AdminReply<bool>& reply) {
+/// Has AMQP's definitions changed; `said` makes the reply of the keeper's.
+template <class Request, class Said>
+void ask_keeper(AdminAgent* self, const Services& services, const Request& request, const AdminReply<bool>& reply,
+                Said said) {
   ask(
       self, services.amqp_definitions, request,
-      [reply, answer](const amqp::Defined& defined) {
-        if (defined.refusal) return reply(Unexpected{braid::error_of(*defined.refusal)});
-        reply(answer);
-      },
+      [reply, said](const amqp::Defined& defined) { reply(said(defined.refusal)); },
       [reply](caf::error) {
         reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
       });
 }
 
-/// False: it was not there. Only the keeper knows whether the catalog has taken an earlier deletion.
+/// `answer` is what is said of it when that is done.
 template <class Request>
-void drop_definition(AdminAgent* self, const Services& services, const Request& request, bool is_there,
+void define(AdminAgent* self, const Services& services, const Request& request, bool answer,
+            const AdminReply<bool>& reply) {
+  ask_keeper(self, services, request, reply, [answer](const amqp::Refusal& refusal) -> Result<bool, AdminError> {
+    if (refusal) return Unexpected{braid::error_of(*refusal)};
+    return answer;
+  });
+}
+
+/// False: it was not there, or its virtual host was not (530). Only the keeper knows what has come in between, and
+/// whether the catalog has taken an earlier deletion.
+template <class Request>
+void drop_definition(AdminAgent* self, const Services& services, const Request& request,
                      const AdminReply<bool>& reply) {
-  define(self, services, request, true, [is_there, reply](const Result<bool, AdminError>& done) {
-    if (!is_there && !done && done.error().code == Errc::invalid_setting) return reply(false);
-    reply(done);
+  ask_keeper(self, services, request, reply, [](const amqp::Refusal& refusal) -> Result<bool, AdminError> {
+    if (!refusal) return true;
+    if (refusal->code == amqp::ReplyCode::not_found || refusal->code == amqp::ReplyCode::not_allowed) return false;
+    return Unexpected{braid::error_of(*refusal)};
   });
 }
 }  // namespace
@@ -210,7 +219,7 @@ void NodeAdmin::set_vhost(const VhostInfo& vhost, AdminReply<bool> reply) {
 
 void NodeAdmin::delete_vhost(const std::string& name, AdminReply<bool> reply) {
   with_definitions(std::move(reply), [this, name](AdminAgent* self, const AdminReply<bool>& answer) {
-    drop_definition(self, services_, amqp::DropVhost{name}, services_.amqp.find(name) != nullptr, answer);
+    drop_definition(self, services_, amqp::DropVhost{name}, answer);
   });
 }
 
@@ -243,9 +252,7 @@ void NodeAdmin::set_policy(const PolicyInfo& policy, AdminReply<bool> reply) {
 void NodeAdmin::delete_policy(const std::string& vhost, const std::string& name, bool of_operator,
                               AdminReply<bool> reply) {
   with_definitions(std::move(reply), [=, this](AdminAgent* self, const AdminReply<bool>& answer) {
-    const auto view = services_.amqp.find(vhost);
-    const bool is_there = view && view->policies(of_operator).contains(name);
-    drop_definition(self, services_, amqp::DropPolicy{vhost, name, of_operator}, is_there, answer);
+    drop_definition(self, services_, amqp::DropPolicy{vhost, name, of_operator}, answer);
   });
 }
 

@@ -123,9 +123,9 @@ void put_exchange(AdminCall& call) {
 void delete_exchange(AdminCall& call) {
   open_vhost(call, [&call](amqp::Access& access, amqp::VhostView& vhost) {
     const amqp::DropExchange request{vhost.name(), exchange_named(call.names[1]), call.given.flag("if-unused")};
-    define(call, access, request, [&call, was_there = vhost.topology().find_exchange(request.name).has_value()] {
-      was_there ? call.answer(Json(), 204) : call.fail(404, "not_found", {});
-    });
+    const auto keeper = access.define(request);
+    if (!keeper) return refuse(call, keeper.error());
+    call.inquire<amqp::Defined>(**keeper, request, [&call](const amqp::Defined& done) { answer_dropped(call, done); });
   });
 }
 

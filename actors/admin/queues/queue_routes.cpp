@@ -188,16 +188,13 @@ void change_queue(AdminCall& call, Request request) {
     const auto keeper = access.define(request);
     if (!keeper) return refuse(call, keeper.error());
     // Of one that is not there the keeper is asked all the same: an earlier deletion may not be stored.
-    const bool was_there = vhost.find_queue(request.name) != nullptr;
-    if (was_there) {
+    if (vhost.find_queue(request.name)) {
       const auto place = find_queue(call, vhost, request.name);
       if (!place) return;
       if (call.caller.may(Verb::alter, kCluster)) request.who = place->exclusive_to;
     }
-    call.inquire<amqp::QueueDropped>(**keeper, request, [&call, was_there](const amqp::QueueDropped& done) {
-      if (done.refusal) return refuse(call, *done.refusal);
-      was_there ? call.answer(Json(), 204) : call.fail(404, "not_found", {});
-    });
+    call.inquire<amqp::QueueDropped>(**keeper, request,
+                                     [&call](const amqp::QueueDropped& done) { answer_dropped(call, done); });
   });
 }
 

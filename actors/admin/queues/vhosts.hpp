@@ -35,6 +35,13 @@ void define(AdminCall& call, amqp::Access& access, const Request& request, Admin
                       [&call, then](const Reply& done) { done.refusal ? refuse(call, *done.refusal) : then(); });
 }
 
+/// Answers a deletion as the keeper has: this loop's directory does not know what has come in between.
+template <class Reply>
+void answer_dropped(AdminCall& call, const Reply& done) {
+  if (done.refusal) return refuse(call, *done.refusal);
+  done.was_there ? call.answer(Json(), 204) : call.fail(404, "not_found", {});
+}
+
 /// The queue of the path's second name. Nothing: there is none, and that is answered.
 std::optional<amqp::QueuePlace> find_queue(AdminCall& call, const amqp::VhostView& vhost, const std::string& name);
 /// That, for who may take its messages.

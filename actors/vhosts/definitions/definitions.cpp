@@ -74,9 +74,7 @@ DefinitionsKeeper::behavior_type DefinitionsKeeper::make_behavior() {
         return restored_.when_open<DropExchange, Defined>(this, request, &DefinitionsKeeper::drop);
       },
       [this](const DefineBinding& request) { return restored_.when_open(this, request, &DefinitionsKeeper::bind); },
-      [this](const DropBinding& request) {
-        return restored_.when_open(this, request, &DefinitionsKeeper::change<DropBinding>);
-      },
+      [this](const DropBinding& request) { return restored_.when_open(this, request, &DefinitionsKeeper::unbind); },
       [this](const DefineVhost& request) {
         return restored_.when_open<DefineVhost, Defined>(this, request, &DefinitionsKeeper::define);
       },
@@ -274,13 +272,6 @@ void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise)
   answer_later(std::move(promise), Defined{}, amqp::store(services_.amqp.find(request.name)->definition()).key);
 }
 
-/// For what needs nothing but to be applied.
-template <class Request>
-void DefinitionsKeeper::change(const Request& request, Promise<Defined> promise) {
-  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
-  answer_later(std::move(promise), Defined{});
-}
-
 void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> promise) {
   DefineExchange exchange = request;
   exchange.name = without_line_ends(request.name);
@@ -311,10 +302,11 @@ void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promi
   if (auto refused = view->topology().check_delete(request.name, request.if_unused))
     return promise.deliver({std::move(refused)});
   // One with very many bindings goes in parts, some a turn.
-  const auto number = view->topology().find_exchange(without_line_ends(request.name));
-  if (!number || view->topology().bindings_of_exchange(*number) <= Vhost::bindings_at_once)
-    return change(request, std::move(promise));
-  apply({TrimBindings{request.vhost, true, without_line_ends(request.name)}});
+  const std::string name = without_line_ends(request.name);
+  const auto number = view->topology().find_exchange(name);
+  const bool in_parts = number && view->topology().bindings_of_exchange(*number) > Vhost::bindings_at_once;
+  apply(in_parts ? DefinitionChange{TrimBindings{request.vhost, true, name}} : DefinitionChange{request});
+  if (!view->topology().find_exchange(name)) return answer_later(std::move(promise), Defined{{}, number.has_value()});
   schedule();
   loop().post(guard([this, request, held = std::make_shared<Promise<Defined>>(std::move(promise))] {
     drop(request, std::move(*held));
@@ -342,6 +334,11 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
   const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
   if (durable && topology.bindings() > before) next_.edits.push_back(edit);
   answer_later(std::move(promise), Defined{}, edit.key);
+}
+
+void DefinitionsKeeper::unbind(const DropBinding& request, Promise<Defined> promise) {
+  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
+  answer_later(std::move(promise), Defined{});
 }
 
 void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> promise) {

@@ -99,8 +99,6 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void one_finished();
   void finish_batch();
   void store(std::vector<DefinitionEdit> edits);
-  template <class Request>
-  void change(const Request& request, Promise<Defined> promise);
   /// Whether one more fits; 406 in the words that RabbitMQ has for queues.
   Refusal check_limit(std::string_view verb, std::string_view kind, const std::string& name, std::string_view counted,
                       const VhostView& view, std::size_t there, std::size_t limit) const;
@@ -113,6 +111,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void define(const DefineExchange& request, Promise<Defined> promise);
   void drop(const DropExchange& request, Promise<Defined> promise);
   void bind(const DefineBinding& request, Promise<Defined> promise);
+  void unbind(const DropBinding& request, Promise<Defined> promise);
   void define(const DefineVhost& request, Promise<Defined> promise);
   struct WaitingVhost {
     DefineVhost request;

@@ -284,10 +284,11 @@ void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueTy
     return refuse(storage_problem(answer.error));
   forget_queue(request.vhost, request.name, queue,
                [this, topic = stream_topic(request.vhost, request.name), type, messages = answer.messages,
-                held = std::make_shared<Promise<QueueDropped>>(std::move(promise))] {
-                 if (type != QueueType::stream) return answer_later(std::move(*held), QueueDropped{{}, messages});
-                 drop_own_topic(topic, [this, held](const Refusal& refusal) {
-                   answer_later(std::move(*held), QueueDropped{refusal, 0});
+                was_there = queue.value != 0, held = std::make_shared<Promise<QueueDropped>>(std::move(promise))] {
+                 if (type != QueueType::stream)
+                   return answer_later(std::move(*held), QueueDropped{{}, messages, was_there});
+                 drop_own_topic(topic, [this, held, was_there](const Refusal& refusal) {
+                   answer_later(std::move(*held), QueueDropped{refusal, 0, was_there});
                  });
                  finish_stream_end(topic);
                });

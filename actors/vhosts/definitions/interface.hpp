@@ -217,6 +217,7 @@ struct DropVhost {
 /// Reply code and text (`reply_text`), or nothing: done, on every loop.
 struct Defined {
   Refusal refusal;
+  bool was_there = true;  ///< false: DropExchange has found none, which counts as deleted
 };
 
 /// queue.declare, passive as well (its answer has counts). A name of "" is chosen here.
@@ -249,6 +250,7 @@ struct EmptyQueue {
 struct QueueDropped {
   Refusal refusal;
   std::uint64_t messages = 0;
+  bool was_there = true;  ///< false: DropQueue has found none
 };
 
 /// One change as every loop applies it, in the one order.
