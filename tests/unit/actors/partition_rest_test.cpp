@@ -47,8 +47,33 @@ class Reader : public Pinned<WakeTarget::base> {
   PartitionId partition_;
 };
 
-Seen run(std::uint64_t seed) {
-  Seen seen;
+/// Parks a read at the tail, and may take it back.
+class WaitingReader : public Pinned<WakeTarget::base> {
+ public:
+  WaitingReader(caf::actor_config& config, Loop& at, Services& services, Seen& seen, bool leaves)
+      : Pinned(config, at), services_(services), seen_(seen), leaves_(leaves) {}
+
+ protected:
+  behavior_type make_behavior() override {
+    const PartitionId partition = services_.directory.find(kRetainedTopic)->partitions.at(0).id;
+    ReadBatches read;
+    read.park = WakeTarget(this);
+    services_.partitions.request(this, partition, std::move(read), [this, partition](const BatchesRead& got) {
+      seen_.parked = got.parked;
+      if (leaves_) services_.partitions.tell(this, partition, Unpark{id()});
+    });
+    return {[this](const Wake&) { seen_.woken = true; }};
+  }
+
+ private:
+  Services& services_;
+  Seen& seen_;
+  const bool leaves_;
+};
+
+/// `act(world, services)`, with those of one of a node's loops.
+template <class Act>
+void on_small_node(std::uint64_t seed, Act act) {
   const auto catalog_file =
       (std::filesystem::temp_directory_path() / ("braid-rest-" + std::to_string(::getpid()) + ".db")).string();
   std::filesystem::remove(catalog_file);
@@ -63,11 +88,18 @@ Seen run(std::uint64_t seed) {
       std::make_unique<Node>(settings, std::vector<Loop*>{&machine.loop(0), &machine.loop(1)}, std::move(*catalog));
   REQUIRE(node->open());
   world.run_for(100);
-  spawn_on<Reader>(machine.loop(seed % 2), node->services(seed % 2), seen);
-  world.run_until([&] { return seen.answered_again; }, 5000);
+  act(world, node->services(seed % 2));
   machine.crash();
   node.reset();
   std::filesystem::remove(catalog_file);
+}
+
+Seen run(std::uint64_t seed) {
+  Seen seen;
+  on_small_node(seed, [&](SimWorld& world, Services& services) {
+    spawn_on<Reader>(services.loop, services, seen);
+    world.run_until([&] { return seen.answered_again; }, 5000);
+  });
   return seen;
 }
 
@@ -85,4 +117,17 @@ TEST_CASE("a partition that is used again while it is put to rest answers, wakes
     parked += seen.woken ? 1 : 0;
   }
   CHECK(parked > 0);
+}
+
+TEST_CASE("a parked reader is not overlooked when shards are claimed because another of its partition has left") {
+  Seen staying, leaving;
+  on_small_node(test_seed(), [&](SimWorld& world, Services& services) {
+    spawn_on<WaitingReader>(services.loop, services, staying, false);
+    CHECK(world.run_until([&] { return staying.parked; }, 5000));
+    spawn_on<WaitingReader>(services.loop, services, leaving, true);
+    CHECK(world.run_until([&] { return leaving.parked; }, 5000));
+    // Who is claimed for is woken.
+    services.loop.post([&] { services.partitions.claim_for_parked(); });
+    CHECK(world.run_until([&] { return staying.woken; }, 5000));
+  });
 }
