@@ -61,7 +61,6 @@ class PartitionClient {
   void tell(Self* self, PartitionId partition, Message message) {
     const auto at = slots_.find(partition);
     if (at == slots_.end() || !at->second.actor) return;
-    if constexpr (std::is_same_v<Message, Unpark>) note_parked(at->second, false);
     self->send(at->second.actor, std::move(message));
   }
 
@@ -90,7 +89,7 @@ class PartitionClient {
     PartitionActor actor;  ///< null while the partition is being opened
     std::vector<std::function<void(Errc, const PartitionActor&)>> waiting;
     ShardId shard{0};
-    bool has_parked = false;
+    bool has_parked = false;  ///< any reader of this loop may be, so one that leaves does not clear it
   };
   struct Use {
     std::int64_t claimed_until_ms = INT64_MIN;
