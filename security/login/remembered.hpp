@@ -18,7 +18,7 @@ class Remembered {
   struct Entry {
     Principal principal;
     std::int64_t since_ms = 0;
-    std::string stamp = {};  ///< of the user's password then
+    std::string stamp = {};  ///< of the user or its password then, or the URL of the source that took the password
   };
   /// With `most_of_a_name` a user who goes on proving pushes out what is its own, and nobody else's.
   explicit Remembered(std::size_t most, std::size_t most_of_a_name = 0)
