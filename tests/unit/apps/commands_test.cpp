@@ -189,6 +189,11 @@ TEST_CASE("when no broker answers, the words say what to do") {
   CHECK(braid_command({"topic", "list", "--broker", "nonsense"}).code == 2);
 }
 
+TEST_CASE("an IPv6 address at which no broker answers is named as it was given") {
+  CHECK(
+      braid_command({"topic", "list", "--broker", "[::1]:1"}).err.starts_with("braid: no broker answers at [::1]:1 "));
+}
+
 TEST_CASE("wrong words are a usage error, and help is not") {
   for (const auto& words : std::vector<std::vector<std::string>>{{},
                                                                  {"fly"},

@@ -62,3 +62,13 @@ TEST_CASE("the broker's name of a topic's default leads back to it") {
   CHECK(broker_name_of("compression.type") == "compression.type");
   CHECK_FALSE(topic_name_of("retention.ms"));
 }
+
+TEST_CASE("the listeners that Kafka's clients are shown have an IPv6 address in brackets") {
+  Settings settings;
+  settings.kafka.bind = "::1";
+  settings.kafka.port = 9092;
+  std::string shown;
+  for (const BrokerConfigInfo& info : broker_config_table())
+    if (info.name == "listeners") shown = info.value(settings);
+  CHECK(shown == "PLAINTEXT://[::1]:9092");
+}
