@@ -34,7 +34,7 @@ struct Endpoint {
   /// Who has this waits beyond the patience for a broker that says why it takes nothing now, and is told that.
   std::function<void(std::string sentence)> held_up = {};
 
-  std::string text() const { return address.host + ":" + std::to_string(address.port); }
+  std::string text() const { return address.text(); }
   /// The same user at another node.
   Endpoint at(HostPort other) const {
     Endpoint moved = *this;

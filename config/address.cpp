@@ -60,6 +60,10 @@ bool is_wildcard(std::string_view address) {
   return ipv6 && std::all_of(ipv6->begin(), ipv6->end(), [](auto byte) { return byte == 0; });
 }
 
+std::string HostPort::text() const {
+  return (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' + std::to_string(port);
+}
+
 std::optional<HostPort> parse_host_port(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == std::string_view::npos) return std::nullopt;

@@ -26,6 +26,8 @@ bool is_wildcard(std::string_view address);
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;
+  /// As parse_host_port reads it: "broker:9092", "[::1]:9092".
+  std::string text() const;
 };
 
 /// `host:port` with a port from 1 to 65535; an IPv6 address stands in brackets. A host is a name or an address.

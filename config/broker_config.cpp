@@ -5,6 +5,7 @@
 #include <array>
 #include <limits>
 
+#include "config/address.hpp"
 #include "config/ports.hpp"
 #include "config/table.hpp"
 
@@ -28,7 +29,7 @@ void append_listener(std::string& list, bool encrypted, const std::string& addre
 std::string bound_listeners(const Settings& settings) {
   std::string list;
   for (const ListenerPort port : ports_of(settings.kafka, settings.tls))
-    append_listener(list, port.encrypted, settings.kafka.bind + ":" + std::to_string(port.number));
+    append_listener(list, port.encrypted, HostPort{settings.kafka.bind, port.number}.text());
   return list;
 }
 std::string advertised_listeners(const Settings& settings) {

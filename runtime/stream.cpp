@@ -5,12 +5,12 @@
 
 #include <cstring>
 
+#include "config/address.hpp"
+
 namespace braid {
 
 std::string Address::text() const {
-  if (is_path()) return ip;
-  const bool v6 = ip.find(':') != std::string::npos;
-  return (v6 ? '[' + ip + ']' : ip) + ':' + std::to_string(port);
+  return is_path() ? ip : HostPort{ip, port}.text();
 }
 
 Result<std::unique_ptr<Listener>, std::string> Network::listen_at_path(const std::string&, unsigned, Accepted) {

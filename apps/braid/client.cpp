@@ -60,7 +60,7 @@ AdminClient::AdminClient(const Place& place) : is_encrypted_(place.is_encrypted(
   if (!is_encrypted_ && !(place.ca.empty() && place.certificate.empty()))
     fail_usage("--ca and --certificate need --broker https://HOST:PORT");
   const HostPort address = place.address();
-  address_ = address.host + ":" + std::to_string(address.port);
+  address_ = address.text();
   // A broker that refuses our certificate has closed while OpenSSL still writes.
   std::signal(SIGPIPE, SIG_IGN);
   http_ =

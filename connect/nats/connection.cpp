@@ -124,9 +124,8 @@ void Connection::open(const clients::Endpoint& endpoint) {
   natsOptions* to = nullptr;
   check(lib().natsOptions_Create(&to));
   const std::shared_ptr<natsOptions> owner(to, lib().natsOptions_Destroy);
-  const std::string &host = endpoint.address.host, &token = task_.options.text("token");
-  const std::string url = "nats://" + (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' +
-                          std::to_string(endpoint.address.port);
+  const std::string& token = task_.options.text("token");
+  const std::string url = "nats://" + endpoint.text();
   check(lib().natsOptions_SetURL(to, url.c_str()));
   check(lib().natsOptions_SetName(to, ("braid-" + task_.options.text("name")).c_str()));
   check(lib().natsOptions_SetTimeout(to, endpoint.patience_ms));
