@@ -16,11 +16,12 @@ import pika
 
 import greedy_clients as greedy
 import launch
+from authority import Authority
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel
 from kafka_requests import ask
 from secured import PASSWORD, Mqtt, basic
-from tls_case import CONNACK, CONNECT, PATIENCE_S, publish, receive
+from tls_case import CONNACK, CONNECT, PATIENCE_S, content_of, publish, receive, replace
 
 
 def raw_mqtt(node):
@@ -62,6 +63,26 @@ class AnyNode(ShardsCase):
         before = len(one.text())
         one.braid("partition", "transfer", one.id)
         eventually(lambda: f"connected to {HOST}" in one.text()[before:], one.text)
+
+    def test_the_metrics_of_certificates_have_those_between_nodes_too(self):
+        one, _, three = nodes = self.seeds("tls.reload_interval=50ms")
+        three.settings, three.tls_ports = [each for each in three.settings if not each.startswith(("tls.certificate", "tls.key"))], {}
+        authority = Authority(one.directory, "nodes")
+        own = {node: authority.issue("node", days) for node, days in zip(nodes, (5, 200, 200))}
+        for node, identity in own.items():
+            node.settings += [f"cluster.tls.certificate={identity.certificate}", f"cluster.tls.key={identity.key}",
+                              f"cluster.tls.ca={authority.certificate}"]
+        self.serving(*self.whole(*self.start(*nodes)))
+        days_left = lambda: [round((node.figure("tls_expiry_timestamp_seconds") - time.time()) / 86400) for node in nodes]
+        reloads = lambda outcome: [node.figure(f'tls_reloads_total{{outcome="{outcome}"}}') for node in nodes]
+        eventually(lambda: days_left() == [5, 90, 200], days_left)  # that for clients holds 90 days, and the third has none
+        renewed = authority.issue("node", 60)
+        replace(own[one].certificate, content_of(renewed.certificate))
+        eventually(lambda: reloads("failed")[0] > 0, "the certificate is not the key's")
+        self.assertEqual((days_left(), reloads("done")), ([5, 90, 200], [0, 0, 0]))
+        replace(own[one].key, content_of(renewed.key))
+        eventually(lambda: days_left() == [60, 90, 200], days_left)
+        self.assertEqual((reloads("done"), reloads("failed")[1:]), ([1, 0, 0], [0, 0]))
 
     def test_kafkas_clients_are_told_one_address_for_a_node_whoever_is_asked(self):
         """librdkafka ends its connection to a broker whose address changes, and sends again what was under way."""
