@@ -74,6 +74,12 @@ class MemberRequests {
   ~MemberRequests() = default;
 };
 
+/// Of the files of `cluster.tls`. All 0 where the cluster makes its own certificates: nobody has to renew those.
+struct CertificateFigures {
+  std::uint64_t reloads_done = 0, reloads_failed = 0;
+  std::uint64_t expiry_s = 0;  ///< when the first runs out, since 1970
+};
+
 struct MemberStatus {
   ReplicaStatus replica;
   std::string address;
@@ -92,6 +98,7 @@ struct MemberStatus {
   bool cannot_start = false;
   Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
+  CertificateFigures certificates{};
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   /// Whether that other node is the data node, and in reach.

@@ -25,6 +25,14 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
+/// One metric for the files of `tls` and of `cluster.tls`, so that one alert watches both.
+void add_certificates_of_nodes(LoopMetrics& to, const cluster::CertificateFigures& of_nodes) {
+  to.tls_reloads_done += of_nodes.reloads_done;
+  to.tls_reloads_failed += of_nodes.reloads_failed;
+  if (of_nodes.expiry_s != 0 && (to.tls_expiry_s == 0 || of_nodes.expiry_s < to.tls_expiry_s))
+    to.tls_expiry_s = of_nodes.expiry_s;
+}
+
 std::size_t count_leaderless_shards(const Services& services) {
   const auto status = services.member->status();
   if (!status) return 0;
@@ -352,7 +360,9 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       node.nodes = cluster.items("nodes").size();
       for (const Json& each : cluster.items("nodes")) node.nodes_unreachable += each.text("state") == "unreachable";
       node.has_leader = *cluster.find("leader") != Json();
-      if (const auto status = services_.member->status(); status && status->data) {
+      const auto status = services_.member->status();
+      if (status) add_certificates_of_nodes(node.loops.front().counted, status->certificates);
+      if (status && status->data) {
         node.catalog_term = status->replica.term.value;
         for (const NodeId id : status->data->copies)
           node.is_behind.emplace_back(id, !status->data->in_sync.contains(id));

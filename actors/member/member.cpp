@@ -131,7 +131,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return {status_,          options_.place.address, shown,       awaited(),
             lacks_data,       known.brokers,          wishes_,     in_force_.cluster.replicas,
             lacks_majority(), reached_at_ms_,         known.loans, state_.shards,
-            cannot_start(),   known.guests_in_sync,   with_copies};
+            cannot_start(),   known.guests_in_sync,   with_copies, network_.certificate_figures()};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 

@@ -20,6 +20,9 @@ class NodeNetwork final : public MemberNetwork {
   /// `Trust::refresh`, beside the loop. Nobody is dialled or accepted meanwhile, so a node that has just read its
   /// catalog shows a certificate.
   void refresh(const cluster::Facts& facts, bool is_open) override;
+  cluster::CertificateFigures certificate_figures() const override {
+    return {metrics_.tls_reloads_done, metrics_.tls_reloads_failed, metrics_.tls_expiry_s};
+  }
 
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                         Accepted accepted) override;

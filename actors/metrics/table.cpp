@@ -165,7 +165,8 @@ const Metric kTable[] = {
      &LoopMetrics::tls_reloads_done},
     {"tls_reloads", kNone, kCounter, "outcome=\"failed\"", "", &LoopMetrics::tls_reloads_failed},
     {"tls_expiry_timestamp", kSeconds, kGauge, "",
-     "When the first of the certificates and revocation lists in use runs out, since 1970; 0 without TLS",
+     "When the first certificate or revocation list in use runs out, since 1970: of the files of `tls` and "
+     "`cluster.tls`; 0 without any",
      &LoopMetrics::tls_expiry_s},
 
     {"messages_received", kNone, kCounter, kMqtt, "Messages that clients published", &LoopMetrics::mqtt_published,

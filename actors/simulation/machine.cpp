@@ -43,6 +43,7 @@ class PlainNetwork final : public member::MemberNetwork {
 
   const cluster::NodeAuthority& drafted_authority() const override { return authority_; }
   void refresh(const cluster::Facts&, bool) override {}
+  cluster::CertificateFigures certificate_figures() const override { return {}; }
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                         Accepted accepted) override {
     return network_.listen(bind, port, std::move(accepted));
