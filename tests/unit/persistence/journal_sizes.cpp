@@ -82,3 +82,21 @@ TEST_CASE("A log whose start has moved into a sealed file is weighed too, unless
   REQUIRE(fixture.drop(kFirst) == Errc::none);
   CHECK(fixture.journal->state(kSecond).bytes == 100);
 }
+
+TEST_CASE("A log that is cut again is weighed again, and one that has nothing estimated costs no read") {
+  JournalFixture fixture;
+  fixture.open();
+  for (const int size : {2000, 300, 100}) REQUIRE(fixture.append(kFirst, plain_batch(0, size)) == Errc::none);
+  fixture.journal->rewritable_end(kFirst, true);
+  REQUIRE(fixture.append(kThird, plain_batch(1)) == Errc::none);
+  REQUIRE(fixture.journal->rewritable_end(kFirst, false) == Offset(3));
+  CHECK(fixture.journal->weigh(kFirst) == 2400);
+  fixture.loop.run();
+  CHECK(fixture.journal->statistics().disk_reads == 0);
+  for (const std::int64_t start : {1, 2}) {
+    REQUIRE(fixture.set_log_start(kFirst, start) == Errc::none);
+    CHECK(fixture.journal->weigh(kFirst) == 0);
+    fixture.loop.run();
+    CHECK(fixture.journal->weigh(kFirst) == (start == 1 ? 400u : 100u));
+  }
+}
