@@ -53,6 +53,7 @@ Weight weight_of(const MemoryBatch& batch) {
 /// The row and the file count a segment, or no longer.
 void count_in(Store& store, Row& row, const Segment& segment) {
   row.bytes += segment.bytes;
+  if (segment.is_estimated) row.may_have_estimates = true;
   if (!segment.is_memory()) store.files.find(segment.file)->live_bytes += segment.stored_bytes;
 }
 void count_out(Store& store, Row& row, const Segment& segment) {

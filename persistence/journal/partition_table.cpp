@@ -98,7 +98,7 @@ std::vector<PartitionId> PartitionTable::partitions_of(ShardId shard) const {
 }
 
 void PartitionTable::link(std::uint32_t row, std::uint32_t next) {
-  rows_[row].next_of_shard = next;
+  rows_[row].next_of_shard = next & ((1u << kRowBits) - 1);
   rows_[next].previous_of_shard = row & ((1u << kRowBits) - 1);
 }
 

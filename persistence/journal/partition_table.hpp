@@ -65,7 +65,10 @@ struct Row {
   std::uint32_t next_append = 0;
   std::uint32_t unacknowledged = 0;    ///< appends on their way through the writer: the last so many
   std::uint32_t waiting_for_sync = 0;  ///< of these, written and not synced yet
-  std::uint32_t next_of_shard = 0;
+  std::uint32_t next_of_shard : kRowBits = 0;
+  /// A segment has been estimated since the weigher last found none. A sweep asks of every log, and must not have to
+  /// look at all of their segments.
+  bool may_have_estimates : 1 = false;
 
   Offset segment_end(std::size_t number) const {
     const Segment& segment = segments[number];

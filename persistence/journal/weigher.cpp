@@ -9,23 +9,25 @@
 namespace braid::journal {
 namespace {
 
-const Segment* find_estimated(const Row& row) {
+const Segment* find_estimated(Row& row) {
   const auto found = std::find_if(row.segments.begin(), row.segments.end(),
                                   [](const Segment& segment) { return segment.is_estimated; });
-  return found == row.segments.end() ? nullptr : &*found;
+  row.may_have_estimates = found != row.segments.end();
+  return row.may_have_estimates ? &*found : nullptr;
 }
 
 }  // namespace
 
 std::uint64_t certain_bytes(const Row& row) {
   std::uint64_t bytes = row.bytes;
+  if (!row.may_have_estimates) return bytes;
   for (const Segment& segment : row.segments)
     if (segment.is_estimated) bytes -= segment.bytes;
   return bytes;
 }
 
 void Weigher::add(const Row& row) {
-  if (!find_estimated(row)) return;
+  if (!row.may_have_estimates) return;
   if (waiting_.empty()) go_on();
   waiting_.insert(row.partition);
 }
