@@ -166,6 +166,70 @@ TEST_CASE("what the log has lost does not count against a limit in bytes for goo
   CHECK(world.queue->bytes() == 8);
 }
 
+TEST_CASE("a limit in bytes that comes later begins with the bytes that are there") {
+  QueueHarness world;
+  world.publish({"1", "22", "333"});
+  SECTION("after a restart that found messages behind the position") {
+    world.flush();
+    world.publish({"4444"});
+    world.open();
+    SECTION("and no other") {}
+    SECTION("and one more") {
+      world.queue->touch_positions();
+      world.flush();
+      world.open();
+    }
+  }
+  SECTION("after a restart that found one acknowledged out of order") {
+    world.publish({"acknowledged", "4444"});
+    world.consume(1, {});
+    world.pump();
+    world.flush();
+    world.settle(1, world.delivered[1].at(3));
+    world.flush();
+    world.open();
+  }
+  SECTION("after a limit in messages has dropped some unread") {
+    world.queue->purge();
+    world.queue->change(rules([](QueueSettings& rule) { rule.max_length = 4; }));
+    world.publish({std::string(100, 'x'), "1", "22", "333", "4444"});
+    world.pump();
+  }
+  world.queue->change(rules([](QueueSettings& rule) { rule.max_length_bytes = 10; }));
+  world.pump();
+  CHECK(world.queue->ready() == 4);
+  CHECK(world.queue->bytes() == 10);
+}
+
+TEST_CASE("what happens while bytes are counted does not falsify the count") {
+  QueueHarness world;
+  world.publish({"1", "22", "333"});
+  world.open();
+  const auto first = world.get(), second = world.get();
+  world.settle(99, *first, Settlement::requeue);
+  world.settings.max_length_bytes = 10;
+  world.queue->change(world.settings);
+  world.answer_reads = false;
+  world.pump();
+  world.publish({"4444"});
+  std::uint64_t left = 10;
+  SECTION("a restart") {
+    world.flush();
+    world.open();
+  }
+  SECTION("a message that comes back") {
+    world.settle(99, *second, Settlement::requeue);
+  }
+  SECTION("one that is taken out") {
+    CHECK(world.queue->take_out(0, Offset(2), 3));
+    left = 5;
+  }
+  world.answer_all();
+  world.answer_reads = true;
+  world.pump();
+  CHECK(world.queue->bytes() == left);
+}
+
 TEST_CASE("what is too much before somebody comes for a message is not his, and what comes afterwards is") {
   const bool dead_letter = GENERATE(false, true), in_bytes = GENERATE(false, true);
   QueueHarness world(rules([&](QueueSettings& rule) {
