@@ -56,7 +56,7 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
     const auto offset = [&] { return Offset(static_cast<std::int64_t>(in.varint() & INT64_MAX)); };
     first = std::max(first, offset());
     delivered = offset();
-    counted = offset();  // where the log ended then
+    counted = offset();  // where the log ended then; 0 if its bytes were not known
     bytes = in.varint();
     sound = !in.failed() && in.remaining() == 0;
     if (!sound) first = delivered = counted = stored.log_start, bytes = 0;
@@ -92,10 +92,13 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
   });
   const std::uint64_t dead = kept_dead_bytes_ - dead_before;
   // A limit needs them exactly: an error would stay until the queue is empty, which a full one may never be.
-  if (settings_.max_length_bytes && counted > stored.end) counted = first, bytes = 0;  // it has counted what is lost
+  const bool is_void = counted.value == 0 || counted > stored.end;  // or it has counted what is lost
+  if (settings_.max_length_bytes && is_void) counted = first, bytes = 0;
   if (settings_.max_length_bytes) level.uncounted = counted, level.uncounted_end = stored.end;
   const bool is_guessed = !settings_.max_length_bytes && (stored.position.empty() || !stored.is_current);
-  if (level.cursor.ready() > 0) add_ready(level, is_guessed ? stored.bytes : bytes - std::min(bytes, dead));
+  if (level.cursor.ready() == 0) return sound;
+  add_ready(level, is_guessed ? stored.bytes : bytes - std::min(bytes, dead));
+  level.is_rough = !settings_.max_length_bytes && (is_guessed || counted != stored.end || !stored.pages.empty());
   return sound;
 }
 
@@ -146,8 +149,8 @@ void Queue::add_ready(Level& level, std::uint64_t bytes) {
 }
 
 void Queue::remove_ready(Level& level, std::uint64_t bytes) {
-  // After a restart they are known approximately.
-  bytes = level.cursor.ready() == 0 ? level.ready_bytes : std::min(bytes, level.ready_bytes);
+  if (level.cursor.ready() == 0) bytes = level.ready_bytes, level.is_rough = false;
+  bytes = std::min(bytes, level.ready_bytes);
   level.ready_bytes -= bytes;
   ready_bytes_ -= bytes;
 }
@@ -228,7 +231,7 @@ bool Queue::idle() const {
       head_expires_)
     return false;
   return std::all_of(levels_.begin(), levels_.end(), [](const auto& level) {
-    return !level || (level->cursor.held() == level->received && level->uncounted >= level->uncounted_end &&
+    return !level || (level->cursor.held() == level->received && !level->is_counting() &&
                       std::none_of(level->reading.begin(), level->reading.end(), [](bool reading) { return reading; }));
   });
 }
@@ -251,7 +254,7 @@ void Queue::requeue(Consumer& consumer, Level& level, Offset offset, bool counte
   level.cursor.give_back(offset, counted);
   ++returns_;
   level.held_bytes -= bytes;
-  add_ready(level, bytes);
+  add_ready(level, level.is_counted(offset) ? bytes : 0);
 }
 
 bool Queue::settle(const ConsumerKey& key, std::uint8_t priority, Offset first, std::uint32_t count,
@@ -412,8 +415,9 @@ std::vector<Queue::Change> Queue::changes(bool everything) {
       ByteWriter out(32);
       out.varint(static_cast<std::uint64_t>(cursor.first().value));
       out.varint(static_cast<std::uint64_t>(std::max(cursor.next(), level.delivered).value));
-      out.varint(static_cast<std::uint64_t>(cursor.end().value));
-      out.varint(level.ready_bytes + level.held_bytes);  // what is held comes back if nothing is written any more
+      out.varint(level.is_rough || level.is_counting() ? 0 : static_cast<std::uint64_t>(cursor.end().value));
+      // What is held comes back if nothing is written any more.
+      out.varint(level.is_counting() ? 0 : level.ready_bytes + level.held_bytes);
       changes.push_back({level.priority, std::nullopt, out.finish()});
     }
     for (const std::uint64_t page : pages) {

@@ -217,6 +217,7 @@ class Queue {
 
   struct Level {
     std::uint8_t priority = 0;
+    bool is_rough = false;  ///< `ready_bytes` may be wrong, until none is ready or a limit has them counted
     QueueCursor cursor;
     Amendments amendments;
     Offset delivered{0};  ///< messages before here were delivered before the restart, or may have been
@@ -224,12 +225,15 @@ class Queue {
     std::set<std::uint64_t> kept_pages;
     std::uint64_t ready_bytes = 0, held_bytes = 0;  ///< of bodies
     std::uint64_t received = 0;                     ///< messages
-    /// The bytes of these have to be read from the log: they came behind the position, or behind what was lost.
+    /// The bytes of these have to be read from the log: they came behind the position, or the count was rough.
     Offset uncounted{0}, uncounted_end{0};
     Offset recounted_end{0};  ///< what the log lacks before here is not among the bytes
     std::array<MessageReader, kStreams> readers;
     std::array<bool, kStreams> reading{};
     Offset arrived_from{INT64_MAX};  ///< has arrived since the last pump
+
+    bool is_counting() const { return uncounted < uncounted_end; }
+    bool is_counted(Offset offset) const { return offset < uncounted || offset >= uncounted_end; }
   };
   struct Consumer {
     ConsumerKey key;
@@ -281,6 +285,8 @@ class Queue {
   Level& level(std::uint8_t priority);
   Level* find_level(std::uint8_t priority) { return priority < levels_.size() ? levels_[priority].get() : nullptr; }
   void read(Level& level, Stream stream, Offset from, QueueOutput& out);
+  /// A limit must not go by a rough count: it might drop all there is.
+  void count_anew_if_rough(Level& level);
   /// False while some of its bytes are not counted yet.
   bool count_bytes(Level& level, QueueOutput& out);
   Look look(Head& head, QueueOutput& out);

@@ -20,7 +20,7 @@ void Queue::tell_past(MessageRun& one) const {
 bool Queue::take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes) {
   Level* level = find_level(priority);
   if (!level || !level->cursor.take_out(offset)) return false;
-  remove_ready(*level, bytes);
+  remove_ready(*level, level->is_counted(offset) ? bytes : 0);
   return true;
 }
 
@@ -36,7 +36,7 @@ bool Queue::claim(const ConsumerKey& key, MessageRun& one) {
   level->cursor.hold(one.first, consumer->number, bytes);
   level->held_bytes += bytes;
   ++consumer->held;
-  remove_ready(*level, bytes);
+  remove_ready(*level, level->is_counted(one.first) ? bytes : 0);
   return true;
 }
 

@@ -62,9 +62,19 @@ void Queue::read(Level& level, Stream stream, Offset from, QueueOutput& out) {
   out.reads.push_back({level.priority, stream, from, bytes});
 }
 
+void Queue::count_anew_if_rough(Level& level) {
+  if (!level.is_rough || !settings_.max_length_bytes) return;
+  level.is_rough = false;
+  remove_ready(level, level.ready_bytes);
+  level.uncounted = level.cursor.first_ready(level.cursor.first());
+  level.uncounted_end = level.recounted_end = level.cursor.end();
+  level.readers[kFresh].clear();  // it would take what has come back, and lies before its batches, for a gap
+}
+
 bool Queue::count_bytes(Level& level, QueueOutput& out) {
+  count_anew_if_rough(level);
   MessageReader& reader = level.readers[kFresh];
-  while (level.uncounted < level.uncounted_end) {
+  while (level.is_counting()) {
     if (level.reading[kFresh]) return false;
     const Offset at = level.uncounted = level.cursor.first_ready(level.uncounted);
     if (at >= level.uncounted_end) break;
@@ -147,7 +157,7 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
             return Look::found;
           break;
       }
-      if (++work_ >= portion(kPumpMessages) || level.uncounted < level.uncounted_end) {
+      if (++work_ >= portion(kPumpMessages) || level.is_counting()) {
         out.again = true;
         return Look::waiting;
       }
@@ -159,12 +169,9 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
 void Queue::lose(Level& level, const QueueCursor::Ready& ready, Offset until) {
   const std::int64_t count = std::min<std::int64_t>(ready.count, until.value - ready.first.value);
   level.cursor.discard(ready.first, static_cast<std::uint32_t>(std::max<std::int64_t>(count, 1)));
-  // How many bytes these had nobody knows any more, and a limit would count them until the queue is empty.
-  const bool counts_anew = settings_.max_length_bytes && ready.first >= level.recounted_end;
-  remove_ready(level, counts_anew ? level.ready_bytes : 0);
-  if (!counts_anew) return;
-  level.uncounted = level.cursor.next();
-  level.uncounted_end = level.recounted_end = level.cursor.end();
+  if (ready.first >= level.recounted_end) level.is_rough = true;  // how many bytes these had nobody knows any more
+  remove_ready(level, 0);
+  count_anew_if_rough(level);
 }
 
 void Queue::remove(const Head& head, DeadReason reason) {
@@ -204,6 +211,7 @@ void Queue::drop_over_limit(QueueOutput& out) {
       const auto count =
           static_cast<std::uint32_t>(std::min<std::uint64_t>(first->count, ready() - *settings_.max_length));
       level.cursor.discard(first->first, count);
+      level.is_rough = true;
       remove_ready(level, bytes_each * count);
       work_ += count;
       continue;
