@@ -230,6 +230,41 @@ TEST_CASE("what happens while bytes are counted does not falsify the count") {
   CHECK(world.queue->bytes() == left);
 }
 
+TEST_CASE("what has come back is counted though a read fails and a message arrives before the next") {
+  QueueHarness world;
+  world.publish({"1", "22"});
+  world.open();
+  world.settle(99, *world.get(), Settlement::requeue);
+  world.queue->take_out(0, Offset(1), 2);
+  world.queue->change(rules([](QueueSettings& rule) { rule.max_length_bytes = 10; }));
+  world.answer_reads = false;
+  world.pump();
+  REQUIRE(world.reads.size() == 1);
+  world.queue->loaded(std::exchange(world.reads, {}).front(), Errc::storage_failed, {}, {});
+  world.publish({"333"});
+  world.answer_reads = true;
+  world.pump();
+  CHECK(world.queue->bytes() == 4);
+}
+
+TEST_CASE("a new limit refuses nothing by the rough count of a priority that waits for its turn to be counted") {
+  QueueHarness world(rules([](QueueSettings& rule) { rule.max_priority = 1; }));
+  world.publish({"1"});
+  world.publish({"22", "acknowledged"}, 1);
+  world.flush();
+  world.queue->take_out(1, Offset(1), 12);
+  world.flush();
+  world.publish({"1"});
+  world.open();
+  world.queue->change(rules([](QueueSettings& rule) {
+    rule.max_length_bytes = 10;
+    rule.overflow = Overflow::reject_publish;
+  }));
+  world.answer_reads = false;
+  world.pump();
+  CHECK(world.publish({"4444"}) == 1);
+}
+
 TEST_CASE("what is too much before somebody comes for a message is not his, and what comes afterwards is") {
   const bool dead_letter = GENERATE(false, true), in_bytes = GENERATE(false, true);
   QueueHarness world(rules([&](QueueSettings& rule) {

@@ -174,9 +174,85 @@ void live_beside_model(std::uint64_t seed) {
   REQUIRE(world.queue->held() == last.size());
 }
 
+void count_beside_model(std::uint64_t seed) {
+  CAPTURE(seed);
+  std::mt19937_64 random(seed);
+  const auto below = [&](std::uint64_t limit) { return random() % limit; };
+  QueueHarness world(rules([&](QueueSettings& rule) { rule.max_priority = below(2) ? 2 : 0; }));
+  QueueSettings& settings = world.settings;
+  std::map<std::pair<std::uint8_t, Offset>, std::uint64_t> sizes;
+  const auto ready_bytes = [&] {
+    std::uint64_t bytes = 0;
+    for (const auto& [name, size] : sizes)
+      if (world.queue->first_ready(name.first, name.second) == name.second) bytes += size;
+    return bytes;
+  };
+
+  for (int step = 0; step < 200; ++step) {
+    const auto priority = static_cast<std::uint8_t>(below(settings.max_priority + 1u));
+    const ConsumerKey consumer = QueueHarness::key(1);
+    switch (below(12)) {
+      case 0:
+      case 1:
+      case 2: {
+        const std::uint64_t size = sizes[{priority, world.queue->end(priority)}] = below(40);
+        world.publish({std::string(size, 'x')}, priority);
+        break;
+      }
+      case 3:
+        if (world.queue->knows(consumer))
+          world.queue->stop(consumer, true, false), world.held.clear();
+        else
+          world.consume(1, {.prefetch = 5});
+        break;
+      case 4:
+        if (const auto& held = world.held[1]; !held.empty()) {
+          const auto message = held[below(held.size())];
+          world.settle(1, message, below(2) ? Settlement::acknowledge : Settlement::requeue);
+        }
+        break;
+      case 5:
+        if (const auto at = sizes.find({priority, Offset(static_cast<std::int64_t>(below(30)))}); at != sizes.end())
+          world.queue->take_out(priority, at->first.second, at->second);
+        break;
+      case 6:
+        world.flush();
+        break;
+      case 7:
+        world.open();
+        break;
+      case 8:
+        settings.max_length = below(3) == 0 ? std::optional(below(20)) : std::nullopt;
+        settings.max_length_bytes = below(2) ? std::optional(below(600)) : std::nullopt;
+        world.queue->change(settings);
+        world.queue->touch_positions();
+        world.flush();
+        break;
+      case 9:
+        world.answer_all();
+        break;
+      default: {
+        const bool fits = !settings.max_length && ready_bytes() <= settings.max_length_bytes.value_or(UINT64_MAX);
+        const std::uint64_t messages = world.queue->ready() + world.queue->held();
+        world.answer_reads = below(2);
+        if (world.answer_reads) world.answer_all();
+        world.pump();
+        if (fits) REQUIRE(world.queue->ready() + world.queue->held() == messages);
+        if (world.answer_reads && settings.max_length_bytes) REQUIRE(world.queue->bytes() == ready_bytes());
+        break;
+      }
+    }
+  }
+}
+
 }  // namespace
 
 TEST_CASE("over random work and restarts a queue loses nothing and gives nothing twice") {
   const std::uint64_t seed = test_seed();
   for (std::uint64_t i = 0; i < 60; ++i) live_beside_model(seed + i);
+}
+
+TEST_CASE("over random work, limits and restarts a limit in bytes goes by the bytes that are there") {
+  const std::uint64_t seed = test_seed();
+  for (std::uint64_t i = 0; i < 200; ++i) count_beside_model(seed + i);
 }
