@@ -39,6 +39,8 @@ void Queue::change(const QueueSettings& settings) {
   settings_.durable = durable;
   settings_.max_priority = priorities;
   watched_ = {};
+  for (auto& level : levels_)
+    if (level) count_anew_if_rough(*level);
   choose_active();
   if (!settings_.single_active_consumer)
     for (Consumer& consumer : holders_) enlist(consumer);
@@ -126,8 +128,9 @@ void Queue::arrived(std::uint8_t priority, const Bytes& batch, Offset base, std:
                     std::uint64_t bytes) {
   Level& level = this->level(priority);
   MessageReader& reader = level.readers[kFresh];
-  const bool follows =
-      reader.empty() ? level.cursor.next() == base && !level.reading[kFresh] : reader.loaded_end() == base;
+  // A count would take what has come back, and lies before this batch, for a gap.
+  const bool is_next = level.cursor.next() == base && !level.reading[kFresh] && !level.is_counting();
+  const bool follows = reader.empty() ? is_next : reader.loaded_end() == base;
   if (follows && (!waiting_.empty() || reader.empty()) && reader.bytes() + batch.size() <= portion(kFedBytes, 128))
     reader.feed(batch, base);
   level.arrived_from = std::min(level.arrived_from, base);

@@ -72,10 +72,10 @@ void Queue::count_anew_if_rough(Level& level) {
 }
 
 bool Queue::count_bytes(Level& level, QueueOutput& out) {
-  count_anew_if_rough(level);
   MessageReader& reader = level.readers[kFresh];
   while (level.is_counting()) {
     if (level.reading[kFresh]) return false;
+    level.kept_end = Offset(-1);  // the position changes, also if there is nothing more to be found
     const Offset at = level.uncounted = level.cursor.first_ready(level.uncounted);
     if (at >= level.uncounted_end) break;
     MessageReader::Message message;
@@ -89,7 +89,6 @@ bool Queue::count_bytes(Level& level, QueueOutput& out) {
       case MessageReader::Look::found:
         add_ready(level, message.bytes);
         level.uncounted = Offset(at.value + 1);
-        level.kept_end = Offset(-1);  // the position has changed
         break;
     }
     out.changed = true;
