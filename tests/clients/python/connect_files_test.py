@@ -129,27 +129,59 @@ class Sinks(FilesCase):
 
 
 class Sftp(FilesCase):
-    SERVER = """import asyncio, asyncssh, sys
+    SERVER = """import asyncio, asyncssh, contextlib, os, sys
 class Login(asyncssh.SSHServer):
     password_auth_supported = lambda self: True
     validate_password = lambda self, user, password: password == "a pass:word"
+class Late(asyncssh.SFTPServer):
+    # The first step of each kind ends its connection. An opening and a removal are then done late, at the worst times.
+    first = {}
+    def cut_first(self, kind, path):
+        if kind not in self.first:
+            self.first[kind] = path
+            self.connection.abort()
+            raise asyncssh.SFTPFailure("cut")
+    def open(self, path, *how):
+        self.cut_first("open", path)
+        return super().open(path, *how)
+    def remove(self, path):
+        if path.endswith(b".csv"):
+            self.cut_first("remove", path)
+        return super().remove(path)
+    def rename(self, old, new):
+        open(self.first["open"], "w").close()
+        super().rename(old, new)
+        with contextlib.suppress(KeyError, FileNotFoundError):
+            os.remove(self.first["remove"])
+        self.cut_first("rename", old)
 async def serve():
-    await asyncssh.listen("127.0.0.1", int(sys.argv[1]), server_factory=Login, server_host_keys=["key"], authorized_client_keys="key.pub", sftp_factory=True,
-                          reuse_address=True)
+    await asyncssh.listen("127.0.0.1", int(sys.argv[1]), server_factory=Login, server_host_keys=["key"], authorized_client_keys="key.pub",
+                          sftp_factory=Late if "late" in sys.argv else True, reuse_address=True)
     await asyncio.Future()
 asyncio.run(serve())"""
 
-    def test_each_message_is_there_once_when_the_server_was_killed(self):
-        self.begin()
+    def serve_files(self, *how):
+        """The server, and the settings that lead to it."""
         port, key = free_port(), self.root / "key"
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
         fingerprint = subprocess.check_output(["ssh-keygen", "-l", "-f", key], text=True).split()[1]
-        server = self.serve([sys.executable, "-c", self.SERVER, port], port, cwd=self.root)
-        settings = dict(url=f"sftp://127.0.0.1:{port}", host_key=fingerprint, directory=str(self.out), path='a "b"')
+        server = self.serve([sys.executable, "-c", self.SERVER, port, *how], port, cwd=self.root)
+        return server, dict(url=f"sftp://127.0.0.1:{port}", host_key=fingerprint, directory=str(self.out), path='a "b"')
+
+    def test_a_step_of_a_try_that_was_given_up_spoils_nothing_when_it_arrives_late(self):
+        self.begin(readings=40)
+        self.run_example("sftp", **self.serve_files("late")[1])
+        lines = [line for each in self.out.glob("*/*.csv") for line in each.read_text().splitlines()[1:]]
+        self.assertCountEqual([int(line.split(",")[1]) for line in lines], range(40))
+        self.assertEqual([each for each in self.out.glob("*/.*") if each.stat().st_size], [])
+
+    def test_each_message_is_there_once_when_the_server_was_killed(self):
+        self.begin()
+        server, settings = self.serve_files()
         probe = lambda **changes: self.probe(self.example_settings("sftp", **settings | changes))
         self.assertIn("fingerprint", probe(host_key="SHA256:" + "A" * 43))
         self.assertIn("Login denied", probe(password="wrong"))
-        self.assertEqual(probe(password=None, key=str(key)), "")
+        self.assertEqual(probe(password=None, key=str(self.root / "key")), "")
         self.assert_gives_up_on_a_frozen_server("sftp", "sftp")
         (self.out / 'a "b"').mkdir()
         (self.out / 'a "b"' / f"sensors+0+{0:019}.csv").write_text("id,n,t\nleft by an earlier try,0,0\n")
