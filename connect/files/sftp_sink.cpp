@@ -1,13 +1,18 @@
 // Braid, Apache-2.0.
 //
 // Files on a server of SFTP, by libcurl. They are named and replaced as objects are, and get their names when whole.
+//
+// That takes several steps, and one of a try that was given up may arrive when a later try is committed. So no two
+// tries write to the same file, and a name is freed only of what has another content.
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
+#include <openssl/rand.h>
 
 #include "connect/files/folder.hpp"
 #include "connect/formats/layout.hpp"
 #include "model/shared_library.hpp"
 #include "objects/http.hpp"
+#include "objects/names.hpp"
 
 namespace braid::connect::files {
 namespace {
@@ -35,6 +40,11 @@ std::size_t give_content(char* to, std::size_t, std::size_t room, void* rest) {
   static_cast<std::string_view*>(rest)->remove_prefix(given);
   return given;
 }
+std::size_t compare_content(char* from, std::size_t, std::size_t size, void* rest) {
+  if (!static_cast<std::string_view*>(rest)->starts_with(std::string_view(from, size))) return 0;
+  static_cast<std::string_view*>(rest)->remove_prefix(size);
+  return size;
+}
 std::size_t drop_answer(char*, std::size_t, std::size_t size, void*) {
   return size;
 }
@@ -47,6 +57,16 @@ std::string as_argument(std::string_view path) {
   for (const char c : path) text.append(c == '"' || c == '\\', '\\') += c;
   return text + '"';
 }
+
+std::string new_hidden_name() {
+  std::string bytes(12, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) != 1)
+    throw Unavailable("there are no random numbers");
+  return '.' + objects::hex_of(bytes) + ".part";
+}
+
+/// The file that a task has begun and not named. It outlasts a driver that fails, so that the next can remove it.
+thread_local std::string unnamed_file;
 
 class SftpSink final : public Sink {
  public:
@@ -64,10 +84,11 @@ class SftpSink final : public Sink {
     set(CURLOPT_XFERINFODATA, &task);
     set(CURLOPT_WRITEFUNCTION, drop_answer);
     set(CURLOPT_DIRLISTONLY, 1L);
-    perform(directory_);
-    set(CURLOPT_UPLOAD, 1L);
+    expect_done(perform(Way::down, directory_));
+    set(CURLOPT_WRITEFUNCTION, compare_content);
+    set(CURLOPT_WRITEDATA, &rest_);
     set(CURLOPT_READFUNCTION, give_content);
-    set(CURLOPT_READDATA, &unsent_);
+    set(CURLOPT_READDATA, &rest_);
     set(CURLOPT_FTP_CREATE_MISSING_DIRS, 1L);
   }
 
@@ -80,6 +101,8 @@ class SftpSink final : public Sink {
   }
 
  private:
+  enum class Way : std::uint8_t { up, down, neither };
+
   template <class Value>
   void set(CURLoption option, Value value) const {
     if (libcurl().curl_easy_setopt(handle_.get(), option, value) != CURLE_OK)
@@ -96,27 +119,55 @@ class SftpSink final : public Sink {
     if (has_key) set(CURLOPT_SSH_PRIVATE_KEYFILE, options.text("key").c_str());
   }
 
-  void perform(const std::string& path) {
+  /// The commands come behind the transfer. A star lets one fail.
+  CURLcode perform(Way way, const std::string& path, std::vector<std::string> commands = {}) {
+    std::vector<curl_slist> list(commands.size());
+    for (std::size_t i = 0; i < list.size(); ++i)
+      list[i] = {commands[i].data(), i + 1 < list.size() ? &list[i + 1] : nullptr};
+    set(CURLOPT_POSTQUOTE, list.empty() ? nullptr : list.data());
+    set(CURLOPT_UPLOAD, long{way == Way::up});
+    set(CURLOPT_NOBODY, long{way == Way::neither});
     set(CURLOPT_URL, (url_ + objects::percent_encoded(path, "/")).c_str());
-    const CURLcode result = libcurl().curl_easy_perform(handle_.get());
+    return libcurl().curl_easy_perform(handle_.get());
+  }
+  void expect_done(CURLcode result) const {
     if (result != CURLE_OK) throw Unavailable(libcurl().curl_easy_strerror(result) + std::string(": ") + error_);
   }
 
-  /// SFTP renames onto nothing that is there. The star lets a command fail.
   void upload(const std::string& folder, const std::string& name, std::string_view content) {
-    const std::string unfinished = folder + '.' + name + ".part";
-    std::string remove = "*rm" + as_argument(folder + name),
-                rename = "rename" + as_argument(unfinished) + as_argument(folder + name);
-    curl_slist second{rename.data(), nullptr}, first{remove.data(), &second};
-    unsent_ = content;
+    remove_unnamed_file();
+    unnamed_file = folder + new_hidden_name();
+    const std::string path = folder + name, rename = "rename" + as_argument(unnamed_file) + as_argument(path);
+    rest_ = content;
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
-    set(CURLOPT_POSTQUOTE, &first);
-    perform(unfinished);
+    CURLcode result = perform(Way::up, unnamed_file, {rename});
+    // SFTP renames onto nothing that is there.
+    if (result == CURLE_QUOTE_ERROR) {
+      if (has_content(path, content)) return remove_unnamed_file();
+      result = perform(Way::neither, directory_, {"*rm" + as_argument(path), rename});
+    }
+    expect_done(result);
+    unnamed_file.clear();
+  }
+
+  /// What may not be read counts as another content.
+  bool has_content(const std::string& path, std::string_view content) {
+    const std::string renaming = error_;
+    rest_ = content;
+    const CURLcode result = perform(Way::down, path);
+    if (result == CURLE_WRITE_ERROR || result == CURLE_REMOTE_ACCESS_DENIED) return false;
+    if (result != CURLE_OK) throw Unavailable(renaming + "; then: " + error_);
+    return rest_.empty();
+  }
+
+  void remove_unnamed_file() {
+    if (!unnamed_file.empty()) expect_done(perform(Way::neither, directory_, {"*rm" + as_argument(unnamed_file)}));
+    unnamed_file.clear();
   }
 
   const formats::Layout layout_;
   std::string url_, directory_;
-  std::string_view unsent_;
+  std::string_view rest_;  ///< of what is sent or compared
   char error_[CURL_ERROR_SIZE] = {};
   const std::unique_ptr<CURL, void (*)(CURL*)> handle_{libcurl().curl_easy_init(), libcurl().curl_easy_cleanup};
 };
