@@ -5,6 +5,7 @@ import json
 import socket
 import ssl
 import stat
+import struct
 import time
 
 import confluent_kafka
@@ -424,6 +425,25 @@ class Listeners(MqttCase):
         self.assertEqual(answer(HOST, header[:9], header[9:] + connect), b"\x20\x02\0\0")
         self.assertEqual([answer(HOST, connect), answer(HOST, header[:9]), answer("127.0.0.2", header + connect)], [b""] * 3)
         self.assertEqual(self.metric('proxy_headers_total{outcome="refused"}'), 3)
+
+    def test_a_connection_that_is_reset_before_it_is_accepted_does_not_pass_a_ban_of_its_address(self):
+        self.start({"node.loops": 1})
+        self.sh("braid ban add --from 127.0.0.2")
+        reader = self.subscriber("a")
+        with standing_still(self.broker.process):
+            with socket.create_connection((HOST, self.broker.ports["mqtt"]), PATIENCE_S, ("127.0.0.2", 0)) as connection:
+                connection.sendall(b"\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01a" b"\x30\x09\x00\x01abanned")
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.paho().publish("a", "allowed")
+        self.assertEqual(reader.next(), ("a", "allowed"))
+
+    def test_a_proxy_that_resets_its_check_is_not_taken_for_a_stranger(self):
+        self.start({"security.authentication": "off", "listeners.mqtt.proxy_protocol": "true", "listeners.proxies": HOST, "node.loops": 1})
+        with standing_still(self.broker.process), socket.create_connection((HOST, self.broker.ports["mqtt"])) as check:
+            check.sendall(b"PROXY UNKNOWN\r\n")
+            check.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.assertEqual(self.paho(port=self.running(haproxy(self.here, self.broker.ports["mqtt"], "send-proxy")).port).code, 0)
+        self.assertEqual(self.metric('proxy_headers_total{outcome="refused"}'), 0)
 
     def test_unix_sockets_and_a_listeners_own_limit(self):
         mqtt, http = self.here / "mqtt.sock", self.here / "http.sock"
