@@ -60,7 +60,9 @@ struct UvListener::Socket final : UvHandleOwner {
         if (errno == EAGAIN || errno == EWOULDBLOCK) return;
         return take_a_rest(errno);
       }
-      if (auto stream = UvConnection::adopt(loop, taken)) loop.call([&] { accepted(std::move(stream)); }, "listener");
+      // One that was reset while it waited has no address for bans and rules to go by, yet its bytes could be read.
+      if (auto stream = UvConnection::adopt(loop, taken); stream && !stream->peer().ip.empty())
+        loop.call([&] { accepted(std::move(stream)); }, "listener");
     }
   }
 
