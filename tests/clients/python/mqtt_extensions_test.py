@@ -339,6 +339,28 @@ class Admission(MqttCase):
         self.assertEqual(len(self.json("braid ban list")), 2)
         self.assertEqual(self.paho("x" * 1025, user="ada").code, BANNED)
 
+    def crowd_is_sent_away_by(self, name, value):
+        """The change meets some before their CONNECT, some behind their CONNACK, and some between the two."""
+        self.start({"node.loops": 1})
+        change = json.dumps({"settings": {name: value}}).encode()
+        dial = lambda port: self.enterContext(socket.create_connection((HOST, self.broker.ports[port]), PATIENCE_S))
+        admin, crowd = dial("http"), [dial("mqtt") for _ in range(300)]
+        admin.sendall(b"PATCH /api/v1/settings HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                      b"Content-Length: %d\r\n\r\n" % len(change))
+        for number, connection in enumerate(crowd):
+            connection.sendall(b"\x10\x0f\x00\x04MQTT\x04\x00\x00\x00\x00\x03%03d" % number)
+            if number == len(crowd) // 2:
+                admin.sendall(change)
+        self.assertIn(b" 200 ", admin.makefile("rb").readline())
+        for connection in crowd:
+            connection.makefile("rb").read()  # to its end
+
+    def test_a_ban_ends_clients_that_wait_for_their_connack(self):
+        self.crowd_is_sent_away_by("mqtt.bans", json.dumps([{"address": HOST}]))
+
+    def test_a_redirection_ends_clients_that_wait_for_their_connack(self):
+        self.crowd_is_sent_away_by("mqtt.redirect", "elsewhere:1883")
+
     def test_a_flapping_client_comes_in_again_when_its_ban_is_over(self):
         self.start({"mqtt.flapping.connects": 1, "mqtt.flapping.ban": "1s"})
         self.assertEqual(self.paho("a").code, 0)
