@@ -67,8 +67,10 @@ std::optional<Session::Refusal> Session::check_flags(QoS qos, bool retain) {
 
 void Session::reconsider() {
   enter([&] {
-    if (phase_ != Phase::connected || !listener_) return;
+    // Also who still waits for its CONNACK: nobody asks again when that is sent.
+    if (!listener_ || client_id_.empty() || closed_early_ || phase_ > Phase::connected) return;
     if (const auto refusal = check_redirect()) return end(refusal->reason, refusal->sentence);
+    if (!access_.is_in()) return;  // bans come behind its log-in
     // A DISCONNECT has no word for a ban.
     if (const auto refusal = check_bans()) end(ReasonCode::administrative_action, refusal->sentence);
   });
