@@ -3,7 +3,9 @@
 # Files that connectors write, as DuckDB and SQLite read them; files that they follow; and where they may not go.
 import contextlib
 import csv
+import ctypes
 import json
+import os
 import resource
 import sqlite3
 import subprocess
@@ -101,6 +103,22 @@ class Sinks(FilesCase):
         self.drained("out")
         self.assertEqual(query(f"SELECT n FROM '{self.out}/*/*.parquet' ORDER BY n"), [(1,), (2,)])
 
+    def test_a_try_that_stood_still_with_its_file_open_spoils_nothing_when_it_goes_on(self):
+        self.begin(readings=40)
+        (obstacle := self.out / f"parquet-file+sensors+0+{0:019}.parquet").mkdir()
+        libc, IN_CREATE = ctypes.CDLL(None), 0x100
+        events = self.enterContext(open(libc.inotify_init1(os.O_NONBLOCK), "rb", 0))
+        libc.inotify_add_watch(events.fileno(), bytes(self.out), IN_CREATE)
+        name = self.example("parquet-file", path="", **{"batch.time": "20ms", "retry.most": "100ms"})
+        self.wait_for(name, lambda status: "Is a directory" in status["error"])
+        of_first_try = self.out / events.read(4096)[16:].split(b"\0")[0].decode()
+        with open(of_first_try, "wb") as late:
+            obstacle.rmdir()
+            self.drained(name)
+            late.truncate()
+        self.assertEqual(sorted(self.numbers("parquet-file")), list(range(40)))
+        self.assertLessEqual(set(self.out.glob(".*")), {of_first_try})
+
     def test_parquet_has_types_nulls_and_bounds(self):
         self.begin()
         rows = [{"n": n - 5, "t": n if n % 2 else n / 4, "ok": n % 3 == 0 if n % 4 else None, "text": "é" * n, "deep": {"a": [n]}, "mixed": n or "none",
@@ -154,9 +172,16 @@ class Late(asyncssh.SFTPServer):
         with contextlib.suppress(KeyError, FileNotFoundError):
             os.remove(self.first["remove"])
         self.cut_first("rename", old)
+class Full(asyncssh.SFTPServer):
+    # Only when a file is closed does it show that half of it had no room.
+    def close(self, file):
+        if os.path.exists("full") and file.writable():
+            file.truncate(file.tell() // 2)
+            raise asyncssh.SFTPFailure("over quota")
+        super().close(file)
 async def serve():
     await asyncssh.listen("127.0.0.1", int(sys.argv[1]), server_factory=Login, server_host_keys=["key"], authorized_client_keys="key.pub",
-                          sftp_factory=Late if "late" in sys.argv else True, reuse_address=True)
+                          sftp_factory=Late if "late" in sys.argv else Full, reuse_address=True)
     await asyncio.Future()
 asyncio.run(serve())"""
 
@@ -174,6 +199,17 @@ asyncio.run(serve())"""
         lines = [line for each in self.out.glob("*/*.csv") for line in each.read_text().splitlines()[1:]]
         self.assertCountEqual([int(line.split(",")[1]) for line in lines], range(40))
         self.assertEqual([each for each in self.out.glob("*/.*") if each.stat().st_size], [])
+
+    def test_a_file_that_the_server_could_not_close_gets_no_name(self):
+        self.begin(readings=40)
+        (self.root / "full").touch()
+        name = self.example("sftp", **self.serve_files()[1], **{"batch.time": "20ms", "retry.most": "100ms"})
+        self.wait_for(name, lambda status: status["error"] or status["lag"] == 0)
+        self.assertEqual(list(self.out.glob("*/*.csv")), [])
+        (self.root / "full").unlink()
+        self.drained(name)
+        self.assertEqual(query(f"SELECT n FROM '{self.out}/*/*.csv' ORDER BY n"), [(n,) for n in range(40)])
+        self.assertEqual(list(self.out.glob("*/.*")), [])
 
     def test_each_message_is_there_once_when_the_server_was_killed(self):
         self.begin()

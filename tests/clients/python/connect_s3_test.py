@@ -137,6 +137,34 @@ class StandIns(WebCase):
         self.run_example("hdfs", url=hadoop.url)
         self.assertEqual(sum("op=RENAME" in each.path for each in hadoop.requests), 3)
 
+    def test_an_upload_to_hadoop_that_was_given_up_spoils_nothing_when_it_arrives_late(self):
+        self.begin(readings=40)
+        files, late = {}, []
+        def answer(request):
+            path, _, asked = request.path.removeprefix("/webhdfs/v1").partition("?")
+            asked = dict(urllib.parse.parse_qsl(asked))
+            match asked.get("op"):
+                case "LISTSTATUS":
+                    return {"FileStatuses": {}}
+                case "CREATE":
+                    return 307, "", {"Location": hadoop.url + path}
+                case "DELETE":
+                    return {"boolean": files.pop(path, None) is not None}
+                case "RENAME":
+                    files[late[0]] = b""
+                    files[asked["destination"]] = files.pop(path)
+                case None if len(late) < 2:  # the first is still on its way, and the second breaks off
+                    late.append(path)
+                    files[path] = request.body[:10]
+                    return 504, ""
+                case None:
+                    files[path] = request.body
+        hadoop = StandIn(self, answer)
+        self.run_example("hdfs", url=hadoop.url, format="jsonl", compression="none", columns=None)
+        files.pop(late[0], None)
+        self.assertEqual([path for path in files if not path.endswith(".jsonl")], [])
+        self.assertCountEqual([json.loads(line)["n"] for body in files.values() for line in body.splitlines()], range(40))
+
     def test_azure_and_hadoop_are_asked_in_their_own_words(self):
         self.begin(readings=1, SIGNATURE="sv=1&sig=x")
         azure = StandIn(self, lambda request: "<EnumerationResults></EnumerationResults>" if request.method == "GET" else None)
