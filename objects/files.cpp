@@ -2,11 +2,14 @@
 #include "objects/files.hpp"
 
 #include <fcntl.h>
+#include <openssl/rand.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <stdexcept>
 #include <system_error>
 
+#include "objects/names.hpp"
 #include "objects/steps.hpp"
 
 namespace braid::objects {
@@ -28,6 +31,13 @@ std::size_t step_of(std::size_t left) {
 StoreError file_error(const std::string& path) {
   const int error = errno;
   return {path + ": " + std::generic_category().message(error), error == ENOENT};
+}
+
+std::string new_hidden_name() {
+  std::string bytes(12, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) != 1)
+    throw std::runtime_error("there are no random numbers");
+  return '.' + hex_of(bytes) + std::string(kUnfinished);
 }
 
 Outcome<StoreError> write_file(const std::string& path, std::span<const Bytes> parts, bool is_synced) {

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Whole files, blocking: for the store that is a directory, and for the cache.
+// Whole files, blocking: for the store that is a directory, for the cache, and for who names a file when it is whole.
 #pragma once
 
 #include "objects/store.hpp"
@@ -14,5 +14,8 @@ StoreResult<Bytes> read_file(const std::string& path, std::uint64_t position, st
 Outcome<StoreError> sync_folder(const std::string& path);
 /// What `errno` says of it.
 StoreError file_error(const std::string& path);
+/// For the file of one try until it is whole: a late step of another, which was given up, cannot reach it. Throws
+/// when the system has no random numbers.
+std::string new_hidden_name();
 
 }  // namespace braid::objects

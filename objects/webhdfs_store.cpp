@@ -2,7 +2,12 @@
 //
 // Hadoop's WebHDFS. The name node sends who reads or writes on to a data node. A file is seen while it is written, so
 // it gets its name when it is whole.
+//
+// The tries of the tier share an unfinished name, by which `remove` finds what they leave. A late one may so get a
+// short file named, which the tier sees when it reads the end back, but never replaces one. Connectors do replace, and
+// may not read: each of their tries has a name of its own.
 #include "config/json.hpp"
+#include "objects/files.hpp"
 #include "objects/http.hpp"
 
 namespace braid::objects {
@@ -25,22 +30,11 @@ class WebHdfsStore final : public Store {
       : setting_(setting), patience_(patience), extras_(extras) {}
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
-    const std::string unfinished = key + std::string(kUnfinished);
-    const auto where = send({"PUT", url_of(unfinished, "CREATE&overwrite=true")});
-    if (!where) return Unexpected{where.error()};
-    if (where->location.empty()) return Unexpected{where->refusal()};
-    const auto written = done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
-    if (!written) return written;
-    const std::string rename = url_of(unfinished, "RENAME&destination=/" + percent_encoded(setting_.prefix + key, "/"));
-    const auto answer = send({"PUT", rename + (extras_.replaces ? "&renameoptions=OVERWRITE" : "")});
-    if (extras_.replaces && answer && answer->body.empty()) return done(answer);
-    const auto is_named = said_as("boolean", answer);
-    if (!is_named) return Unexpected{is_named.error()};
-    if (*is_named == Json(true)) return ok;
-    // An earlier try may have got through.
-    const auto there = said_as("FileStatus", send({"GET", url_of(key, "GETFILESTATUS")}));
-    if (!there) return Unexpected{there.error()};
-    return remove_file(unfinished);
+    if (!extras_.replaces) return put_through(key + std::string(kUnfinished), key, parts);
+    const std::string own = key.substr(0, key.rfind('/') + 1) + new_hidden_name();
+    const auto outcome = put_through(own, key, parts);
+    if (!outcome) static_cast<void>(remove_file(own));
+    return outcome;
   }
 
   StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
@@ -65,6 +59,24 @@ class WebHdfsStore final : public Store {
   }
 
  private:
+  Outcome<StoreError> put_through(const std::string& unfinished, const std::string& key, std::span<const Bytes> parts) {
+    const auto where = send({"PUT", url_of(unfinished, "CREATE&overwrite=true")});
+    if (!where) return Unexpected{where.error()};
+    if (where->location.empty()) return Unexpected{where->refusal()};
+    const auto written = done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
+    if (!written) return written;
+    const std::string rename = url_of(unfinished, "RENAME&destination=/" + percent_encoded(setting_.prefix + key, "/"));
+    const auto answer = send({"PUT", rename + (extras_.replaces ? "&renameoptions=OVERWRITE" : "")});
+    if (extras_.replaces && answer && answer->body.empty()) return done(answer);
+    const auto is_named = said_as("boolean", answer);
+    if (!is_named) return Unexpected{is_named.error()};
+    if (*is_named == Json(true)) return ok;
+    // An earlier try may have got through.
+    const auto there = said_as("FileStatus", send({"GET", url_of(key, "GETFILESTATUS")}));
+    if (!there) return Unexpected{there.error()};
+    return remove_file(unfinished);
+  }
+
   /// It says no of what is not there.
   Outcome<StoreError> remove_file(const std::string& path) {
     const auto said = said_as("boolean", send({"DELETE", url_of(path, "DELETE")}));

@@ -5,12 +5,14 @@
 // Parquet cannot grow, and is named and replaced as objects are.
 #include <fcntl.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 #include <cstdio>
 
 #include "config/units.hpp"
 #include "connect/files/folder.hpp"
 #include "connect/formats/layout.hpp"
+#include "objects/files.hpp"
 #include "objects/http.hpp"
 
 namespace braid::connect::files {
@@ -51,11 +53,17 @@ class FileSink final : public Sink {
     const Layout::Whole whole = layout_.whole_of(part, items, rejected);
     if (whole.content.empty()) return;
     const File folder = directory.folder(part.folder, true);
-    const std::string name = own(whole.name), unfinished = '.' + name + ".part";
-    const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_TRUNC);
-    file.write_at(0, whole.content.view());
-    file.sync();
-    if (::renameat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str()) != 0) folder.fail(name);
+    const std::string name = own(whole.name), unfinished = objects::new_hidden_name();
+    try {
+      const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_EXCL);
+      file.write_at(0, whole.content.view());
+      file.sync();
+      if (::renameat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str()) != 0)
+        folder.fail(name);
+    } catch (const Unavailable&) {
+      ::unlinkat(folder.descriptor(), unfinished.c_str(), 0);
+      throw;
+    }
     folder.sync();
   }
 

@@ -6,13 +6,12 @@
 // tries write to the same file, and a name is freed only of what has another content.
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
-#include <openssl/rand.h>
 
 #include "connect/files/folder.hpp"
 #include "connect/formats/layout.hpp"
 #include "model/shared_library.hpp"
+#include "objects/files.hpp"
 #include "objects/http.hpp"
-#include "objects/names.hpp"
 
 namespace braid::connect::files {
 namespace {
@@ -56,13 +55,6 @@ std::string as_argument(std::string_view path) {
   std::string text = " \"";
   for (const char c : path) text.append(c == '"' || c == '\\', '\\') += c;
   return text + '"';
-}
-
-std::string new_hidden_name() {
-  std::string bytes(12, '\0');
-  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) != 1)
-    throw Unavailable("there are no random numbers");
-  return '.' + objects::hex_of(bytes) + ".part";
 }
 
 /// The file that a task has begun and not named. It outlasts a driver that fails, so that the next can remove it.
@@ -136,7 +128,7 @@ class SftpSink final : public Sink {
 
   void upload(const std::string& folder, const std::string& name, std::string_view content) {
     remove_unnamed_file();
-    unnamed_file = folder + new_hidden_name();
+    unnamed_file = folder + objects::new_hidden_name();
     const std::string path = folder + name, rename = "rename" + as_argument(unnamed_file) + as_argument(path);
     rest_ = content;
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
