@@ -47,6 +47,12 @@ std::size_t compare_content(char* from, std::size_t, std::size_t size, void* res
 std::size_t drop_answer(char*, std::size_t, std::size_t size, void*) {
   return size;
 }
+/// Quotas and NFS report when a file is closed, which libcurl only mentions to who listens.
+int hear_failed_close(CURL*, curl_infotype kind, char* text, std::size_t size, void* has_failed) {
+  if (kind == CURLINFO_TEXT && std::string_view(text, size).find("Failed to close") != std::string_view::npos)
+    *static_cast<bool*>(has_failed) = true;
+  return 0;
+}
 int is_ending(void* task, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<const Task*>(task)->is_ending;
 }
@@ -74,6 +80,9 @@ class SftpSink final : public Sink {
     set(CURLOPT_NOPROGRESS, 0L);
     set(CURLOPT_XFERINFOFUNCTION, is_ending);
     set(CURLOPT_XFERINFODATA, &task);
+    set(CURLOPT_DEBUGFUNCTION, hear_failed_close);
+    set(CURLOPT_DEBUGDATA, &has_close_failed_);
+    set(CURLOPT_VERBOSE, 1L);
     set(CURLOPT_WRITEFUNCTION, drop_answer);
     set(CURLOPT_DIRLISTONLY, 1L);
     expect_done(perform(Way::down, directory_));
@@ -111,7 +120,7 @@ class SftpSink final : public Sink {
     if (has_key) set(CURLOPT_SSH_PRIVATE_KEYFILE, options.text("key").c_str());
   }
 
-  /// The commands come behind the transfer. A star lets one fail.
+  /// A star lets a command fail.
   CURLcode perform(Way way, const std::string& path, std::vector<std::string> commands = {}) {
     std::vector<curl_slist> list(commands.size());
     for (std::size_t i = 0; i < list.size(); ++i)
@@ -132,7 +141,10 @@ class SftpSink final : public Sink {
     const std::string path = folder + name, rename = "rename" + as_argument(unnamed_file) + as_argument(path);
     rest_ = content;
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
-    CURLcode result = perform(Way::up, unnamed_file, {rename});
+    has_close_failed_ = false;
+    expect_done(perform(Way::up, unnamed_file));
+    if (has_close_failed_) throw Unavailable("the file cannot be closed: the server has no room for it, or is gone");
+    CURLcode result = perform(Way::neither, directory_, {rename});
     // SFTP renames onto nothing that is there.
     if (result == CURLE_QUOTE_ERROR) {
       if (has_content(path, content)) return remove_unnamed_file();
@@ -160,6 +172,7 @@ class SftpSink final : public Sink {
   const formats::Layout layout_;
   std::string url_, directory_;
   std::string_view rest_;  ///< of what is sent or compared
+  bool has_close_failed_ = false;
   char error_[CURL_ERROR_SIZE] = {};
   const std::unique_ptr<CURL, void (*)(CURL*)> handle_{libcurl().curl_easy_init(), libcurl().curl_easy_cleanup};
 };
