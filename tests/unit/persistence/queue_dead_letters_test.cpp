@@ -201,6 +201,19 @@ TEST_CASE("a limit in bytes that comes later begins with the bytes that are ther
   CHECK(world.queue->bytes() == 10);
 }
 
+TEST_CASE("a limit in bytes that came just before a crash does not count what had left out of order") {
+  QueueHarness world;
+  world.publish({"1", "taken out", "22", "333", "4444"});
+  world.flush();
+  REQUIRE(world.queue->take_out(0, Offset(1), 9));
+  world.flush();
+  world.settings.max_length_bytes = 10;
+  world.open();
+  world.pump();
+  CHECK(world.queue->ready() == 4);
+  CHECK(world.queue->bytes() == 10);
+}
+
 TEST_CASE("what happens while bytes are counted does not falsify the count") {
   QueueHarness world;
   world.publish({"1", "22", "333"});

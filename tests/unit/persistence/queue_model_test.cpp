@@ -226,7 +226,7 @@ void count_beside_model(std::uint64_t seed) {
         settings.max_length_bytes = below(2) ? std::optional(below(600)) : std::nullopt;
         world.queue->change(settings);
         world.queue->touch_positions();
-        world.flush();
+        if (below(2)) world.flush();
         break;
       case 9:
         world.answer_all();
