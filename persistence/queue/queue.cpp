@@ -408,9 +408,9 @@ std::vector<Queue::Change> Queue::changes(bool everything) {
       pages.erase(std::unique(pages.begin(), pages.end()), pages.end());
     }
     const std::uint64_t front = static_cast<std::uint64_t>(cursor.first().value) / QueueCursor::kPageOffsets;
-    // What leaves out of order moves no offset. Were its bytes counted after a crash, a limit would drop what fits.
-    const bool has_other_bytes = settings_.max_length_bytes && !pages.empty();
-    if (everything || has_other_bytes || cursor.first() != level.kept_first || cursor.next() != level.kept_next ||
+    // What leaves out of order moves no offset. Were its bytes counted after a crash, a limit would drop what fits,
+    // and one may come at any time.
+    if (everything || !pages.empty() || cursor.first() != level.kept_first || cursor.next() != level.kept_next ||
         cursor.end() != level.kept_end) {
       level.kept_first = cursor.first();
       level.kept_next = cursor.next();
