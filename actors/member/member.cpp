@@ -47,6 +47,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.place.receive = [this](NodeId from, cluster::Cargo cargo) {
       std::visit([&](auto& each) { options_.link->deliver(from, std::move(each)); }, cargo);
     };
+    options_.place.data_node = [this] { return data_node_with_lease(); };
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
     connect_link();
     refresh_trust();
@@ -209,10 +210,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     return dues_.owed_for_loans();
   }
 
+  bool is_lease_over(NodeId node) const {
+    return replica_ && member::is_lease_over(status_, node, pulsed_at_ms(replica_->pulses(), node), loop().now_ms());
+  }
+  /// Without one it asks a majority before it reads from clients again. No pulse comes from this node itself.
+  std::optional<NodeId> data_node_with_lease() const {
+    return noted_ && !is_lease_over(noted_->replica.node) ? data_node() : std::nullopt;
+  }
+
   Situation situation() {
-    const NodeId node = *data_node();
-    const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && replica_ &&
-                        is_lease_over(status_, node, pulsed_at_ms(replica_->pulses(), node), loop().now_ms());
+    const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && is_lease_over(*data_node());
     return {status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
             makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
             has_disk_failed_};

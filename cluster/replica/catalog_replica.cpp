@@ -102,9 +102,14 @@ void CatalogReplica::apply(std::vector<Bytes> commands, Answer answer) {
     propose(std::move(commands[i]), [this, batch, i](ApplyResult result) {
       batch->results[i] = std::move(result);
       if (--batch->missing != 0) return;
-      const auto answer_all = [batch] { batch->answer(std::move(batch->results)); };
-      if (is_stopped_) return answer_all();
-      spreading_.add(context_.published.applied_index, loop_.now_ms(), answer_all);
+      if (is_stopped_) return batch->answer(std::move(batch->results));
+      spreading_.add(context_.published.applied_index, loop_.now_ms(), [batch](bool lacks_data_node) {
+        // Refusals too: "the topic exists" is relied on as "it was made" is.
+        if (lacks_data_node)
+          std::ranges::fill(batch->results, refused_command(Errc::unknown_outcome,
+                                                            "the node that leads the shards is behind on the catalog"));
+        batch->answer(std::move(batch->results));
+      });
       wake();
     });
 }
@@ -142,7 +147,8 @@ void CatalogReplica::end_turn() {
     context_.requests.answer_reads(RaftIndex{context_.published.applied_index});
   }
   if (!spreading_.is_empty())
-    spreading_.answer_due(presence_ && !presence_->ending() ? presence_->peers() : PeerIndexes(), loop_.now_ms());
+    spreading_.answer_due(presence_ && !presence_->ending() ? presence_->peers() : PeerIndexes(),
+                          context_.options.data_node(), is_stopped_ ? INT64_MAX : loop_.now_ms());
   if (!context_.log_worker.is_idle() || !context_.catalog_worker.is_idle()) return;
   if (presence_ && presence_->ending()) conclude(*presence_->ending());
   if (closed_)
