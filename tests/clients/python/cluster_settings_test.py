@@ -3,6 +3,7 @@
 # What all nodes share beside topics: settings, users and rules.
 import concurrent.futures
 import http.client
+import json
 import re
 import signal
 import socket
@@ -92,6 +93,7 @@ class SharedSettings(ClusterCase):
         self.assertNotIn("hidden", one.text() + str(settings_of(one)))
         one.braid("settings", "reset", "kafka.default_partitions")
         self.assertEqual(one.braid("topic", "create", "t")["partitions"], 2)
+        one.braid("settings", "set", "security.authentication", "auto")  # which only a cluster refuses
 
 
 class SharedUsers(ClusterCase):
@@ -159,6 +161,25 @@ class SharedUsers(ClusterCase):
         self.start(*nodes)
         eventually(lambda: [node.probe("/api/v1/topics") for node in nodes] == [401] * 3)
         nodes[2].says("has the password")
+
+    def test_no_node_on_loopback_takes_back_the_log_in_that_another_needs(self):
+        """The data node judges MQTT's clients, whichever way they come, and by `auto` it would ask none."""
+        self.log_in(PASSWORD)
+        one, two, three = nodes = self.seeds(f"security.admin_password={PASSWORD}")
+        # Others reach it through that.
+        three.settings += ["listeners.proxies=127.0.0.1", "listeners.more=" + json.dumps(
+            [{"name": "balancer", "protocol": "http", "bind": HOST, "port": three.held_for_nodes.numbers[1], "proxy_protocol": True}])]
+        self.assertIs(self.serving(*self.whole(*self.start(*nodes))), one)
+        eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes))
+        admin = Mqtt(three.ports["mqtt"], "admin")
+        for node in nodes:
+            for words in (["reset", "security.authentication"], ["set", "mqtt.max_subscriptions=1", "security.authentication=auto"]):
+                self.assertIn("say `required` or `off`", node.tries("settings", *words).stderr)
+                self.assertNotEqual(Mqtt(three.ports["mqtt"]).code, 0)
+        # Other terms, however briefly, would have ended its connection.
+        self.assertEqual([admin.subscribe("a"), admin.subscribe("b")], [1, 1])
+        two.tries("settings", "set", "security.authentication", "off")  # which ends its own connection
+        eventually(lambda: one.probe("/api/v1/topics") == 200)
 
     def test_of_changes_through_all_nodes_at_once_none_overwrites_another(self):
         nodes = self.formed()
