@@ -201,6 +201,9 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     if (const auto status = services_.member->status();
         status && setting->since_version > status->replica.roster.version())
       return invalid_setting(name + ": first upgrade all nodes");
+    // The data node would go by its own listeners, for the clients of all nodes; and no node knows those of the others.
+    if (services_.member->status() && name == "security.authentication" && *value == setting->get({}))
+      return invalid_setting(name + ": a cluster only begins with `auto`; say `required` or `off`");
     // In a cluster no node goes back to a value of its own.
     if (!text && services_.member->status()) text = usual;
     shared.erase(name);
