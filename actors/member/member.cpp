@@ -8,6 +8,7 @@
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
+#include "actors/member/common_login.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/kafka_dues.hpp"
@@ -81,6 +82,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     tenure_.follow(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
     if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
+    if (change.settings) login_.follow(shared_, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();
     if (options_.duty != Duty::waiting) return;
     if (const auto read = follow_accounts(accounts_, change); !read) return end(read.error());
@@ -199,9 +201,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       if (first_administrator_ && !accounts_.has_administrator())
         return first_administrator_->command(accounts_).value_or({});
     }
-    // Users are the cluster's: a node on loopback must not stay open beside one that is not.
-    if (in_force_.security.authentication == Authentication::automatic && needs_login(in_force_))
-      return encode(SetClusterSettings{{{"security.authentication", "required"}}});
+    if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
@@ -326,7 +326,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                                  has_new_epoch_ |= begins_epoch;
                                  go_on(round);
                                }));
-    if (!is_start_due() && !is_promotion_due()) return;
+    if ((!is_start_due() && !is_promotion_due()) || login_.is_unknown_to(data_node(), status_.peers)) return;
     replica_->load_published(guard([this, round](CatalogContents contents) {
       if (!is_at_work()) return;
       if (is_start_due()) return hand_over(std::move(contents));
@@ -474,6 +474,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   SharedSettings shared_;
   cluster::Facts facts_;
   TenureMark tenure_;
+  CommonLogin login_;
   std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
   cluster::Wishes wishes_;
   bool has_authority_ = false;
