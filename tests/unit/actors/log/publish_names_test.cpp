@@ -49,6 +49,25 @@ struct NamedLog : JournalFixture {
     loop.run();
     return is_stored;
   }
+  /// As the host of the queues does it, but for the revocation. It does not wait.
+  void submit_for_sessions(std::uint64_t name, const std::vector<QueueId>& queues, Errc expected) {
+    std::vector<PartitionId> logs;
+    for (const QueueId queue : queues) logs.push_back(queue_partition(queue, 0));
+    REQUIRE(names->note(*shard, {&name, 1}, now, {logs.front(), shard->state(logs.front()).end}, queues) == Errc::none);
+    REQUIRE(submit_shared(logs, plain_batch(0), 1, [expected](Errc error) { CHECK(error == expected); }) == Errc::none);
+  }
+  void end_session(QueueId queue) {
+    REQUIRE(shard->drop(queue_partition(queue, 0), [](Errc) {}) == Errc::none);
+  }
+  /// The next write fails. Its notes and drops are written again, and the power fails before what would revoke them.
+  Names names_behind_failed_write() {
+    disk.fail(SimDisk::Operation::write, 1, 1'000'000);
+    loop.run();
+    disk.heal();
+    REQUIRE(append(kSecond, plain_batch(1)) == Errc::none);
+    restart();
+    return load();
+  }
   /// The disk is well again, and a message without a name takes the next place.
   Names names_behind_next_start() {
     disk.heal();
@@ -61,6 +80,9 @@ struct NamedLog : JournalFixture {
   std::optional<ShardLog> shard;
 };
 
+const std::vector<QueueId> kSessions{session_queue(ShardId(1), 1), session_queue(ShardId(1), 2),
+                                     session_queue(ShardId(1), 3)};
+
 }  // namespace
 
 TEST_CASE("the name of a publish that was not stored does not count for the message that has its place") {
@@ -71,6 +93,58 @@ TEST_CASE("the name of a publish that was not stored does not count for the mess
   log.disk.fail_any(nth, failures);
   const bool is_stored = log.publish(2);
   CHECK(log.names_behind_next_start() == (is_stored ? NamedLog::Names{1, 2} : NamedLog::Names{1}));
+}
+
+TEST_CASE("the names of a partition's very first messages do not count when these were not written") {
+  NamedLog log;
+  for (const std::uint64_t name : {1, 2, 3}) {
+    REQUIRE(log.names->note(*log.shard, {&name, 1}, log.now, {kFirst, log.shard->state(kFirst).end}) == Errc::none);
+    REQUIRE(log.submit(kFirst, plain_batch(0), 1, [](Errc error) { CHECK(error != Errc::none); }) == Errc::none);
+  }
+  CHECK(log.names_behind_failed_write().empty());
+}
+
+TEST_CASE("the names of a session's very first messages do not count when these were not written") {
+  NamedLog log;
+  for (const std::uint64_t name : {1, 2, 3}) log.submit_for_sessions(name, kSessions, Errc::storage_failed);
+  CHECK(log.names_behind_failed_write().empty());
+}
+
+TEST_CASE("the name of a message that was not written does not count because one of its sessions has ended") {
+  const std::size_t ended = GENERATE(0u, 1u, 2u);
+  CAPTURE(ended);
+  NamedLog log;
+  // The logs are of different lengths, so that no one's end does for another's.
+  for (const QueueId queue : {kSessions[0], kSessions[1], kSessions[1], kSessions[2], kSessions[2], kSessions[2]})
+    REQUIRE(log.append(queue_partition(queue, 0), plain_batch(1)) == Errc::none);
+  log.submit_for_sessions(1, kSessions, Errc::storage_failed);
+  log.end_session(kSessions[ended]);
+  CHECK(log.names_behind_failed_write().empty());
+}
+
+TEST_CASE("the name of a message counts while any of the sessions that have it is left") {
+  const std::size_t left = GENERATE(0u, 1u, 2u);
+  const bool is_very_first = GENERATE(true, false);
+  CAPTURE(left, is_very_first);
+  NamedLog log;
+  if (!is_very_first)
+    for (const QueueId queue : {kSessions[0], kSessions[0], kSessions[0], kSessions[1], kSessions[1], kSessions[2]})
+      REQUIRE(log.append(queue_partition(queue, 0), plain_batch(1)) == Errc::none);
+  log.submit_for_sessions(1, kSessions, Errc::none);
+  for (const QueueId queue : kSessions)
+    if (queue != kSessions[left]) log.end_session(queue);
+  log.loop.run();
+  CHECK(log.names_behind_next_start() == PublishNames::spread(NamedLog::Names{1}, {&kSessions[left], 1}));
+}
+
+TEST_CASE("the name of a message counts only for those sessions for which it was written again behind a failed sync") {
+  NamedLog log;
+  const std::uint64_t name = 1;
+  const PartitionId first = queue_partition(kSessions[0], 0);
+  REQUIRE(log.names->note(*log.shard, {&name, 1}, log.now, {first, Offset(0)}, kSessions) == Errc::none);
+  // The journal does that for one after the other, and the power fails behind the first.
+  REQUIRE(log.append(first, plain_batch(0)) == Errc::none);
+  CHECK(log.names_behind_next_start() == PublishNames::spread({&name, 1}, {&kSessions[0], 1}));
 }
 
 TEST_CASE("names outlast a start at which the disk refuses them, and one without its message does not") {
