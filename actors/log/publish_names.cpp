@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::int64_t kMarkMs = 60'000;
 constexpr std::uint64_t kMarkNames = 4096;
+/// A log is looked up for every nine bytes of partial notes.
+constexpr std::uint32_t kReadBytes = 256u << 10;
 /// No log ever goes there.
 constexpr Offset kNowhere{INT64_MAX};
 
@@ -23,6 +25,16 @@ std::vector<QueueId> take_queues(ByteReader& in) {
   std::vector<QueueId> queues;
   while (in.remaining() >= sizeof(std::uint64_t)) queues.emplace_back(in.u64());
   return queues;
+}
+
+/// Leaves those that go further than they did before their entry. Its fate is not the same in all: some are dropped,
+/// and behind a failed sync it is written again for one after the other.
+void keep_grown(std::vector<QueueId>& queues, const ShardLog& log, ByteReader ends) {
+  std::size_t kept = 0;
+  for (const QueueId queue : queues)
+    if (const Offset end(ends.zigzag64()); !ends.failed() && log.state(queue_partition(queue, 0)).end > end)
+      queues[kept++] = queue;
+  queues.resize(kept);
 }
 
 }  // namespace
@@ -46,7 +58,8 @@ Errc PublishNames::note(ShardLog& log, std::span<const std::uint64_t> names, Tim
   return refused;
 }
 
-/// The key is the place of the message, and behind it the queues of a partial note.
+/// The key is the place of the message, and behind it the queues of a partial note. Where each of these ends is in a
+/// header. Older versions neither write nor read that: there the place in the first queue stands for all.
 void PublishNames::write_placed(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, Place message,
                                 std::span<const QueueId> queues) {
   if (names.empty()) return;
@@ -54,7 +67,11 @@ void PublishNames::write_placed(ShardLog& log, std::span<const std::uint64_t> na
   key.u64(message.partition.value);
   key.i64(message.offset.value);
   for (const QueueId queue : queues) key.u64(queue.value);
-  write(queues.empty() ? whole_ : partial_, log, key.view(), names, names.size() * (1 + queues.size()), now);
+  if (queues.empty()) return write(whole_, log, key.view(), names, names.size(), now);
+  ByteWriter ends;
+  if (message.offset != kNowhere)
+    for (const QueueId queue : queues) ends.zigzag64(log.state(queue_partition(queue, 0)).end.value);
+  write(partial_, log, key.view(), names, names.size() * (1 + queues.size()), now, ends.view());
 }
 
 void PublishNames::note_later(ShardLog& log, std::uint64_t name) {
@@ -84,9 +101,12 @@ void PublishNames::write_owed(Timestamp now) {
 }
 
 void PublishNames::write(Logs& logs, ShardLog& log, std::optional<std::string_view> key,
-                         std::span<const std::uint64_t> names, std::uint64_t counted, Timestamp now) {
+                         std::span<const std::uint64_t> names, std::uint64_t counted, Timestamp now,
+                         std::string_view ends) {
+  const HeaderView header{"ends", ends};
   BatchBuilder builder;
-  builder.add(now, key, std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()));
+  builder.add(now, key, std::string_view(reinterpret_cast<const char*>(names.data()), names.size_bytes()),
+              std::span(&header, ends.empty() ? 0u : 1u));
   const PartitionId partition = logs.of(log);
   const Offset end = log.state(partition).end;
   Bytes batch = builder.finish();
@@ -143,7 +163,8 @@ void PublishNames::read_on(const std::shared_ptr<Reading>& reading, const Logs& 
   const Offset end = log.state(partition).end;
   if (from >= end)
     return &logs == &whole_ ? read_on(reading, partial_, log.state(partial_.of(log)).log_start) : finish(*reading);
-  const ReadRequest request{.partition = partition, .from = from, .limit = end, .with_base_offsets = true};
+  const ReadRequest request{
+      .partition = partition, .from = from, .limit = end, .max_bytes = kReadBytes, .with_base_offsets = true};
   log.read(request, [this, reading, &logs, partition, from, failures](ReadResult read) {
     if (read.error == Errc::storage_failed) {
       if (failures == 1)
@@ -192,14 +213,16 @@ void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) 
       ByteReader in(walker->share(*record.key));
       const PartitionId partition(in.u64());
       const Offset offset(in.i64());
-      if (in.remaining() > 0) names = spread(names, take_queues(in));
+      std::vector<QueueId> queues = take_queues(in);
+      HeaderView ends;
+      const bool has_ends = record.headers.next(ends) && ends.value;
+      if (has_ends) keep_grown(queues, reading.log, ByteReader(walker->share(*ends.value)));
+      names = spread(names, queues);
       if (offset == kNowhere) {
         for (const std::uint64_t name : names) reading.revoked[name] = reading.names.size();
         continue;
       }
-      // A log that had records and is gone was dropped behind the message, and other queues of its entry have that.
-      const bool is_dropped = offset.value > 0 && !reading.log.knows(partition);
-      if (!is_dropped && reading.log.state(partition).end <= offset) continue;
+      if (has_ends ? queues.empty() : reading.log.state(partition).end <= offset) continue;
     }
     reading.names.insert(reading.names.end(), names.begin(), names.end());
   }

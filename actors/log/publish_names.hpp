@@ -4,14 +4,16 @@
 // broker ended before it could answer; then somebody has to know what of it was done. So such a message has a name,
 // kept with its sender's session before anything else is done with it. Whoever stores the message in a shard notes the
 // name there, right in front of the message, with the offset that the message gets: after a restart the name counts if
-// the log goes that far. So both are there or neither, wherever the end cut the journal off.
+// the log goes that far. So both are there or neither, wherever the end cut the journal off. A log that is not there
+// proves nothing: it may have been dropped with the message or without it, or have never reached the disk.
 //
 // A name is noted for a place: a partition, a shard's sessions, a shared subscription. Names are of use after a restart
 // only, to senders who come back within the hour; older ones go.
 //
 // Sessions may get a message in many entries, of which any may fail or be the last of its log. So each has a *partial*
-// note, for its own queues. These are many: they have a log of their own, which is kept for seconds. What is to be
-// known for longer is noted *later*, when all entries are answered: the places' names if none has failed.
+// note, for its own queues, which counts for those of them that go that far. These notes are many: they have a log of
+// their own, which is kept for seconds. What is to be known for longer is noted *later*, when all entries are
+// answered: the places' names if none has failed.
 //
 // Notes are never taken back, whatever the disk does: a start trims those that it has written anew, and a place that
 // was revoked is given to the next message, without waiting for either. So they stay in memory while the disk does not
@@ -109,7 +111,7 @@ class PublishNames {
   void write_owed(Timestamp now);
   /// Without a key the names count whatever becomes of the log behind them.
   void write(Logs& logs, ShardLog& log, std::optional<std::string_view> key, std::span<const std::uint64_t> names,
-             std::uint64_t counted, Timestamp now);
+             std::uint64_t counted, Timestamp now, std::string_view ends = {});
   struct Reading {
     ShardLog& log;
     Timestamp now;

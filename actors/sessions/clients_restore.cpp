@@ -238,7 +238,7 @@ void Registry::loaded(Shard& shard) {
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
   if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
-  // Before any queue is dropped: that would seem to have had all that was noted for it.
+  // Before any queue is dropped: it may be the last to show that a message was stored.
   load_names(shard.id, [this, &shard] { adopt_some(shard); });
 }
 
