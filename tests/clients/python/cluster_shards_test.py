@@ -215,6 +215,18 @@ class Failover(ShardsCase):
         eventually(lambda: sums(nodes, "led", "followed", "under_replicated", "leaderless") == [256, 512, 0, 0] and behind() == [0, 0, 0])
         is_named = lambda: f"broker {three.id} at" in self.kcat(one, "-L")
         eventually(is_named)
+
+        def offline(request, version):
+            with socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S) as connection:
+                told = ask(connection, request, version, name="all", cursor=None)
+            return [(sorted(each), gone) for each, gone in zip(found(told, "replica_nodes"), found(told, "offline_replicas"))]
+
+        def are_offline(*gone):
+            for question in [("Metadata", 5), ("Metadata", 9), ("DescribeTopicPartitions", 0)]:
+                seen = lambda: offline(*question)
+                eventually(lambda: seen() == [(sorted(node.id for node in nodes), [node.id for node in gone])], seen)
+
+        are_offline()
         began = time.monotonic()
         three.kill()
         eventually(lambda: sums([one, two], "under_replicated") == [256] and behind() == [0, 0, 1])
@@ -226,8 +238,10 @@ class Failover(ShardsCase):
         self.fill(one, "all", ["leader"], "-X", "acks=1")
         eventually(lambda: not is_named(), pause_s=0.2)
         self.assertGreater(time.monotonic() - began, 7, "a lost broker stays in Metadata for as long as in Kafka")
+        are_offline(three)
         self.start(three)
         self.whole(*nodes)
+        are_offline()
         self.fill(one, "all", ["again"])
         self.assertEqual(self.records(one, "all"), ["three", "leader", "again"])
         for node in (one, three):
