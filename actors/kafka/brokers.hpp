@@ -5,6 +5,7 @@
 // guest (cluster/shards/loans.hpp). Any thread may look.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -36,7 +37,7 @@ struct Brokers {
     return topic.durability == Durability::memory ? std::vector{leader} : nodes;
   }
 
-  /// Fills in leader, epoch, replicas and those in sync, of a partition of Metadata or DescribeTopicPartitions.
+  /// Fills in leader, epoch, replicas, those in sync and those offline, for Metadata or DescribeTopicPartitions.
   template <class Place>
   void describe(const Topic& topic, const PartitionPlacement& partition, Place& place) const {
     place.leader_id = leader_of(partition.shard);
@@ -44,6 +45,10 @@ struct Brokers {
     place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard));
     place.isr_nodes = keeping(topic.settings, in_sync_of(partition.shard));
     if (std::ranges::count(place.isr_nodes, place.leader_id) == 0) place.isr_nodes.push_back(place.leader_id);
+    // As in Kafka: those that Metadata does not name as brokers, and never who is said to lead.
+    for (const std::int32_t id : place.replica_nodes)
+      if (id != place.leader_id && std::ranges::count(reached, id, &Broker::id) == 0)
+        place.offline_replicas.push_back(id);
   }
   std::int32_t leader_of(ShardId shard) const { return loans->of(shard).borrower.value_or(NodeId{leader}).value; }
   /// Its preferred leader first: the one that was wished, else the one that it has.
