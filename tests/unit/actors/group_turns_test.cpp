@@ -56,6 +56,19 @@ class Crowd : public Pinned<caf::event_based_actor> {
           SyncGroup{"g", state_->members[i].id, {}, {}, {}, state_->members[i].generation, {}},
           [this, i](const SyncedGroup& synced) { state_->members[i].assignment = synced.assignment.view(); });
   }
+  /// Members of KIP-848, of which nothing is noted.
+  void consumers_join(std::size_t first, std::size_t count) {
+    for (std::size_t i = first; i < first + count; ++i) {
+      ConsumerHeartbeat request;
+      request.group = "g";
+      request.member = "one-of-very-many-members-" + std::to_string(i);
+      request.client_id = "one of very many clients";
+      request.rebalance_timeout_ms = 60'000;
+      request.names = std::make_shared<const std::set<std::string>>(std::set<std::string>{"t"});
+      request.owned = std::make_shared<const PartitionSet>();
+      ask<ConsumerTold>(std::move(request), [](const ConsumerTold&) {});
+    }
+  }
 
  private:
   template <class Reply, class Request, class Done>
@@ -75,10 +88,7 @@ class Crowd : public Pinned<caf::event_based_actor> {
 };
 
 struct LargeGroup {
-  LargeGroup()
-      : world([](Settings& settings) { settings.kafka_protocol.group_max_size = kMembers + 1; }),
-        leader(world.client()),
-        crowd(std::make_shared<Crowd::State>()) {
+  LargeGroup() : leader(world.client()), crowd(std::make_shared<Crowd::State>()) {
     leader_id = alone(leader, "g");
     actor =
         spawn_on<Crowd>(world.machine().loop(0),
@@ -155,6 +165,29 @@ TEST_CASE("thousands of members join, are assigned, described, and go, without h
     CHECK(client.call<DescribeGroupsResponse>(describe, 5).groups.at(0).members.size() == kMembers + 1);
     check_turns(machine);
   }
+}
+
+TEST_CASE("ten thousand consumers are restored without holding up anybody") {
+  constexpr std::size_t consumers = 10'000, at_once = 500;
+  LargeGroup group;
+  auto& machine = group.world.machine();
+  group.world.create_topic("t", 100);
+  LeaveGroupRequest leave;
+  leave.group_id = Text("g");
+  leave.member_id = Text(group.leader_id);
+  REQUIRE(group.leader.call<LeaveGroupResponse>(leave, 1).error_code == ErrorCode::none);
+  for (std::size_t first = 0; first < consumers; first += at_once) {
+    group.in_crowd([&](Crowd& all) { all.consumers_join(first, at_once); });
+    REQUIRE(group.wait_for(at_once));
+    REQUIRE(group.crowd->failures == 0);
+  }
+  group.world.restart();
+  watch_turns(machine);
+  auto& client = group.world.client();
+  group.world.world().run_for(1000);
+  check_turns(machine);
+  const auto described = client.call<ConsumerGroupDescribeResponse>(ConsumerGroupDescribeRequest{{Text("g")}}, 1);
+  CHECK(described.groups.at(0).members.size() == consumers);
 }
 
 }  // namespace braid::test
