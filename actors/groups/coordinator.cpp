@@ -168,10 +168,8 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
   Entry& entry = groups_[group];
   if (entry.actor) return entry;
   shard.table.add_group(group);
-  std::optional<GroupSnapshot> restored;
   const OffsetTable::Group* kept = shard.table.find(group);
   if (!kept->record.empty()) {
-    restored = decode_group(kept->record);
     // Until the group says so itself.
     entry.is.protocol_type = kept->protocol_type;
     entry.is.state = kept->has_members ? GroupState::stable : GroupState::empty;
@@ -185,7 +183,7 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
     return its;
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
-                                     std::move(restored), kept->consumers);
+                                     kept->record, kept->consumers);
   monitor(entry.actor);
   by_actor_[entry.actor.id()] = group;
   return entry;

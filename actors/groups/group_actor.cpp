@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 
+#include "actors/core/work_elsewhere.hpp"
+#include "actors/groups/offsets_records.hpp"
 #include "model/portion.hpp"
 #include "runtime/catching_up.hpp"
 #include "runtime/freed_memory.hpp"
@@ -16,59 +19,122 @@ using kafka::ErrorCode;
 
 namespace {
 constexpr std::size_t kAnswersAtOnce = 500;
+/// Records of some hundred members, each of which counts for so much more: they are restored in a millisecond or two.
+constexpr std::size_t kRestoredHereBytes = 128u << 10, kRestoredMemberBytes = 128;
+
+/// A group on its way from its records; nobody else has any of it, so any thread may work on it.
+struct StoredGroup {
+  Bytes record;
+  OffsetTable::Consumers members;
+  Group classic;
+  std::unique_ptr<ConsumerGroup> consumers = {};
+  ConsumerChanges unreadable = {};
+
+  std::size_t bytes() const {
+    std::size_t all = record.size();
+    for (const auto& [id, member] : members) all += kRestoredMemberBytes + member.size();
+    return all;
+  }
+  void restore(std::int64_t now_ms) {
+    if (consumers) return restore_consumers(now_ms);
+    if (auto generation = decode_group(record)) classic.restore(std::move(*generation), now_ms);
+  }
+  void restore_consumers(std::int64_t now_ms) {
+    const OffsetTable::Consumers records = std::exchange(members, {});
+    const bool streams = consumers->kind() == GroupKind::streams;
+    KnownSubscriptions known;
+    for (const auto& [id, encoded] : records) {
+      if (id.empty() && streams)
+        if (const auto topology = StreamsTopology::read(encoded)) consumers->set_topology(*topology);
+      if (id.empty()) continue;
+      if (auto member = decode_consumer(encoded, known); member && (!streams || consumers->topology()))
+        consumers->restore(id, std::move(*member), now_ms);
+      else
+        unreadable[id] = std::nullopt;
+    }
+  }
+};
 }  // namespace
+
+template <class Request, class Answer, class Handler>
+auto GroupActor::when_restored(Handler handler) {
+  return [this, handler](const Request& request) -> caf::result<Answer> {
+    ++handled_;
+    if (!is_restoring_) return handler(request);
+    Answer refused;
+    refused.error = ErrorCode::coordinator_load_in_progress;
+    if constexpr (std::is_same_v<Request, JoinGroup>) refused.member = request.member;
+    return refused;
+  };
+}
 
 GroupActor::behavior_type GroupActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { asker_gone(down.source.id()); });
-  if (!restored_consumers_.empty()) {
-    restore_consumers();
-  } else if (restored_) {
-    group_.restore(*std::exchange(restored_, std::nullopt), loop().now_ms());
-    GroupAnswers none;
-    settle(none);
-  }
+  if (!stored_record_.empty() || !stored_consumers_.empty()) restore();
   return {
-      [this](const JoinGroup& request) { return join(request); },
-      [this](const SyncGroup& request) { return sync(request); },
-      [this](const GroupHeartbeat& request) -> caf::result<GroupError> {
-        ++handled_;
+      when_restored<JoinGroup, JoinedGroup>([this](const JoinGroup& request) { return join(request); }),
+      when_restored<SyncGroup, SyncedGroup>([this](const SyncGroup& request) { return sync(request); }),
+      when_restored<GroupHeartbeat, GroupError>([this](const GroupHeartbeat& request) -> caf::result<GroupError> {
         if (consumers_) return answer_when_kept(GroupError{consumers_->heartbeat(request, loop().now_ms())});
         const GroupError answer{group_.heartbeat(request, loop().now_ms())};
         set_timer();
         return answer;
-      },
-      [this](const LeaveGroup& request) { return leave(request); },
-      [this](const CheckCommit& check) {
-        ++handled_;
+      }),
+      when_restored<LeaveGroup, LeftGroup>([this](const LeaveGroup& request) { return leave(request); }),
+      when_restored<CheckCommit, GroupError>([this](const CheckCommit& check) {
         const GroupError answer{check_commit(*check.request)};
         set_timer();
         return answer;
-      },
-      [this](const CheckFetcher& check) {
-        ++handled_;
+      }),
+      when_restored<CheckFetcher, GroupError>([this](const CheckFetcher& check) {
         return GroupError{consumers_ ? consumers_->check_fetcher(check) : ErrorCode::none};
-      },
-      [this](const DescribeGroup&) {
-        ++handled_;
-        return consumers_ ? GroupDescription{} : group_.describe();
-      },
-      [this](const CloseIfEmpty&) {
-        ++handled_;
+      }),
+      when_restored<DescribeGroup, GroupDescription>(
+          [this](const DescribeGroup&) { return consumers_ ? GroupDescription{} : group_.describe(); }),
+      when_restored<CloseIfEmpty, GroupError>([this](const CloseIfEmpty&) {
         if ((consumers_ ? consumers_->members() : group_.members()) > 0) return GroupError{ErrorCode::non_empty_group};
         consumers_.reset();
         GroupAnswers answers;
         group_.close(answers);
         settle(answers);
         return GroupError{};
-      },
+      }),
       [this](const EndGroup&) { quit(); },
-      [this](const ConsumerHeartbeat& request) { return heartbeat(request); },
-      [this](const DescribeConsumers& request) {
-        ++handled_;
+      when_restored<ConsumerHeartbeat, ConsumerTold>(
+          [this](const ConsumerHeartbeat& request) { return heartbeat(request); }),
+      when_restored<DescribeConsumers, ConsumersDescribed>([this](const DescribeConsumers& request) {
         return consumers_ && consumers_->kind() == request.kind ? consumers_->describe()
                                                                 : ConsumersDescribed{ErrorCode::group_id_not_found};
-      },
+      }),
   };
+}
+
+void GroupActor::restore() {
+  const auto stored = std::make_shared<StoredGroup>(StoredGroup{
+      std::exchange(stored_record_, {}), std::exchange(stored_consumers_, {}), Group(limits_(GroupKind::classic))});
+  if (!stored->members.empty()) {
+    const Generation last = decode_group(stored->record).value_or(Generation{});
+    const GroupKind kind = kind_of_type(last.protocol_type);
+    stored->consumers = std::make_unique<ConsumerGroup>(directory_, limits_(kind), last.generation, kind);
+  }
+  const auto work = [stored, now_ms = loop().now_ms()] { stored->restore(now_ms); };
+  const auto begin = [this, stored] {
+    is_restoring_ = false;
+    group_ = std::move(stored->classic);
+    consumers_ = std::move(stored->consumers);
+    if (!stored->unreadable.empty()) {
+      BRAID_LOG_LIMITED(error, "group", {{"group", id_}},
+                        "the records of {} members cannot be read: they have to join again", stored->unreadable.size());
+      unkept_ = std::move(stored->unreadable);
+    }
+    GroupAnswers none;
+    settle(none);
+  };
+  is_restoring_ = stored->bytes() > kRestoredHereBytes;
+  if (is_restoring_)
+    return work_elsewhere(this, work, begin, [this] { quit(caf::make_error(caf::sec::runtime_error)); });
+  work();
+  begin();
 }
 
 ErrorCode GroupActor::check_commit(const CommitOffsets& request) {
@@ -92,7 +158,6 @@ void GroupActor::on_exit() {
 }
 
 caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
-  ++handled_;
   group_.set_limits(limits_(GroupKind::classic));
   const GroupTicket ticket = ++last_ticket_;
   std::string fresh;
@@ -118,7 +183,6 @@ caf::result<JoinedGroup> GroupActor::join(const JoinGroup& request) {
 }
 
 caf::result<SyncedGroup> GroupActor::sync(const SyncGroup& request) {
-  ++handled_;
   if (consumers_) return answer_when_kept(consumers_->sync(request, loop().now_ms()));
   const GroupTicket ticket = ++last_ticket_;
   auto later = wait(syncs_, ticket, request.member);
@@ -130,7 +194,6 @@ caf::result<SyncedGroup> GroupActor::sync(const SyncGroup& request) {
 
 /// The last member's leave is kept before it is answered: nobody waits for it after a crash.
 caf::result<LeftGroup> GroupActor::leave(const LeaveGroup& request) {
-  ++handled_;
   if (consumers_) return answer_when_kept(consumers_->leave(request));
   GroupAnswers answers;
   LeftGroup left = group_.leave(request, loop().now_ms(), answers);

@@ -85,9 +85,9 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   /// Of an actor without members.
   static constexpr std::size_t kBytes = 2048;
 
-  /// `restored`: the generation that was kept last; with `consumers` it is the epoch of those.
+  /// `record`: of the generation that was kept last, if any; with `consumers` it has the epoch of those.
   GroupActor(caf::actor_config& config, Loop& loop, std::string id, std::function<GroupLimits(GroupKind)> limits,
-             GroupOwner owner, MemoryBudget& budget, const Directory& directory, std::optional<GroupSnapshot> restored,
+             GroupOwner owner, MemoryBudget& budget, const Directory& directory, Bytes record,
              OffsetTable::Consumers consumers)
       : Pinned(config, loop),
         id_(std::move(id)),
@@ -97,8 +97,8 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
         kept_memory_(budget),
         held_memory_(budget),
         directory_(directory),
-        restored_(std::move(restored)),
-        restored_consumers_(std::move(consumers)) {}
+        stored_record_(std::move(record)),
+        stored_consumers_(std::move(consumers)) {}
   const char* name() const override { return "group"; }
   void on_exit() override;
 
@@ -124,6 +124,11 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
     std::size_t bytes = 0;
   };
 
+  /// Makes the group of its records: a large one on another thread.
+  void restore();
+  /// A handler that counts its request, and has it come again while the group is being restored.
+  template <class Request, class Answer, class Handler>
+  auto when_restored(Handler handler);
   caf::result<JoinedGroup> join(const JoinGroup& request);
   caf::result<SyncedGroup> sync(const SyncGroup& request);
   caf::result<LeftGroup> leave(const LeaveGroup& request);
@@ -155,7 +160,6 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   }
 
   // group_actor_consumers.cpp
-  void restore_consumers();
   caf::result<ConsumerTold> heartbeat(const ConsumerHeartbeat& request);
   /// With an error when the classic group has to stay one.
   ConsumerTold leave_classic(const ConsumerHeartbeat& request);
@@ -188,8 +192,9 @@ class GroupActor : public Pinned<GroupActorHandle::base> {
   KeptMemory kept_memory_;
   KeptMemory held_memory_;  ///< of answers that wait for the disk: `held_`, or else those of AfterKeep
   const Directory& directory_;
-  std::optional<GroupSnapshot> restored_;
-  OffsetTable::Consumers restored_consumers_;
+  Bytes stored_record_;  ///< these two until `restore` takes them
+  OffsetTable::Consumers stored_consumers_;
+  bool is_restoring_ = false;
   std::unique_ptr<ConsumerGroup> consumers_;  ///< while it is there `group_` is empty, and is asked nothing
   std::optional<StreamsGroup> streams_;
   std::optional<ConsumerChanges> unkept_;

@@ -6,7 +6,6 @@
 
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/groups/group_actor.hpp"
-#include "runtime/log.hpp"
 
 namespace braid {
 
@@ -17,29 +16,7 @@ namespace {
 constexpr std::size_t kMostTakenOverBytes = 2u << 20;
 }  // namespace
 
-void GroupActor::restore_consumers() {
-  const GroupKind kind = kind_of_type(restored_ ? restored_->protocol_type : "");
-  consumers_ = std::make_unique<ConsumerGroup>(directory_, limits_(kind), restored_ ? restored_->generation : 0, kind);
-  restored_.reset();
-  const OffsetTable::Consumers records = std::exchange(restored_consumers_, {});
-  KnownSubscriptions known;
-  for (const auto& [id, record] : records) {
-    if (id.empty() && kind == GroupKind::streams)
-      if (const auto topology = StreamsTopology::read(record)) consumers_->set_topology(*topology);
-    if (id.empty()) continue;
-    if (auto member = decode_consumer(record, known);
-        member && (kind != GroupKind::streams || consumers_->topology())) {
-      consumers_->restore(id, std::move(*member), loop().now_ms());
-      continue;
-    }
-    BRAID_LOG_LIMITED(error, "group", {{"group", id_}}, "the record of a member cannot be read: it has to join again");
-    (unkept_ ? *unkept_ : unkept_.emplace())[id] = std::nullopt;
-  }
-  settle_consumers();
-}
-
 caf::result<ConsumerTold> GroupActor::heartbeat(const ConsumerHeartbeat& request) {
-  ++handled_;
   if (!consumers_) {
     if (request.epoch != ConsumerHeartbeat::kJoins) return ConsumerTold{ErrorCode::unknown_member_id};
     if (const ConsumerTold refused = leave_classic(request); refused.error != ErrorCode::none) return refused;
