@@ -75,7 +75,9 @@ void ConsumerGroup::update(Members::iterator member, const ConsumerHeartbeat& re
   if (request.rack) set(state.rack, request.rack);
   if (request.rebalance_timeout_ms) set(state.rebalance_timeout_ms, std::int64_t{*request.rebalance_timeout_ms});
   if (request.assignor && request.assignor != state.assignor) {
+    count_vote(state, -1);
     set(state.assignor, request.assignor);
+    count_vote(state, 1);
     stale_ = true;
   }
   const ConsumerSubscription& old = *state.subscription;
@@ -99,7 +101,7 @@ void ConsumerGroup::update(Members::iterator member, const ConsumerHeartbeat& re
 
 bool ConsumerGroup::subscribe(Member& member, ConsumerSubscription subscription) {
   const auto [list, is_new] = names_.try_emplace(subscription.names);
-  ++list->second.members;
+  ++list->second.members[subscription.tenant];
   subscription.names = list->first;
   if (is_new) {
     for (const std::string& name : *list->first) list->second.text_bytes += 1 + name.size();
@@ -119,10 +121,16 @@ bool ConsumerGroup::subscribe(Member& member, ConsumerSubscription subscription)
 void ConsumerGroup::drop_names(const Member& member) {
   pattern_count_ -= member.subscription->pattern.has_value();
   const auto list = names_.find(member.subscription->names);
-  if (--list->second.members != 0) return;
+  auto& users = list->second.members;
+  if (const auto tenant = users.find(member.subscription->tenant); --tenant->second == 0) users.erase(tenant);
+  if (!users.empty()) return;
   bytes_ -= kNameBytes * list->first->size() + list->second.text_bytes;
   name_count_ -= list->first->size();
   names_.erase(list);
+}
+
+void ConsumerGroup::count_vote(const Member& member, int by) {
+  if (member.assignor) votes_[static_cast<std::size_t>(*member.assignor)] += by;
 }
 
 // -- coming and going -------------------------------------------------------------------------------------------------
@@ -174,6 +182,7 @@ ConsumerGroup::Members::iterator ConsumerGroup::insert(const std::string& id, Co
   static_cast<ConsumerMember&>(state) = std::move(kept);
   state.target = state.assigned;
   subscribe(state, *subscription);
+  count_vote(state, 1);
   set_classic(state, std::move(classic));
   if (state.instance) static_members_[*state.instance] = id;
   hold(*state.assigned, 1);
@@ -200,6 +209,7 @@ void ConsumerGroup::erase(Members::iterator member) {
   hold(*state.assigned, -1);
   hold(*state.revoking, -1);
   drop_names(state);
+  count_vote(state, -1);
   set_classic(state, std::nullopt);
   set_settled(state, false);
   if (state.instance) static_members_.erase(*state.instance);

@@ -15,6 +15,7 @@
 // together.
 #pragma once
 
+#include <array>
 #include <unordered_map>
 
 #include "actors/groups/assignors.hpp"
@@ -109,6 +110,7 @@ class ConsumerGroup {
   /// False when it is as before.
   bool subscribe(Member& member, ConsumerSubscription subscription);
   void drop_names(const Member& member);
+  void count_vote(const Member& member, int by);
   void begin_epoch();
   void note_change(Members::iterator member);
   void count_bytes(Members::value_type& member);
@@ -141,12 +143,13 @@ class ConsumerGroup {
   Members members_;
   std::map<std::string, std::string> static_members_;  ///< instance: member
   struct NamesUse {
-    std::size_t members = 0;
-    std::size_t text_bytes = 0;  ///< which each member's record has once more
+    std::map<std::string, std::size_t> members;  ///< by their tenants
+    std::size_t text_bytes = 0;                  ///< which each member's record has once more
   };
   std::map<NameSetRef, NamesUse, ByNames> names_;  ///< each list once
   std::size_t name_count_ = 0, pattern_count_ = 0, classic_count_ = 0, settled_count_ = 0, bytes_ = 0;
   std::map<std::string, std::size_t> protocol_counts_;  ///< of classic members
+  std::array<int, std::size(kAssignorNames)> votes_{};  ///< members that ask for each assignor
   struct Holders {
     std::vector<std::uint32_t> of_partition;
     std::size_t all = 0;

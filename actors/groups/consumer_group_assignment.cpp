@@ -2,7 +2,6 @@
 //
 // The target of a group, and the way of each member there.
 #include <algorithm>
-#include <array>
 
 #include "actors/groups/consumer_group.hpp"
 #include "actors/groups/partition_set.hpp"
@@ -42,15 +41,12 @@ std::optional<AssignmentInput> ConsumerGroup::begin_assignment() {
 }
 
 std::vector<TopicRef> ConsumerGroup::named_topics() const {
-  std::set<std::pair<const void*, std::string_view>> seen;
   std::map<std::string_view, TopicRef> found;
-  for (const auto& [id, member] : members_) {
-    const ConsumerSubscription& wanted = *member.subscription;
-    if (!seen.emplace(wanted.names.get(), wanted.tenant).second) continue;
-    for (const std::string& said : *wanted.names)
-      if (const TopicRef topic = ClientTopics(directory_).find(whole_name(wanted.tenant, said)))
-        found.emplace(topic->name, topic);
-  }
+  for (const auto& [names, use] : names_)
+    for (const auto& [tenant, members] : use.members)
+      for (const std::string& said : *names)
+        if (const TopicRef topic = ClientTopics(directory_).find(whole_name(tenant, said)))
+          found.emplace(topic->name, topic);
   std::vector<TopicRef> topics;
   for (const auto& [name, topic] : found) topics.push_back(topic);
   return topics;
@@ -72,11 +68,8 @@ AssignmentInput ConsumerGroup::input_with(std::vector<TopicRef> topics) {
 Assignor ConsumerGroup::chosen_assignor() const {
   if (kind_ == GroupKind::share) return Assignor::simple;
   if (topology_) return Assignor::sticky;
-  std::array<std::size_t, std::size(kAssignorNames)> votes{};
-  for (const auto& [id, member] : members_)
-    if (member.assignor) ++votes[static_cast<std::size_t>(*member.assignor)];
-  if (limits_.assignor && std::ranges::max(votes) == 0) return Assignor::of_extension;
-  return static_cast<Assignor>(std::ranges::max_element(votes) - votes.begin());
+  if (limits_.assignor && std::ranges::max(votes_) == 0) return Assignor::of_extension;
+  return static_cast<Assignor>(std::ranges::max_element(votes_) - votes_.begin());
 }
 
 void ConsumerGroup::finish_assignment(const AssignmentInput& input, std::optional<TargetAssignment> result) {
