@@ -186,6 +186,35 @@ TEST_CASE("very many shared subscriptions, and a message for all of them, hold u
   for (const auto* one : all) REQUIRE(one->received.size() == groups_of_each);
 }
 
+TEST_CASE("a message for very many shared subscriptions of one session holds up nobody") {
+  const std::uint32_t expiry_s = GENERATE(0, 600);
+  CAPTURE(expiry_s);
+  // As many as it may have; with an expiry, as its window holds.
+  const std::size_t groups = expiry_s == 0 ? 100'000 : 60'000, at_once = 500;
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.loops = 1;
+    settings.mqtt_protocol.queue_memory_bytes = 64 << 20;
+    settings.limits.max_send_buffer_bytes = 64 << 20;
+  });
+  auto& client = world.client({.client_id = "s", .clean = false, .expiry_s = expiry_s, .receive_maximum = 65535});
+  client.acknowledges = false;
+  for (std::size_t subscribed = 0; subscribed < groups;) {
+    MqttPackets out;
+    for (std::size_t i = 0; i < at_once; ++i) out.subscribe("$share/" + std::to_string(subscribed++) + "/t", 1);
+    client.write(out.finish());
+    REQUIRE(client.wait([&] { return client.subacks.size() == subscribed; }, 600'000));
+  }
+  auto& publisher = world.client({.client_id = "p"});
+  watch_turns(world.machine());
+  MqttPackets out;
+  out.publish("t", "x", expiry_s == 0 ? 0 : 1);  // written at once, or stored
+  publisher.write(out.finish());
+  REQUIRE(client.wait_received(groups, 600'000));
+  check_turns(world.machine());
+  world.run_for(1000);
+  CHECK(client.received.size() == groups);
+}
+
 TEST_CASE("what a member leaves finds another among thousands that are away, in order and without holding up anybody") {
   constexpr std::size_t messages = 1000;
   MqttWorld world(test_seed(), Room::allow_many);
