@@ -126,6 +126,7 @@ class Router : public Pinned<RouterActor::base> {
   void inflate_next();
   void have_records(Routing& routing, const BatchHeader& header, Result<Bytes, BatchError> records);
   bool next_record(Routing& routing);
+  /// False when the turn is over. True when the record is done, or goes on behind a flush that is due.
   bool match(Routing& routing);
   void deliver(Routing& routing, std::span<const routing::Posting> postings);
   void keep_for_later(Routing routing);
@@ -232,6 +233,7 @@ class Router : public Pinned<RouterActor::base> {
   routing::EdgeTable slots_{0};         ///< by session: the halves of its number are a pair like any other
   std::vector<std::uint32_t> touched_;  ///< subscribers with pending deliveries
   std::size_t pending_ = 0;             ///< these, all together
+  bool is_flush_due_ = false;           ///< they are many, or those of one subscriber are
   std::vector<StoringRef> storing_;     ///< of batches with some of these
   std::vector<Gathered> gathered_;
   std::shared_ptr<Storage> storage_;  ///< of the flush that is under way, once it has a request

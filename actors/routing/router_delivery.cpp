@@ -15,8 +15,8 @@ namespace braid {
 namespace {
 /// Deliveries that one subscriber is given room for in advance.
 constexpr std::uint32_t kMostReserved = 256;
-/// Deliveries that are gathered before they are sent, though the batch has more records. With many subscribers each
-/// gets few of them at a time, and each time costs a write; with few, each has to encode them in one go.
+/// Deliveries that are gathered before they are sent, though the batch has more. With many subscribers each gets few
+/// of them at a time, and each time costs a write; one that gets many has to encode them in one go.
 constexpr std::size_t kMostPending = 32768, kMostPendingEach = 1024;
 /// Of a record without publish flags: it came from another protocol.
 constexpr std::uint8_t kForeignFlags = 1;
@@ -84,7 +84,7 @@ bool Router::route(Routing& routing) {
     if (steps_ == 0 || (yields_ && !routing.matching)) return false;
     if (!routing.matching && !next_record(routing)) break;
     if (!match(routing)) return false;
-    if (pending_ > std::min(kMostPending, portion(kMostPendingEach) * touched_.size()) && !flush()) return false;
+    if (is_flush_due_ && !flush()) return false;
   }
   if (!flush()) return false;
   if (routing.batch->arrived_us != 0) services_.metrics.delivery.add_us(turn_began_us - routing.batch->arrived_us);
@@ -177,6 +177,7 @@ bool Router::match(Routing& routing) {
     return false;
   for (; !matched_groups_.empty(); matched_groups_.pop_back()) {
     if (steps_ == 0) return false;
+    if (is_flush_due_) return true;  // one session may be in all of these groups
     to_member(matched_groups_.back(), routing.publication, nobody, &routing);
   }
   routing.matching = false;
@@ -367,7 +368,7 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
 
 std::vector<Delivery>& Router::pending_of(std::uint32_t slot) {
   auto& subscriber = subscribers_[slot];
-  ++pending_;
+  if (++pending_ > kMostPending || subscriber.pending.size() >= portion(kMostPendingEach)) is_flush_due_ = true;
   if (subscriber.pending.empty()) {
     touched_.push_back(slot);
     // As many as last time are likely, and growing costs more than all else that is done for a delivery.
@@ -393,6 +394,7 @@ bool Router::flush() {
       send(subscriber.actor, Deliver{subscriber.session, std::move(subscriber.pending)});
     subscriber.pending.clear();
   }
+  is_flush_due_ = false;
   store_gathered(true);
   storing_.clear();
   return true;
