@@ -1,0 +1,96 @@
+// Braid, Apache-2.0.
+//
+// A replica whose journal has lost an entry must not go on as the one that has acknowledged it, however many starts lie
+// between the loss and its new identity.
+#include "journal_fixture.hpp"
+
+using namespace braid;
+
+namespace {
+
+/// One replicated shard whose entries are all committed, in several files. Only the second has batches of `kSecond`.
+struct ReplicaJournal : JournalFixture {
+  static constexpr ShardId shard{1};
+
+  explicit ReplicaJournal(std::uint64_t seed = 1) : JournalFixture(seed, {.is_in_cluster = true, .file_bytes = 4096}) {
+    open();
+    mark_as("old");
+    while (disk.content(path(2)).empty()) replicate(kFirst);
+    replicate(kSecond);
+    while (disk.content(path(3)).empty()) replicate(kFirst);
+    for (int i = 0; i < 3; ++i) replicate(kFirst);
+  }
+
+  static std::string path(std::uint64_t id) { return "/data/journal/" + journal::file_name(id); }
+  Bytes mark() const { return journal->shard_position(shard).mark; }
+  void mark_as(std::string_view text) {
+    journal->write_position({.shard = shard, .mark = Bytes::copy(text)}, {}, [](Errc) {});
+  }
+  void replicate(PartitionId partition) {
+    const RaftIndex index(journal->shard_position(shard).last.value + 1);
+    const ShardBatch batch{{{partition, journal->state(partition).end}}, plain_batch(1, 200)};
+    journal->append_entry(shard, {Term(1), index, batch}, [](Errc) {});
+    journal->note_commit(shard, Term(1), index, {});
+    loop.run();
+  }
+  /// Starts.
+  bool passes_for_the_old_replica() { return open().is_whole && mark().view() == "old"; }
+};
+
+}  // namespace
+
+TEST_CASE("A replica that has lost entries is not whole again for another start") {
+  const std::string fault = GENERATE(as<std::string>(), "a flipped bit", "the last file is gone", "it is cut short");
+  const bool loses_power = GENERATE(false, true);
+  bool has_more = true;
+  for (std::uint64_t steps = 0; has_more; ++steps) {
+    CAPTURE(fault, loses_power, steps);
+    ReplicaJournal it(steps + 1);
+    it.shut();
+    it.open();
+    it.replicate(kThird);
+    it.kill();
+    const std::string last = it.path(3), content = it.disk.content(last);
+    const std::size_t header = content.size() - journal::entry_bytes(200);  // of that entry
+    if (fault == "a flipped bit") it.disk.flip_bit(last, header + 20, 0);
+    if (fault == "the last file is gone") it.disk.erase(last);
+    if (fault == "it is cut short") it.disk.put(last, content.substr(0, header));
+    REQUIRE_FALSE(it.passes_for_the_old_replica());
+
+    // Footers and a checkpoint, and a write of another shard's, of which any part gets to the disk.
+    it.journal->write_position({.shard = ShardId(2), .mark = Bytes::literal("other")}, {}, [](Errc) {});
+    it.journal->checkpoint([](Errc) {});
+    for (std::uint64_t step = 0; step < steps && has_more; ++step) has_more = it.loop.step();
+    loses_power ? it.crash() : it.kill();
+    REQUIRE_FALSE(it.passes_for_the_old_replica());
+
+    // The one that follows it stays.
+    it.mark_as("new");
+    it.shut();
+    CHECK(it.open().is_whole);
+    CHECK(it.mark().view() == "new");
+  }
+}
+
+TEST_CASE("A replica that lacks a file is not whole, though it has no checkpoint yet") {
+  const std::uint64_t gone = GENERATE(1, 2);
+  ReplicaJournal it;
+  it.kill();
+  REQUIRE(it.passes_for_the_old_replica());
+  it.kill();
+  it.disk.erase(it.path(gone));
+  const RecoveryReport report = it.open();
+  CHECK_FALSE(report.is_whole);
+  REQUIRE_FALSE(report.damages.empty());
+  CHECK(report.damages.front().find(journal::file_name(gone) + " is missing") != std::string::npos);
+}
+
+TEST_CASE("A replica that lacks the file of its checkpoint is not whole, though no note of a sync tells") {
+  ReplicaJournal it;
+  REQUIRE(it.checkpoint() == Errc::none);
+  it.replicate(kThird);
+  it.crash();
+  it.disk.put("/data/journal/synced", "");  // it is never synced itself
+  it.disk.erase(it.path(3));
+  CHECK_FALSE(it.passes_for_the_old_replica());
+}
