@@ -59,12 +59,12 @@ void ShardReplica::start() {
   const ShardPosition stored = journal_.shard_position(shard());
   auto tail = journal_.take_tail(shard());
   const auto mark = decode_mark(stored.mark);
-  if (mark && mark->generation == order.generation && mark->node_incarnation == order.own.incarnation) {
-    mark_ = *mark;
-    if (is_whole_ && recover(stored, tail)) return;
+  const bool is_own = mark && mark->generation == order.generation && mark->node_incarnation == order.own.incarnation;
+  if (is_own) mark_ = *mark;
+  if (is_own && recover(stored, tail)) return;
+  if (is_own || (!is_whole_ && !order.founds))  // a journal that is not whole has no marks
     BRAID_LOG_LIMITED(error, "cluster", {{"shard", shard().value}},
                       "the journal has lost entries of the shard: its replica here is a new one, and gets a copy");
-  }
   if (!order.founds) return begin_empty({});
   mark_ = {order.generation, order.own.incarnation, lane_.loop().random() | 1};
   found(stored);

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "model/crc32c.hpp"
+#include "persistence/journal/loss_note.hpp"
 #include "persistence/journal/recovery_chain.hpp"
 #include "persistence/journal/replay.hpp"
 
@@ -61,7 +62,8 @@ class Recovery {
     if (auto failed = load_checkpoint()) return Unexpected{*failed};
     if (auto failed = open_known_files()) return Unexpected{*failed};
     std::vector<std::uint32_t> ids(files_.lower_bound(head_.position.file), files_.end());
-    auto chain = build_chain(disk_, options_.directory, ids, head_.position.file, from_checkpoint_);
+    auto chain =
+        build_chain(disk_, options_.directory, ids, head_.position.file, from_checkpoint_ || options_.is_in_cluster);
     if (!chain) return Unexpected{chain.error()};
     chain_ = std::move(*chain);
     report_.is_whole = chain_.damages.empty();
@@ -71,6 +73,7 @@ class Recovery {
     if (auto failed = replay()) return Unexpected{*failed};
     settle_missing_files();
     list_damaged_ranges();
+    if (auto failed = settle_loss()) return Unexpected{*failed};
     settle_chain();
     settle_shards();
     remove_leftovers();
@@ -94,6 +97,8 @@ class Recovery {
         checkpoints_.insert(*sequence);
       else if (name.starts_with("checkpoint-") && name.ends_with(".tmp"))
         leftovers_.push_back(options_.directory + "/" + name);
+      else
+        loss_note_.look_at(name);
     }
     return std::nullopt;
   }
@@ -360,6 +365,7 @@ class Recovery {
     for (auto& [id, file] : store().files.all()) {
       if (file.handle) continue;
       file.missing = file.rolled = true;
+      report_.is_whole &= id != head_.position.file;  // whatever followed the checkpoint was there
       if (file.live == 0)
         dead.push_back(id);
       else
@@ -387,10 +393,22 @@ class Recovery {
     for (const DamagedRange& range : damaged_ranges_) store().damages.add(store().partitions, range);
   }
 
+  /// Before anything is changed. A loss counts until a table of shards that was written behind it has been read.
+  std::optional<std::string> settle_loss() {
+    const std::uint32_t good = loss_note_.first_good_file();
+    const std::uint32_t last = std::max(files_.empty() ? 0 : *files_.rbegin(), head_.position.file);
+    result_.next_id = std::max(last + 1, good);
+    const bool is_behind_loss = head_.position.file >= good || std::ranges::any_of(chain_.files, [&](const auto& it) {
+                                  return it.id >= good && store().files.find(it.id)->end > kFileHeaderBytes;
+                                });
+    if (is_behind_loss && (report_.is_whole || !store().shards.has_replicated())) return std::nullopt;
+    report_.is_whole = false;
+    tail_discarded_ = true;
+    const auto noted = loss_note_.move_to(result_.next_id, disk_, options_.directory);
+    return noted ? std::nullopt : std::optional(to_text(noted.error()));
+  }
+
   void settle_chain() {
-    std::uint32_t last = files_.empty() ? 0 : *files_.rbegin();
-    if (from_checkpoint_) last = std::max(last, head_.position.file);
-    result_.next_id = last + 1;
     const FileInfo* newest = nullptr;
     for (auto& [id, file] : store().files.all())
       if (file.handle) newest = &file;
@@ -420,7 +438,7 @@ class Recovery {
       if (file.sealed) file.shards_at_end = ShardPositions();
     }
     if (!result_.open) store().shards.pass_file(result_.last_id, store().shards.positions());
-    if (!options_.is_in_cluster) store().shards.end_replication();
+    if (!options_.is_in_cluster || !report_.is_whole) store().shards.end_replication();
     store().shards.begin_term(options_.term);
   }
 
@@ -485,6 +503,7 @@ class Recovery {
   bool from_checkpoint_ = false;
   bool names_durable_ = false;
   std::optional<SyncedNote> synced_note_;
+  LossNote loss_note_;
   Chain chain_;
   std::set<std::uint32_t> damaged_;
   std::vector<DamagedRange> damaged_ranges_;

@@ -31,7 +31,7 @@ std::optional<FooterTrailer> find_trailer(const ChainFile& file) {
 }  // namespace
 
 Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory, const std::vector<std::uint32_t>& ids,
-                                       std::uint32_t first, bool from_checkpoint) {
+                                       std::uint32_t first, bool expects_all) {
   Chain chain;
   std::vector<ChainFile> candidates;
   for (const std::uint32_t id : ids) {
@@ -68,7 +68,7 @@ Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory,
       if (!candidates.empty() && candidates.back().id == previous) {
         candidates.back().end = file.header->previous_end;
         candidates.back().known_synced = file.header->previous_synced;
-      } else if (previous >= first && from_checkpoint) {
+      } else if (previous >= first && previous != 0 && expects_all) {
         chain.damages.push_back(file_name(previous) + " is missing, though " + file_name(file.id) + " follows it");
       }
     }

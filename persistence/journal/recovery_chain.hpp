@@ -34,8 +34,9 @@ struct Chain {
   std::vector<std::string> damages;
 };
 
-/// `ids` ascending: the files to be replayed, from `first` on.
+/// `ids` ascending: the files to be replayed, from `first` on. Without `expects_all` one that is not there is taken for
+/// reclaimed, under checkpoints that are lost.
 Result<Chain, std::string> build_chain(Disk&, const std::string& directory, const std::vector<std::uint32_t>& ids,
-                                       std::uint32_t first, bool from_checkpoint);
+                                       std::uint32_t first, bool expects_all);
 
 }  // namespace braid::journal
