@@ -210,6 +210,39 @@ TEST_CASE("A damaged checkpoint is reported and the older one is used") {
   CHECK(fixture->read_all(kFirst).size() == 7);
 }
 
+TEST_CASE("A start keeps a dead file that the older checkpoint needs, and it goes later") {
+  const bool is_followed = GENERATE(true, false);  // if not, no other file would miss it
+  CAPTURE(is_followed);
+  auto fixture = ten_batches();
+  const auto exists = [&](const std::string& path) { return std::ranges::count(fixture->disk.paths(), path) > 0; };
+  fixture->journal->rewritable_end(kFirst, true);  // ends the file
+  REQUIRE(fixture->checkpoint() == Errc::none);
+  // Nothing lives in the second file, but only it says what has gone from the first.
+  REQUIRE(fixture->set_log_start(kFirst, 3) == Errc::none);
+  REQUIRE(fixture->append(kSecond, plain_batch(10, 2 << 20)) == Errc::none);
+  REQUIRE(fixture->drop(kSecond) == Errc::none);
+  // The process ends between the two checkpoints that would free it.
+  const std::string newest = "/data/journal/" + checkpoint_name(2);
+  fixture->journal->reclaim(0);
+  if (is_followed) REQUIRE(fixture->submit(kThird, plain_batch(11), 1, [](Errc) {}) == Errc::none);
+  while (!exists(newest)) REQUIRE(fixture->loop.step());
+  fixture->kill();
+  REQUIRE(fixture->open().damages.empty());
+  REQUIRE(fixture->append(kFirst, plain_batch(12)) == Errc::none);
+  fixture->crash();
+
+  fixture->disk.flip_bit(newest, 60, 1);
+  const RecoveryReport report = fixture->open();
+  CHECK(report.damages == std::vector{checkpoint_name(2) + ": the checkpoint is damaged and not used"});
+  CHECK(report.is_whole);
+  CHECK(fixture->journal->state(kFirst).log_start == Offset(3));
+  CHECK(fixture->read_all(kFirst, 3).size() == 3);
+  CHECK_FALSE(fixture->journal->knows(kSecond));
+  fixture->journal->reclaim(0);
+  fixture->loop.run();
+  CHECK_FALSE(exists(file_path(2)));
+}
+
 TEST_CASE("A lost file is reported, reads of what it held fail, the rest is served") {
   JournalFixture fixture(1, {.file_bytes = 4096, .tail_cache_bytes = 0, .index_cache_bytes = 0});
   fixture.open();
