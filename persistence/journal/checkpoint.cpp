@@ -196,9 +196,10 @@ bool checksum_holds(const Bytes& bytes) {
 
 }  // namespace
 
-CheckpointEncoder::CheckpointEncoder(const Store& store, const CheckpointHead& head) : store_(store), head_(head) {
+CheckpointEncoder::CheckpointEncoder(const Store& store, const CheckpointHead& head, std::uint32_t first_needed)
+    : store_(store), head_(head) {
   for (const auto& [id, file] : store.files.all())
-    if (file.is_dead())
+    if (file.is_dead() && id < first_needed)
       dead_files_.push_back(id);
     else if (end_of(file) > 0)
       files_.push_back(id);

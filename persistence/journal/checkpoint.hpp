@@ -31,11 +31,13 @@ struct CheckpointHead {
 class CheckpointEncoder {
  public:
   /// Everything before the position is on the disk; no file gets its footer until the last slice is there.
-  CheckpointEncoder(const Store&, const CheckpointHead&);
+  /// The checkpoint before would have recovery replay the files from `first_needed` on. These are named even when they
+  /// are dead, or a start would remove them.
+  CheckpointEncoder(const Store&, const CheckpointHead&, std::uint32_t first_needed);
 
   /// The next piece of the checkpoint; empty when there is no more.
   Bytes next();
-  /// Files that it does not name, because nothing lives in them.
+  /// Files that it does not name, because nothing lives in them and no recovery will replay them.
   const std::vector<std::uint32_t>& dead_files() const { return dead_files_; }
 
  private:

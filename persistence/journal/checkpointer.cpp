@@ -38,7 +38,7 @@ void Checkpointer::create() {
                        // Files that were closed since may be among those that it does not name.
                        for (ShardPosition& at : current_.shards)
                          at.first = std::min(store_.shards.position(at.shard).first, RaftIndex(at.last.value + 1));
-                       encoder_.emplace(store_, current_);
+                       encoder_.emplace(store_, current_, kept_.empty() ? 0 : kept_.back().position.file);
                        write_slice();
                      }));
 }
@@ -102,10 +102,6 @@ void Checkpointer::finish(Errc error) {
   auto waiting = std::exchange(next_, {});
   for (std::size_t i = 1; i < waiting.size(); ++i) done_.push_back(std::move(waiting[i]));
   start(std::move(waiting.front()));
-}
-
-std::uint32_t Checkpointer::oldest_needed_file() const {
-  return kept_.size() < 2 ? 0 : kept_[kept_.size() - 2].position.file;
 }
 
 }  // namespace braid::journal

@@ -26,8 +26,6 @@ class Checkpointer {
   }
   void start(std::function<void(Errc)> done);
   bool busy() const { return busy_; }
-  /// Recovery never scans files before this one, whichever checkpoint it finds. 0 while there are fewer than two.
-  std::uint32_t oldest_needed_file() const;
 
  private:
   void create();

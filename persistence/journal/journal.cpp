@@ -237,7 +237,7 @@ class FileJournal final : public Journal {
   /// A file goes when two checkpoints do not need it. They are written at once: room may be all that is waited for.
   static constexpr int kReclaimRounds = 3;
   void remove_files(int rounds) {
-    if (!remove_dead_files(store_, checkpointer_, sealer_, rewriter_) || checkpointer_.busy() || rounds == 0) return;
+    if (!remove_dead_files(store_, sealer_, rewriter_) || checkpointer_.busy() || rounds == 0) return;
     checkpointer_.start([this, rounds](Errc error) {
       if (error == Errc::none) remove_files(rounds - 1);
     });

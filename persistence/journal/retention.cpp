@@ -63,12 +63,12 @@ Offset retention_start(const Store& store, const Row& row, Timestamp now, std::i
   return start;
 }
 
-bool remove_dead_files(Store& store, const Checkpointer& checkpointer, const Sealer& sealer, const Rewriter& rewriter) {
+bool remove_dead_files(Store& store, const Sealer& sealer, const Rewriter& rewriter) {
   bool more = false;
   std::vector<std::uint32_t> removed;
   for (auto& [id, file] : store.files.all()) {
     if (!file.is_dead()) continue;
-    if (file.forgotten && id < checkpointer.oldest_needed_file() && !sealer.is_sealing(id) && !rewriter.is_emptying(id))
+    if (file.forgotten && !sealer.is_sealing(id) && !rewriter.is_emptying(id))
       removed.push_back(id);
     else
       more = true;

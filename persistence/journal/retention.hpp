@@ -3,7 +3,6 @@
 // How space comes back: what time and size ask of a partition, and which files hold nothing any more.
 #pragma once
 
-#include "persistence/journal/checkpointer.hpp"
 #include "persistence/journal/rewriter.hpp"
 #include "persistence/journal/sealer.hpp"
 #include "persistence/journal/store.hpp"
@@ -14,6 +13,6 @@ Offset retention_start(const Store&, const Row&, Timestamp now, std::int64_t ret
                        std::int64_t retention_bytes);
 
 /// Removes dead files that no recovery will look for. True when there are more, which wait for a checkpoint.
-bool remove_dead_files(Store&, const Checkpointer&, const Sealer&, const Rewriter&);
+bool remove_dead_files(Store&, const Sealer&, const Rewriter&);
 
 }  // namespace braid::journal
