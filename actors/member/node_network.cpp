@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/member/node_network.hpp"
 
+#include "actors/tls/files.hpp"
 #include "codecs/tls/authority.hpp"
 #include "runtime/log.hpp"
 #include "runtime/machine_facts.hpp"
@@ -24,21 +25,10 @@ struct NodeListener final : Listener {
 
 }  // namespace
 
-TlsSettings node_certificate_files(const Settings& settings) {
-  TlsSettings files;
-  files.certificate = settings.cluster.certificate;
-  files.key = settings.cluster.key;
-  files.client_ca = settings.cluster.ca;
-  files.reload_interval_ms = settings.tls.reload_interval_ms;
-  files.expiry_warning_ms = settings.tls.expiry_warning_ms;
-  files.is_between_nodes = true;
-  return files;
-}
-
 NodeNetwork::NodeNetwork(Loop& loop, const Settings& settings)
     : loop_(loop),
       trust_(settings),
-      files_(node_certificate_files(settings)),
+      files_(tls::node_certificate_files(settings)),
       acceptor_(
           loop, [this] { return given_ ? given_->context() : trust_.context(); }, budget_, metrics_, kNodeHandshakeMs) {
   acceptor_.log_seldom(kLogRefusalsMs);

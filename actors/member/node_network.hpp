@@ -49,7 +49,4 @@ class NodeNetwork final : public MemberNetwork {
   tls::Acceptor acceptor_;
 };
 
-/// Not set when the cluster makes its own certificates.
-TlsSettings node_certificate_files(const Settings& settings);
-
 }  // namespace braid::member

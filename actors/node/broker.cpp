@@ -360,7 +360,7 @@ int run_broker(const Settings& settings, Process& process) {
 }
 
 Outcome<std::string> check_named_files(const Settings& settings) {
-  for (const TlsSettings& files : {settings.tls, member::node_certificate_files(settings)})
+  for (const TlsSettings& files : {settings.tls, tls::node_certificate_files(settings)})
     if (files.is_set())
       if (const auto fit = tls::load_files(files); !fit) return Unexpected{fit.error()};
   return ok;

@@ -54,6 +54,17 @@ Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
 
 }  // namespace
 
+TlsSettings node_certificate_files(const Settings& settings) {
+  TlsSettings files;
+  files.certificate = settings.cluster.certificate;
+  files.key = settings.cluster.key;
+  files.client_ca = settings.cluster.ca;
+  files.reload_interval_ms = settings.tls.reload_interval_ms;
+  files.expiry_warning_ms = settings.tls.expiry_warning_ms;
+  files.is_between_nodes = true;
+  return files;
+}
+
 Result<std::shared_ptr<const LoadedFiles>, std::string> load_files(const TlsSettings& settings,
                                                                    std::shared_ptr<const LoadedFiles> known) try {
   auto credentials = read_credentials(settings);

@@ -17,6 +17,9 @@ struct LoadedFiles {
   std::shared_ptr<const Context> context;
 };
 
+/// Of `cluster.tls`. Not set when the cluster makes its own certificates.
+TlsSettings node_certificate_files(const Settings& settings);
+
 /// `known` itself when the files say the same as then. Their content is compared, not their times: links are swapped
 /// and times copied. The error is a sentence that names setting and file.
 Result<std::shared_ptr<const LoadedFiles>, std::string> load_files(const TlsSettings& settings,

@@ -103,14 +103,7 @@ std::vector<Finding> examine_machine(const Settings& settings, std::int64_t now_
                                 examine_clock(facts)};
   examine_disk(settings, findings);
   examine_certificates(settings.tls, now_ms, findings);
-  const MemberSettings& cluster = settings.cluster;
-  TlsSettings of_nodes;
-  of_nodes.certificate = cluster.certificate;
-  of_nodes.key = cluster.key;
-  of_nodes.client_ca = cluster.ca;
-  of_nodes.expiry_warning_ms = settings.tls.expiry_warning_ms;
-  of_nodes.is_between_nodes = true;
-  examine_certificates(of_nodes, now_ms, findings);
+  examine_certificates(tls::node_certificate_files(settings), now_ms, findings);
   return findings;
 }
 
