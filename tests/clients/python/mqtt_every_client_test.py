@@ -1,7 +1,7 @@
 # Braid, Apache-2.0.
 #
 # What docs/mqtt.md has beyond the specification, as each of five client libraries sees it. Limits, rights and what
-# outlives a crash are shown by one of them: mqtt_extensions_test.py and mqtt_bridge_test.py.
+# outlives a crash are shown by one of them: mqtt_extensions_test.py, mqtt_admission_test.py and mqtt_bridge_test.py.
 import functools
 import json
 import shutil
