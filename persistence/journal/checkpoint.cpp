@@ -211,7 +211,6 @@ std::uint32_t CheckpointEncoder::end_of(const FileInfo& file) const {
 }
 
 Bytes CheckpointEncoder::next() {
-  if (ended_) return {};
   ByteWriter out(kSliceBytes + 4096);
   if (!std::exchange(begun_, true)) {
     out.u64(kMagic);

@@ -35,8 +35,9 @@ class CheckpointEncoder {
   /// are dead, or a start would remove them.
   CheckpointEncoder(const Store&, const CheckpointHead&, std::uint32_t first_needed);
 
-  /// The next piece of the checkpoint; empty when there is no more.
+  /// About a millisecond's work, and the next piece of the checkpoint, which may be empty.
   Bytes next();
+  bool ended() const { return ended_; }
   /// Files that it does not name, because nothing lives in them and no recovery will replay them.
   const std::vector<std::uint32_t>& dead_files() const { return dead_files_; }
 

@@ -44,8 +44,9 @@ void Checkpointer::create() {
 }
 
 void Checkpointer::write_slice() {
+  if (encoder_->ended()) return complete();
   const Bytes slice = encoder_->next();
-  if (slice.empty()) return complete();
+  if (slice.empty()) return store_.disk.in_next_turn(while_alive(store_, [this] { write_slice(); }));
   const std::uint64_t position = std::exchange(written_, written_ + slice.size());
   file_->write(position, {slice}, then(&Checkpointer::write_slice));
 }

@@ -57,7 +57,7 @@ void directory(const Bytes& input) {
 Bytes encode_whole(const Store& store, const CheckpointHead& head) {
   CheckpointEncoder encoder(store, head, 0);
   ByteWriter out;
-  for (Bytes slice = encoder.next(); !slice.empty(); slice = encoder.next()) out.raw(slice);
+  while (!encoder.ended()) out.raw(encoder.next());
   return out.finish();
 }
 
