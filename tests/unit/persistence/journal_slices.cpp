@@ -2,6 +2,8 @@
 //
 // Half a million partitions with a batch each: whatever the journal does about all of them, no turn of its loop takes
 // long. Processor time is what counts here, on a disk that costs nothing.
+#include <malloc.h>
+
 #include <catch2/catch.hpp>
 #include <ctime>
 #include <deque>
@@ -170,5 +172,67 @@ TEST_CASE("However many partitions there are, no turn of the journal's loop take
   check("retention, and the removal of files");
   turns.take([&] { CHECK(journal.statistics().files < 10); });
   check("statistics");
+  CHECK(refused == 0);
+}
+
+TEST_CASE("However many producers a partition has, no turn of the journal's loop takes long") {
+  // As in a broker (runtime/freed_memory.cpp). Else one turn pays for the small blocks that all others have freed.
+  ::mallopt(M_MXFAST, 0);
+  constexpr std::int64_t most = 100'000;
+  const PartitionId partition(1);
+  Turns turns;
+  NoDisk disk(turns);
+  auto opened = Journal::open(disk, {.directory = "/journal", .file_bytes = 16 << 20, .tail_cache_bytes = 1 << 20});
+  REQUIRE(opened);
+  Journal& journal = **opened;
+  const Bytes batch = Bytes::copy(std::string(100, 'x'));
+  std::size_t refused = 0;
+  const auto write = [&](std::int64_t number, std::int32_t sequence) {
+    const Offset end = journal.state(partition).end;
+    const Timestamp now(1'700'000'000'000 + end.value);
+    if (journal.append(
+            {.partition = partition, .shard = ShardId(0), .batch = batch, .base_offset = end, .last_offset = end},
+            [](Errc) {}) != Errc::none)
+      ++refused;
+    // They do not come in the order of their ids.
+    const ProducerId id(number * 7919 % 1'000'003);
+    journal.producers(partition).appended(id, ProducerEpoch(0), {sequence, sequence, end, end, now}, now);
+    journal.producers(partition).keep_at_most(most);
+  };
+  const auto write_from = [&](std::int64_t begin, std::int64_t end, std::int32_t sequence) {
+    for (std::int64_t first = begin; first < end; first += 100) {
+      turns.take([&] {
+        for (std::int64_t number = first; number < first + 100; ++number) write(number, sequence);
+      });
+      turns.run();
+    }
+  };
+  const auto check = [&](const char* what) {
+    CAPTURE(what);
+    CHECK(std::exchange(turns.longest_ms, 0) < kLongestMs);
+  };
+  for (std::int32_t sequence = 0; sequence < 5; ++sequence) write_from(0, most, sequence);
+  REQUIRE(journal.statistics().files > 2);
+  check("appends, and the footers of full files");
+
+  std::optional<Errc> written;
+  turns.take([&] { journal.checkpoint([&](Errc error) { written = error; }); });
+  turns.run();
+  CHECK(written == Errc::none);
+  check("a checkpoint");
+
+  write_from(most, most + 1000, 0);
+  CHECK(journal.producers(partition).all().size() <= static_cast<std::size_t>(most));
+  check("too many");
+
+  SECTION("they expire") {
+    turns.take([&] { journal.expire_producers(partition, Timestamp(1'800'000'000'000), 1000); });
+  }
+  SECTION("their partition is dropped") {
+    turns.take([&] { journal.drop(partition, [](Errc) {}); });
+  }
+  turns.run();
+  CHECK(journal.transactions(partition) == nullptr);
+  check("their end");
   CHECK(refused == 0);
 }

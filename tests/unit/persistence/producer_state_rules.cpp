@@ -1,6 +1,9 @@
 // Braid, Apache-2.0.
 //
 // Idempotent producers: the rules, and that they survive what the log survives.
+#include <functional>
+#include <map>
+
 #include "journal_fixture.hpp"
 #include "model/record_batch.hpp"
 #include "persistence/journal/format.hpp"
@@ -237,6 +240,49 @@ TEST_CASE("The producers are known after two deaths in a row, with and without a
       CHECK(states.check(kProducer, kEpoch, sequence, sequence).error == Errc::none);
       CHECK(states.check(kProducer, kEpoch, sequence + 1, sequence + 1).error == Errc::out_of_order_sequence);
     }
+  }
+}
+
+TEST_CASE("Thousands of producers are known after a death, whatever they did while they were written down") {
+  constexpr std::int64_t producers = 5000;
+  const PartitionId partition(3);
+  for (const bool checkpoints : {false, true}) {
+    CAPTURE(checkpoints);
+    JournalFixture fixture(1, {.file_bytes = 256u << 10});
+    fixture.open();
+    std::map<ProducerId, std::vector<Offset>> offsets;  // by sequence
+    bool is_checkpointing = false;
+    int checkpoints_written = 0, left = 15'000;
+    std::function<void()> append = [&] {
+      if (left == 0) return;
+      const ProducerId producer(--left * 7919 % producers);
+      const auto sequence = static_cast<std::int32_t>(offsets[producer].size());
+      const Offset base = offsets[producer].emplace_back(fixture.journal->state(partition).end);
+      REQUIRE(fixture.submit(partition, produced(base.value, producer, kEpoch, sequence, 1), 1, [&](Errc error) {
+        REQUIRE(error == Errc::none);
+        append();
+      }) == Errc::none);
+      fixture.journal->producers(partition).appended(producer, kEpoch, batch_at(sequence, base.value), Timestamp(1));
+      if (!checkpoints || left % 1000 != 100 || std::exchange(is_checkpointing, true)) return;
+      fixture.journal->checkpoint([&](Errc error) {
+        checkpoints_written += error == Errc::none;
+        is_checkpointing = false;
+      });
+    };
+    for (int i = 0; i < 20; ++i) append();
+    // Transactions stand behind the producers.
+    fixture.journal->producers(partition).transactions().note_batch(kProducer, Offset(5));
+    fixture.loop.run();
+    REQUIRE(left == 0);
+    CHECK((checkpoints_written > 1) == checkpoints);
+    fixture.crash();
+    CHECK(fixture.open().damages.empty());
+    const ProducerStates& states = fixture.journal->producers(partition);
+    std::map<ProducerId, std::vector<Offset>> known;
+    for (const auto& [id, producer] : states.all())
+      for (std::size_t i = 0; i < producer.count; ++i) known[id].push_back(producer.batches[i].base_offset);
+    CHECK((known == offsets));
+    CHECK(states.transactions().open_from(kProducer) == Offset(5));
   }
 }
 
