@@ -21,7 +21,6 @@
 #include "model/portion.hpp"
 #include "persistence/journal/footer.hpp"
 #include "persistence/journal/log_index.hpp"
-#include "persistence/journal/producer_codec.hpp"
 
 namespace braid::journal {
 namespace {
@@ -211,6 +210,7 @@ std::uint32_t CheckpointEncoder::end_of(const FileInfo& file) const {
 }
 
 Bytes CheckpointEncoder::next() {
+  if (producers_ || !rest_of_row_.empty()) return next_of_row();
   ByteWriter out(kSliceBytes + 4096);
   if (!std::exchange(begun_, true)) {
     out.u64(kMagic);
@@ -226,7 +226,7 @@ Bytes CheckpointEncoder::next() {
     encode_file(file, end_of(file), out);
   }
   if (next_file_ == files_.size()) {
-    for (std::uint32_t looked_at = 0; looked_at < portion(kSliceRows, 8) && out.size() < kSliceBytes;
+    for (std::uint32_t looked_at = 0; looked_at < portion(kSliceRows, 8) && out.size() < kSliceBytes && !producers_;
          ++looked_at, ++next_row_) {
       if (next_row_ >= store_.partitions.row_limit()) {
         ended_ = true;
@@ -239,6 +239,19 @@ Bytes CheckpointEncoder::next() {
   checksum_ = crc32c(std::span<const std::uint8_t>(out.data(), out.size()), checksum_);
   if (ended_) out.u32(checksum_);
   return out.finish();
+}
+
+Bytes CheckpointEncoder::next_of_row() {
+  if (producers_) {
+    if (producers_->step(store_.partitions)) return {};
+    const std::vector<Bytes> pieces = producers_->finish();
+    rest_of_row_.insert(rest_of_row_.begin(), pieces.begin(), pieces.end());
+    producers_.reset();
+  }
+  Bytes piece = std::move(rest_of_row_.front());
+  rest_of_row_.pop_front();
+  checksum_ = crc32c(piece.span(), checksum_);
+  return piece;
 }
 
 void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
@@ -283,6 +296,13 @@ void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
     out.u8(static_cast<std::uint8_t>((list.gap_before ? kListGapBefore : 0) | (list.moved ? kListMoved : 0)));
     out.varint(section.size());
     out.raw(section.view());
+  }
+  if (ProducerEncoder::is_needed(row)) {
+    producers_.emplace(row, end);
+    if (!has_transactions) return;
+    ByteWriter transactions;
+    encode_transactions(row.producers->transactions(), end, transactions);
+    return rest_of_row_.push_back(transactions.finish());
   }
   if (row.producers)
     encode_producers(*row.producers, end, out);

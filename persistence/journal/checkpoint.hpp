@@ -10,9 +10,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <vector>
 
+#include "persistence/journal/producer_codec.hpp"
 #include "persistence/journal/store.hpp"
 #include "persistence/journal/writer.hpp"
 
@@ -48,6 +50,7 @@ class CheckpointEncoder {
   /// How much of a file lies before the position.
   std::uint32_t end_of(const FileInfo&) const;
   void encode_row(const Row&, ByteWriter& out);
+  Bytes next_of_row();
 
   const Store& store_;
   CheckpointHead head_;
@@ -57,6 +60,9 @@ class CheckpointEncoder {
   std::uint32_t checksum_ = 0;
   bool begun_ = false, ended_ = false;
   std::vector<Part> parts_;  ///< of the row that is encoded
+  /// Of a row that has too many for one slice. They come before `rest_of_row_`, and that before the next row.
+  std::optional<ProducerEncoder> producers_;
+  std::deque<Bytes> rest_of_row_;
 };
 
 /// Fills an empty store; false if the bytes are damaged, and then the store must be thrown away.

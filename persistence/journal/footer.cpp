@@ -7,7 +7,6 @@
 
 #include "model/crc32c.hpp"
 #include "model/portion.hpp"
-#include "persistence/journal/producer_codec.hpp"
 
 namespace braid::journal {
 namespace {
@@ -25,7 +24,8 @@ const Segment* find_segment(const Row& row, std::uint32_t file, std::uint32_t li
   return nullptr;
 }
 
-void encode_entry(const DirectoryEntry& entry, ByteWriter& out) {
+/// What stands before its producers.
+void encode_entry_head(const DirectoryEntry& entry, ByteWriter& out) {
   out.varint(entry.partition.value);
   out.varint(entry.shard.value);
   out.u8(static_cast<std::uint8_t>((entry.dropped ? kDropped : 0) | (entry.gap_before ? kGapBefore : 0) |
@@ -43,9 +43,6 @@ void encode_entry(const DirectoryEntry& entry, ByteWriter& out) {
     encode_segment(*entry.segment, out);
     out.varint(static_cast<std::uint64_t>(entry.end.value - entry.segment->first_offset.value));
   }
-  out.varint(entry.producers.size());
-  out.raw(entry.producers);
-  if (entry.transactions) out.sized(entry.transactions->view());
 }
 
 bool decode_entry(ByteReader& in, DirectoryEntry& entry, std::uint32_t format_version) {
@@ -118,6 +115,12 @@ FooterBuilder::FooterBuilder(const FileInfo& file, const PartitionTable& partiti
 }
 
 bool FooterBuilder::step() {
+  if (producers_) {
+    if (producers_->step(partitions_)) return true;
+    add_entry(std::exchange(waiting_, {}), producers_->finish());
+    producers_.reset();
+    return true;
+  }
   // In this order: what was truncated, erased or dropped lies in earlier files, the lists of this one are as that left
   // them. A log may have begun anew behind its drop, and then knows nothing of the starts before.
   std::size_t work = 0;
@@ -132,6 +135,7 @@ bool FooterBuilder::step() {
   while (more(next_list_, footer_.sections.size())) {
     work += add_list(static_cast<std::uint32_t>(next_list_ - 1)) / 32;
     work += footer_.sections[next_list_ - 1].length / 64;
+    if (producers_) return true;
   }
   while (more(next_control_, file_.controls.size())) {
     const ControlEntry& control = file_.controls[next_control_ - 1];
@@ -194,7 +198,9 @@ std::size_t FooterBuilder::add_list(std::uint32_t number) {
     entry.end = Offset(list.batches.back().last_offset().value + 1);
   }
   // The batches before are not the last of their producers, or are known with those behind them.
-  if (!list.moved && row.producers && !row.producers->empty()) {
+  if (!list.moved && ProducerEncoder::is_needed(row)) {
+    producers_.emplace(row, std::min(entry.end, row.end));
+  } else if (!list.moved && row.producers && !row.producers->empty()) {
     ByteWriter producers;
     encode_producers(*row.producers, std::min(entry.end, row.end), producers);
     entry.producers = producers.finish();
@@ -205,7 +211,10 @@ std::size_t FooterBuilder::add_list(std::uint32_t number) {
     encode_transactions(row.producers->transactions(), std::min(entry.end, row.end), transactions);
     entry.transactions = transactions.finish();
   }
-  add_entry(entry);
+  if (producers_)
+    waiting_ = entry;
+  else
+    add_entry(entry);
   return entry.producers.size() + entry.transactions.value_or(Bytes()).size();
 }
 
@@ -223,8 +232,17 @@ void FooterBuilder::add_control(const ControlEntry& control) {
   add_entry(entry);
 }
 
-void FooterBuilder::add_entry(const DirectoryEntry& entry) {
-  encode_entry(entry, directory_writer_);
+void FooterBuilder::add_entry(const DirectoryEntry& entry, const std::vector<Bytes>& producers) {
+  encode_entry_head(entry, directory_writer_);
+  if (!entry.dropped) {
+    std::size_t bytes = entry.producers.size();
+    for (const Bytes& piece : producers) bytes += piece.size();
+    directory_writer_.varint(bytes);
+    directory_writer_.raw(entry.producers);
+    if (!producers.empty()) end_piece(directory_writer_, directory_);
+    directory_.insert(directory_.end(), producers.begin(), producers.end());
+    if (entry.transactions) directory_writer_.sized(entry.transactions->view());
+  }
   ++entries_;
   if (directory_writer_.size() > portion(kPieceBytes, 64)) end_piece(directory_writer_, directory_);
 }

@@ -11,6 +11,7 @@
 
 #include "persistence/journal/file_table.hpp"
 #include "persistence/journal/partition_table.hpp"
+#include "persistence/journal/producer_codec.hpp"
 
 namespace braid::journal {
 
@@ -61,7 +62,8 @@ class FooterBuilder {
   std::size_t add_list(std::uint32_t number);
   void add_control(const ControlEntry&);
   bool is_about_older_files(const ControlEntry& control) const { return control.kind != EntryKind::log_start; }
-  void add_entry(const DirectoryEntry&);
+  /// `producers`: more of them, behind those in the entry. These pieces are not copied.
+  void add_entry(const DirectoryEntry&, const std::vector<Bytes>& producers = {});
   void end_piece(ByteWriter& writer, std::vector<Bytes>& pieces);
 
   const FileInfo& file_;
@@ -74,6 +76,9 @@ class FooterBuilder {
   std::uint32_t checksum_ = 0;
   ByteWriter sections_writer_, directory_writer_;
   std::vector<Bytes> directory_;
+  /// Of a list whose partition has too many for one slice. Its entry waits for them, and all else for that.
+  std::optional<ProducerEncoder> producers_;
+  DirectoryEntry waiting_;
   Footer footer_;
   bool joined_ = false;  ///< the directory's pieces stand behind the sections
 };

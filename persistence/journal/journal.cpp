@@ -4,6 +4,7 @@
 #include "persistence/journal/journal.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "model/portion.hpp"
@@ -116,6 +117,7 @@ class FileJournal final : public Journal {
     std::optional<ShardId> shard;
     if (const std::uint32_t row = store_.partitions.find(partition); row != PartitionTable::kNone) {
       if (store_.partitions[row].stored) shard = store_.partitions[row].shard;
+      if (auto& states = store_.partitions[row].producers) free_producers(std::move(states));
       drop_partition(store_, row);
       store_.damages.forget({partition, Offset(-1)});
     }
@@ -160,12 +162,9 @@ class FileJournal final : public Journal {
   }
 
   void expire_producers(PartitionId partition, Timestamp now, std::int64_t idle_ms) override {
-    const std::uint32_t number = store_.partitions.find(partition);
-    if (number == PartitionTable::kNone) return;
-    Row& row = store_.partitions[number];
-    if (!row.producers) return;
-    row.producers->expire(now, idle_ms);
-    if (row.producers->empty()) row.producers.reset();
+    if (!transactions(partition)) return;
+    if (expiries_.empty()) expire_later();
+    expiries_.push_back({partition, now, idle_ms});
   }
 
   std::vector<ReplicatedEntry> take_tail(ShardId shard) override { return store_.shards.take_tail(shard); }
@@ -234,6 +233,36 @@ class FileJournal final : public Journal {
     store_.disk.in_next_turn(while_alive(store_, [this, before, done] { evict_unused(before, done); }));
   }
 
+  struct Expiry {
+    PartitionId partition;
+    Timestamp now;
+    std::int64_t idle_ms;
+  };
+  void expire_later() {
+    store_.disk.in_next_turn(while_alive(store_, [this] { expire_some(); }));
+  }
+  void expire_some() {
+    for (std::size_t left = portion(ProducerStates::kSlice); left > 0 && !expiries_.empty(); --left) {
+      const Expiry& expiry = expiries_.front();
+      const std::uint32_t number = store_.partitions.find(expiry.partition);
+      if (number != PartitionTable::kNone && store_.partitions[number].producers) {
+        auto& states = store_.partitions[number].producers;
+        left -= states->expire(expiry.now, expiry.idle_ms, left);
+        if (states->empty()) states.reset();
+        if (left == 0) break;
+      }
+      expiries_.pop_front();
+    }
+    if (!expiries_.empty()) expire_later();
+  }
+
+  /// Of a partition that is dropped.
+  void free_producers(std::shared_ptr<ProducerStates> states) {
+    if (states->all().size() <= ProducerStates::kSlice) return;
+    states->keep_at_most(0);
+    store_.disk.in_next_turn(while_alive(store_, [this, states] { free_producers(states); }));
+  }
+
   /// A file goes when two checkpoints do not need it. They are written at once: room may be all that is waited for.
   static constexpr int kReclaimRounds = 3;
   void remove_files(int rounds) {
@@ -265,6 +294,7 @@ class FileJournal final : public Journal {
   Rewriter rewriter_;
   Weigher weigher_;
   Checkpointer checkpointer_;
+  std::deque<Expiry> expiries_;  ///< while there are any, a turn is asked for
   bool sealing_scheduled_ = false;
 };
 

@@ -287,7 +287,7 @@ class Journal {
   virtual ProducerStates& producers(PartitionId) = 0;
   /// Their transactions; null when it has no producers. Not to be kept.
   virtual TransactionIndex* transactions(PartitionId) = 0;
-  /// Forgets producers of a partition that have been idle for longer than `idle_ms`, if it has any.
+  /// Forgets producers of a partition that have been idle for longer than `idle_ms`, if it has any: in the next turns.
   virtual void expire_producers(PartitionId, Timestamp now, std::int64_t idle_ms) = 0;
 
   // Replicated shards (README.md). A shard is one from its first `write_position` on. What the calls above write of it

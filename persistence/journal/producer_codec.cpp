@@ -5,27 +5,67 @@
 // one.
 #include "persistence/journal/producer_codec.hpp"
 
+#include <utility>
+
+#include "model/portion.hpp"
+
 namespace braid::journal {
+namespace {
+
+void encode_producer(ProducerId id, const ProducerStates::Producer& producer, Offset end, ByteWriter& out) {
+  std::uint8_t count = producer.count;
+  while (count > 0 && producer.batches[count - 1u].last_offset >= end) --count;
+  out.zigzag64(id.value);
+  out.i16(producer.epoch.value);
+  out.zigzag64(producer.last_used.value);
+  out.u8(count);
+  for (std::uint8_t i = 0; i < count; ++i) {
+    const ProducerBatch& batch = producer.batches[i];
+    out.zigzag32(batch.first_sequence);
+    out.zigzag32(batch.last_sequence);
+    out.zigzag64(batch.base_offset.value);
+    out.varint(static_cast<std::uint64_t>(batch.last_offset.value - batch.base_offset.value));
+    out.zigzag64(batch.timestamp.value);
+  }
+}
+
+}  // namespace
 
 void encode_producers(const ProducerStates& states, Offset end, ByteWriter& out) {
   out.varint(states.all().size());
-  // In no order: sorting and finding each again would be most of the time. The same calls yield the same bytes.
-  for (const auto& [id, producer] : states.all()) {
-    std::uint8_t count = producer.count;
-    while (count > 0 && producer.batches[count - 1u].last_offset >= end) --count;
-    out.zigzag64(id.value);
-    out.i16(producer.epoch.value);
-    out.zigzag64(producer.last_used.value);
-    out.u8(count);
-    for (std::uint8_t i = 0; i < count; ++i) {
-      const ProducerBatch& batch = producer.batches[i];
-      out.zigzag32(batch.first_sequence);
-      out.zigzag32(batch.last_sequence);
-      out.zigzag64(batch.base_offset.value);
-      out.varint(static_cast<std::uint64_t>(batch.last_offset.value - batch.base_offset.value));
-      out.zigzag64(batch.timestamp.value);
-    }
-  }
+  for (const auto& [id, producer] : states.all()) encode_producer(id, producer, end, out);
+}
+
+bool ProducerEncoder::is_needed(const Row& row) {
+  return row.producers && row.producers->all().size() > portion(ProducerStates::kSlice);
+}
+
+ProducerEncoder::ProducerEncoder(const Row& row, Offset end)
+    : partition_(row.partition),
+      end_(end),
+      next_(row.producers->all().begin()->first),
+      last_(row.producers->all().rbegin()->first) {}
+
+bool ProducerEncoder::step(const PartitionTable& partitions) {
+  const std::uint32_t row = partitions.find(partition_);
+  if (row == PartitionTable::kNone || !partitions[row].producers) return false;
+  const auto& all = partitions[row].producers->all();
+  auto at = all.lower_bound(next_);
+  const auto behind = all.upper_bound(last_);
+  ByteWriter out;
+  for (std::size_t left = portion(ProducerStates::kSlice); left > 0 && at != behind; --left, ++at, ++count_)
+    encode_producer(at->first, at->second, end_, out);
+  if (out.size() > 0) pieces_.push_back(out.finish());
+  if (at == behind) return false;
+  next_ = at->first;
+  return true;
+}
+
+std::vector<Bytes> ProducerEncoder::finish() {
+  ByteWriter count;
+  count.varint(count_);
+  pieces_.insert(pieces_.begin(), count.finish());
+  return std::move(pieces_);
 }
 
 bool decode_producers(ByteReader& in, ProducerStates& into) {

@@ -7,7 +7,6 @@
 #include <iterator>
 #include <limits>
 #include <utility>
-#include <vector>
 
 namespace braid {
 namespace {
@@ -41,13 +40,38 @@ ProducerStates::Verdict ProducerStates::check(ProducerId id, ProducerEpoch epoch
   return {};
 }
 
+ProducerStates::Producer& ProducerStates::find_or_insert(ProducerId id) {
+  const auto [at, is_new] = producers_.try_emplace(id);
+  if (is_new) uses_.emplace(at->second.last_used, id);
+  return at->second;
+}
+
+void ProducerStates::set_last_used(ProducerId id, Producer& producer, Timestamp time) {
+  if (time == producer.last_used) return;
+  auto use = uses_.extract({producer.last_used, id});
+  use.value().first = producer.last_used = time;
+  uses_.insert(uses_.end(), std::move(use));
+}
+
+ProducerStates::Uses::iterator ProducerStates::forget(Uses::iterator use) {
+  producers_.erase(use->second);
+  return uses_.erase(use);
+}
+
+void ProducerStates::restore(ProducerId id, const Producer& producer) {
+  Producer& known = find_or_insert(id);
+  set_last_used(id, known, producer.last_used);
+  known = producer;
+  for (std::size_t i = 0; i < producer.count; ++i) newest_ = std::max(newest_, producer.batches[i].last_offset);
+}
+
 void ProducerStates::appended(ProducerId id, ProducerEpoch epoch, ProducerBatch batch, Timestamp now) {
-  Producer& producer = producers_[id];
+  Producer& producer = find_or_insert(id);
   if (epoch != producer.epoch) {
     producer.epoch = epoch;
     producer.count = 0;
   }
-  producer.last_used = std::max(producer.last_used, now);
+  set_last_used(id, producer, std::max(producer.last_used, now));
   // The same batch noted twice counts once.
   if (producer.count > 0 && producer.batches[producer.count - 1].base_offset >= batch.base_offset) return;
   if (producer.count == producer.batches.size()) {
@@ -55,6 +79,7 @@ void ProducerStates::appended(ProducerId id, ProducerEpoch epoch, ProducerBatch 
     --producer.count;
   }
   producer.batches[producer.count++] = batch;
+  newest_ = std::max(newest_, batch.last_offset);
 }
 
 void ProducerStates::appended(const BatchHeader& header, const Bytes& batch, Offset base_offset, Timestamp now) {
@@ -73,37 +98,40 @@ void ProducerStates::appended(const BatchHeader& header, const Bytes& batch, Off
 
 void ProducerStates::truncate(Offset end) {
   transactions_.truncate(end);
+  // A failed write tells the same end once for each of its batches.
+  if (end > newest_) return;
+  newest_ = Offset(end.value - 1);
   for (auto& [id, producer] : producers_)
     while (producer.count > 0 && producer.batches[producer.count - 1].last_offset >= end) --producer.count;
 }
 
-void ProducerStates::expire(Timestamp now, std::int64_t idle_ms) {
-  for (auto at = producers_.begin(); at != producers_.end();) {
-    if (at->second.last_used.value < 0) at->second.last_used = now;
-    at = now.value - at->second.last_used.value > idle_ms && !transactions_.open_from(at->first) ? producers_.erase(at)
-                                                                                                 : std::next(at);
+std::size_t ProducerStates::expire(Timestamp now, std::int64_t idle_ms, std::size_t most) {
+  std::size_t done = 0;
+  for (; done < most && !uses_.empty() && uses_.begin()->first.value < 0; ++done) {
+    const ProducerId id = uses_.begin()->second;
+    set_last_used(id, producers_.at(id), now);
   }
+  for (auto use = uses_.begin(); done < most && use != uses_.end() && now.value - use->first.value > idle_ms;) {
+    if (transactions_.open_from(use->second)) {
+      ++use;
+    } else {
+      use = forget(use);
+      ++done;
+    }
+  }
+  return done;
 }
 
 void ProducerStates::keep_at_most(std::size_t count) {
   if (producers_.size() <= count) return;
-  std::vector<std::pair<Timestamp, ProducerId>> oldest;
-  oldest.reserve(producers_.size());
-  for (const auto& [id, producer] : producers_) oldest.emplace_back(producer.last_used, id);
-  // Some more than need be, so that this is not done for every batch.
-  const std::size_t gone = producers_.size() - count + count / 8;
+  // Some more than need be, so that those with open transactions are not passed for every batch.
+  const std::size_t kept = producers_.size() - std::min(producers_.size() - count + count / 8, kSlice);
   // Who is forgotten within a transaction cannot go on with it, so others go first. But of the older half only: one
   // that has just written may yet send its batch again.
-  const auto half = oldest.begin() + static_cast<std::ptrdiff_t>(std::max(gone, oldest.size() / 2));
-  std::nth_element(oldest.begin(), half, oldest.end());
-  const auto idle_end =
-      std::partition(oldest.begin(), half, [this](const auto& each) { return !transactions_.open_from(each.second); });
-  const auto kept = oldest.begin() + static_cast<std::ptrdiff_t>(gone);
-  if (kept < idle_end)
-    std::nth_element(oldest.begin(), kept, idle_end);
-  else
-    std::nth_element(idle_end, kept, half);
-  for (std::size_t i = 0; i < gone; ++i) producers_.erase(oldest[i].second);
+  auto use = uses_.begin();
+  for (std::size_t older = producers_.size() / 2; older > 0 && producers_.size() > kept; --older)
+    use = transactions_.open_from(use->second) ? std::next(use) : forget(use);
+  while (producers_.size() > kept) forget(uses_.begin());
 }
 
 }  // namespace braid

@@ -3,11 +3,16 @@
 // What a partition remembers of its idempotent producers: per producer id the epoch and the last five batches, so that
 // a retried batch gets the offset of the first try and a gap is noticed (Kafka's idempotence, five because clients keep
 // at most five requests in flight). Rebuilt from batch headers at recovery.
+//
+// There may be very many. They are kept in trees, which never grow all at once: by id, so that a walk can go on where
+// it was in an earlier turn, and by last use, so that who is to be forgotten is found without a walk.
 #pragma once
 
 #include <array>
 #include <cstdint>
-#include <unordered_map>
+#include <map>
+#include <set>
+#include <utility>
 
 #include "model/errors.hpp"
 #include "model/ids.hpp"
@@ -25,6 +30,9 @@ struct ProducerBatch {
 
 class ProducerStates {
  public:
+  /// So many are forgotten or encoded in less than a millisecond.
+  static constexpr std::size_t kSlice = 1000;
+
   struct Verdict {
     Errc error = Errc::none;  ///< none, out_of_order_sequence, invalid_producer_epoch
     bool duplicate = false;   ///< appended before; `original` says where
@@ -40,9 +48,10 @@ class ProducerStates {
   /// Forgets batches at or behind `end`: they failed or were replaced.
   void truncate(Offset end);
   /// Forgets producers that have been idle for longer than `idle_ms` and have no transaction open. After a restart it
-  /// may not be known when one was used; its time begins with the first call then.
-  void expire(Timestamp now, std::int64_t idle_ms);
-  /// Forgets the ones idle longest, a part of all at a time, when there are more.
+  /// may not be known when one was used; its time begins with the first call then. Returns with how many it has done
+  /// either; if that is `most`, there may be more.
+  std::size_t expire(Timestamp now, std::int64_t idle_ms, std::size_t most = kSlice);
+  /// When there are more, forgets the ones idle longest: a part of all, and no more than a slice.
   void keep_at_most(std::size_t count);
 
   struct Producer {
@@ -51,15 +60,24 @@ class ProducerStates {
     std::array<ProducerBatch, 5> batches{};
     Timestamp last_used{-1};
   };
-  const std::unordered_map<ProducerId, Producer>& all() const { return producers_; }
-  void restore(ProducerId id, const Producer& producer) { producers_[id] = producer; }
+  const std::map<ProducerId, Producer>& all() const { return producers_; }
+  void restore(ProducerId id, const Producer& producer);
   bool empty() const { return producers_.empty() && transactions_.empty(); }
   /// They stay when their producers are forgotten.
   TransactionIndex& transactions() { return transactions_; }
   const TransactionIndex& transactions() const { return transactions_; }
 
  private:
-  std::unordered_map<ProducerId, Producer> producers_;
+  using Uses = std::set<std::pair<Timestamp, ProducerId>>;
+
+  Producer& find_or_insert(ProducerId);
+  void set_last_used(ProducerId, Producer&, Timestamp);
+  /// Returns the next.
+  Uses::iterator forget(Uses::iterator);
+
+  std::map<ProducerId, Producer> producers_;
+  Uses uses_;          ///< the last of each
+  Offset newest_{-1};  ///< no batch reaches behind it
   TransactionIndex transactions_;
 };
 

@@ -305,8 +305,6 @@ ProducersDescribed Partition::describe_producers() {
     if (producer.count > 0) description.last_timestamp = producer.batches[producer.count - 1u].timestamp;
     described.producers.push_back(description);
   }
-  std::sort(described.producers.begin(), described.producers.end(),
-            [](const ProducerDescription& a, const ProducerDescription& b) { return a.id < b.id; });
   return described;
 }
 
