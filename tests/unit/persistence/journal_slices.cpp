@@ -225,6 +225,13 @@ TEST_CASE("However many producers a partition has, no turn of the journal's loop
   CHECK(journal.producers(partition).all().size() <= static_cast<std::size_t>(most));
   check("too many");
 
+  // A failed write does so for each of its batches.
+  const Offset cut(journal.state(partition).end.value - 100);
+  turns.take([&] {
+    for (int i = 0; i < 100; ++i) journal.producers(partition).truncate(cut);
+  });
+  check("the last batches are taken back");
+
   SECTION("they expire") {
     turns.take([&] { journal.expire_producers(partition, Timestamp(1'800'000'000'000), 1000); });
   }
