@@ -16,6 +16,19 @@ std::int32_t next_sequence(std::int32_t sequence) {
   return sequence == std::numeric_limits<std::int32_t>::max() ? 0 : sequence + 1;
 }
 
+Offset newest_offset(const ProducerStates::Producer& producer) {
+  return producer.count == 0 ? Offset(-1) : producer.batches[producer.count - 1].last_offset;
+}
+
+/// Its new place is mostly the last.
+template <class Key>
+void reorder(std::set<std::pair<Key, ProducerId>>& order, ProducerId id, Key from, Key to) {
+  if (from == to) return;
+  auto node = order.extract({from, id});
+  node.value().first = to;
+  order.insert(order.end(), std::move(node));
+}
+
 }  // namespace
 
 ProducerStates::Verdict ProducerStates::check(ProducerId id, ProducerEpoch epoch, std::int32_t first_sequence,
@@ -42,31 +55,32 @@ ProducerStates::Verdict ProducerStates::check(ProducerId id, ProducerEpoch epoch
 
 ProducerStates::Producer& ProducerStates::find_or_insert(ProducerId id) {
   const auto [at, is_new] = producers_.try_emplace(id);
-  if (is_new) uses_.emplace(at->second.last_used, id);
+  if (is_new) {
+    uses_.emplace(at->second.last_used, id);
+    newest_.emplace(newest_offset(at->second), id);
+  }
   return at->second;
 }
 
 void ProducerStates::set_last_used(ProducerId id, Producer& producer, Timestamp time) {
-  if (time == producer.last_used) return;
-  auto use = uses_.extract({producer.last_used, id});
-  use.value().first = producer.last_used = time;
-  uses_.insert(uses_.end(), std::move(use));
+  reorder(uses_, id, std::exchange(producer.last_used, time), time);
 }
 
 ProducerStates::Uses::iterator ProducerStates::forget(Uses::iterator use) {
-  producers_.erase(use->second);
+  newest_.erase({newest_offset(producers_.extract(use->second).mapped()), use->second});
   return uses_.erase(use);
 }
 
 void ProducerStates::restore(ProducerId id, const Producer& producer) {
   Producer& known = find_or_insert(id);
   set_last_used(id, known, producer.last_used);
+  reorder(newest_, id, newest_offset(known), newest_offset(producer));
   known = producer;
-  for (std::size_t i = 0; i < producer.count; ++i) newest_ = std::max(newest_, producer.batches[i].last_offset);
 }
 
 void ProducerStates::appended(ProducerId id, ProducerEpoch epoch, ProducerBatch batch, Timestamp now) {
   Producer& producer = find_or_insert(id);
+  const Offset before = newest_offset(producer);
   if (epoch != producer.epoch) {
     producer.epoch = epoch;
     producer.count = 0;
@@ -79,7 +93,7 @@ void ProducerStates::appended(ProducerId id, ProducerEpoch epoch, ProducerBatch 
     --producer.count;
   }
   producer.batches[producer.count++] = batch;
-  newest_ = std::max(newest_, batch.last_offset);
+  reorder(newest_, id, before, batch.last_offset);
 }
 
 void ProducerStates::appended(const BatchHeader& header, const Bytes& batch, Offset base_offset, Timestamp now) {
@@ -98,11 +112,12 @@ void ProducerStates::appended(const BatchHeader& header, const Bytes& batch, Off
 
 void ProducerStates::truncate(Offset end) {
   transactions_.truncate(end);
-  // A failed write tells the same end once for each of its batches.
-  if (end > newest_) return;
-  newest_ = Offset(end.value - 1);
-  for (auto& [id, producer] : producers_)
-    while (producer.count > 0 && producer.batches[producer.count - 1].last_offset >= end) --producer.count;
+  while (!newest_.empty() && newest_.rbegin()->first >= std::max(end, Offset(0))) {
+    const auto [before, id] = *newest_.rbegin();
+    Producer& producer = producers_.at(id);
+    --producer.count;
+    reorder(newest_, id, before, newest_offset(producer));
+  }
 }
 
 std::size_t ProducerStates::expire(Timestamp now, std::int64_t idle_ms, std::size_t most) {

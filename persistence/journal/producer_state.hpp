@@ -5,7 +5,7 @@
 // at most five requests in flight). Rebuilt from batch headers at recovery.
 //
 // There may be very many. They are kept in trees, which never grow all at once: by id, so that a walk can go on where
-// it was in an earlier turn, and by last use, so that who is to be forgotten is found without a walk.
+// it was in an earlier turn, and by last use and last offset, so that what is to be forgotten is found without a walk.
 #pragma once
 
 #include <array>
@@ -76,8 +76,8 @@ class ProducerStates {
   Uses::iterator forget(Uses::iterator);
 
   std::map<ProducerId, Producer> producers_;
-  Uses uses_;          ///< the last of each
-  Offset newest_{-1};  ///< no batch reaches behind it
+  Uses uses_;                                       ///< the last of each
+  std::set<std::pair<Offset, ProducerId>> newest_;  ///< the last offset of each; -1 if it has no batch
   TransactionIndex transactions_;
 };
 
