@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
-// answered at once, and their reads take as long as the disk does. And the end of very many consumers, or
-// exclusive queues, at once.
+// answered at once, and their reads take as long as the disk does. And the end of very many consumers,
+// deliveries or exclusive queues at once.
 #include <map>
 #include <optional>
 
@@ -56,6 +56,32 @@ class CancellingClient final : public StreamHandler {
     amqp::encode_method(out, channel, method);
     world_.on(loop_, [&] { stream_->write(out.finish()); });
   }
+  /// To the queue "q".
+  void publish(std::size_t messages) {
+    amqp::BasicPublish method;
+    method.routing_key = "q";
+    FrameWriter out(1024);
+    for (std::size_t i = 0; i < messages; ++i)
+      amqp::encode_content(out, 1, 131072, method, std::string_view("\0\0", 2), Bytes::literal("x"));
+    world_.on(loop_, [&] { stream_->write(out.finish()); });
+    world_.run_for(10);
+  }
+  void acknowledge_every_other(std::uint64_t from_tag, std::uint64_t behind_tag) {
+    ByteWriter out;
+    for (std::uint64_t tag = from_tag; tag < behind_tag; tag += 2) amqp::encode_method(out, 1, amqp::BasicAck{{tag}});
+    world_.on(loop_, [&] { stream_->write(out.finish()); });
+    world_.run_for(10);
+  }
+  /// Declares the queue "q"; how many of its messages are ready.
+  std::size_t declare() {
+    amqp::QueueDeclare method;
+    method.queue = "q";
+    method.durable = true;
+    const std::size_t answers = heard_["queue.declare-ok"];
+    say(method);
+    REQUIRE(hears("queue.declare-ok", answers + 1));
+    return ready_;
+  }
   void open_channel() {
     say(amqp::ChannelOpen{});
     say(amqp::BasicQos{.prefetch_count = 1});
@@ -84,8 +110,11 @@ class CancellingClient final : public StreamHandler {
     for (amqp::Frame frame;;) {
       const auto step = decoder_.next(buffer.readable(), frame);
       if (step.status != amqp::Decoder::Status::frame) return;
-      if (amqp::Method method; frame.type == amqp::FrameType::method && !amqp::decode_method(frame.payload, {}, method))
+      if (amqp::Method method;
+          frame.type == amqp::FrameType::method && !amqp::decode_method(frame.payload, {}, method)) {
         ++heard_[std::string(amqp::info_of(method).name)];
+        if (const auto* declared = std::get_if<amqp::QueueDeclareOk>(&method)) ready_ = declared->message_count;
+      }
       buffer.skip(step.bytes);
     }
   }
@@ -97,6 +126,7 @@ class CancellingClient final : public StreamHandler {
   amqp::Decoder decoder_{1 << 20, amqp::Decoder::Peer::server};
   std::unique_ptr<Stream> stream_;
   std::map<std::string, std::size_t> heard_;
+  std::size_t ready_ = 0;
 };
 
 /// The first partition of the topic "s" has a record that is on the disk only.
@@ -183,10 +213,7 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   CAPTURE(ending);
   CancelWorld it;
   std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
-  amqp::QueueDeclare declare;
-  declare.queue = "q";
-  declare.durable = true;
-  client->say(declare);
+  client->declare();
   amqp::BasicConsume request;
   request.queue = "q";
   for (std::size_t i = 0; i < CancelWorld::kMostConsumers; ++i) client->say(request);
@@ -220,6 +247,50 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   request.exclusive = true;
   next.say(request);
   CHECK(next.hears("basic.consume-ok", 1));
+}
+
+TEST_CASE("very many separate deliveries are settled or given back at once without holding up anybody") {
+  constexpr std::size_t kSeparate = 120'000, kInWrite = 2000;
+  enum class Fate { acknowledged, committed, closed, connection_lost };
+  const Fate fate = GENERATE(Fate::acknowledged, Fate::committed, Fate::closed, Fate::connection_lost);
+  CAPTURE(fate);
+  CancelWorld it;
+  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
+  client->declare();
+  client->say(amqp::BasicQos{});
+  amqp::BasicConsume request;
+  request.queue = "q";
+  request.consumer_tag = "t";
+  client->say(request);
+  for (std::size_t sent = 0; sent < 2 * kSeparate; sent += kInWrite) {
+    client->publish(kInWrite);
+    REQUIRE(client->hears("basic.deliver", sent + kInWrite));
+    client->acknowledge_every_other(sent + 1, sent + kInWrite);
+  }
+  client->cancel();  // else the end of the consumer would give them back, whatever the channel does
+  REQUIRE(client->hears("basic.cancel-ok", 1));
+
+  watch_turns(it.machine());
+  const amqp::BasicAck all{{2 * kSeparate}, true};
+  if (fate == Fate::acknowledged) client->say(all);
+  if (fate == Fate::committed) {
+    client->say(amqp::TxSelect{});
+    client->say(all);
+    client->say(amqp::TxRollback{});
+    client->say(all);
+    client->say(amqp::TxCommit{});
+  }
+  if (fate == Fate::connection_lost) {
+    client.reset();
+  } else {
+    client->say(amqp::ChannelClose{});
+    REQUIRE(client->hears("channel.close-ok", 1));
+  }
+  it.world().run_for(1000);
+  check_turns(it.machine());
+
+  CancellingClient next(it.world(), it.clients);
+  CHECK(next.declare() == (fate == Fate::acknowledged || fate == Fate::committed ? 0 : kSeparate));
 }
 
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
