@@ -58,17 +58,26 @@ struct Parked {
   MessageRun run;
 };
 
+/// Not a vector: there may be a million, which it would move at once.
+using Outcomes = std::deque<std::pair<Held, Settlement>>;
+
+/// What the client held when its channel ended.
+struct Returning {
+  Unacknowledged unacknowledged;
+  Outcomes uncommitted;
+};
+
 /// What a transaction has gathered (1.9).
 struct Transaction {
   PublishBatches batches;
-  std::vector<std::pair<Held, Settlement>> settlements;
+  Outcomes settlements;
   std::uint64_t settled = 0;   ///< of these, deliveries to consumers: until the commit they take up the prefetch
   std::vector<Bytes> returns;  ///< encoded, for the commit
   std::uint64_t returned_bytes = 0;
   bool is_doomed = false;  ///< a hook has failed with one of its messages
 
   std::uint64_t memory_bytes() const {
-    return batches.bytes() + returned_bytes + settlements.capacity() * sizeof settlements.front();
+    return batches.bytes() + returned_bytes + settlements.size() * sizeof settlements.front();
   }
 };
 

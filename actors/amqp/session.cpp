@@ -60,7 +60,7 @@ void Session::on_exit() {
   if (counted_) --services_.metrics.amqp_connections;
   services_.metrics.amqp_channels -= channels_.size();
   services_.metrics.amqp_consumers -= consumers_.size();
-  free_consumers_elsewhere();
+  free_elsewhere();
   services_.sessions.remove(id());
   // The hosts of queues see the end and take back what was delivered and not settled.
   access_.leave();
@@ -85,7 +85,7 @@ void Session::take_frames(ReceiveBuffer& buffer) {
     if (deaf_ && phase_ == Phase::closing && read.view().ends_with(kCloseOk)) return end();
     if (deaf_ || leave_due_ || phase_ == Phase::leaving || phase_ == Phase::ended) return buffer.clear();
     if (phase_ == Phase::opening) break;  // what the client did not wait with is looked at when it is open
-    if (is_open() && !ending_.empty()) break;
+    if (is_open() && (are_channels_ending() || settling_ > 0)) break;
     Frame frame;
     const auto step = decoder_.next(buffer.readable(), frame);
     switch (step.status) {
@@ -166,15 +166,16 @@ FrameWriter& Session::out(std::size_t expected_bytes) {
 
 void Session::finish_turn() {
   ended_in_turn_ = 0;
+  runs_left_ = portion(kRunsInTurn);
   if (phase_ == Phase::ended || !has_stream()) return;
   if (leave_due_) leave();
   send_what_waits();
   if (!rooms_due_.empty()) grant_room();
   if (!replies_.empty()) send_replies();
   write_confirms();
-  if (ending_.empty()) flush();
+  if (!are_channels_ending()) flush();
   if (phase_ == Phase::ended) return;
-  if (ending_.empty()) grant_all();
+  if (!are_channels_ending()) grant_all();
   count_kept();
   put_back_pressure();
 }
@@ -203,7 +204,8 @@ void Session::put_back_pressure() {
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
   const bool full = in_flight_bytes_ > limits.max_inflight_bytes || backlog_bytes_ > backlog_limit ||
                     access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
-                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || !ending_.empty();
+                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || are_channels_ending() ||
+                    settling_ > 0;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && (in_flight_bytes_ > limits.max_inflight_bytes / 2 || backlog_bytes_ > backlog_limit / 2)) return;

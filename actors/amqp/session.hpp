@@ -27,6 +27,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -46,6 +47,7 @@
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/decoder.hpp"
 #include "codecs/amqp/encoder.hpp"
+#include "model/portion.hpp"
 #include "runtime/connection_actor.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -140,10 +142,15 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   }
   /// Gives back what it holds, and ends its consumers.
   void release(Channel& channel);
-  /// Those of `ending_`: so many in this turn, and the rest in the next ones.
+  /// Moves its deliveries to `returning_`.
+  void take_deliveries_from(Channel& channel);
+  /// Those of `returning_`, as far as the turn allows.
+  void give_back_deliveries();
+  /// Those of `ending_`: so many in this turn, and the rest of them and of `returning_` in the next ones.
   void end_consumers();
+  bool are_channels_ending() const { return !ending_.empty() || !returning_.empty(); }
   /// For the actor's end: very many take longer to free than a handler may.
-  void free_consumers_elsewhere();
+  void free_elsewhere();
   void forget(ChannelNumber number);
   void close_channel(Channel& channel);
   void leave();
@@ -342,7 +349,20 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(Channel& channel, const BasicRecover& method);
   void handle(Channel& channel, const BasicRecoverAsync& method);
   void settle(Channel& channel, DeliveryTag tag, bool multiple, Settlement settlement, MethodId method);
+  /// These two: all up to that tag, in as many turns as it takes.
+  void settle_up_to(Channel& channel, std::uint64_t tag, Settlement settlement);
+  void recover_up_to(Channel& channel, std::uint64_t tag);
+  void note_settled(Channel& channel, const Held& held, Settlement settlement);
   bool recover(Channel& channel, bool requeue, MethodId method);
+  /// When the turn has no runs left: the channel waits for the `rest`, and the client is not read.
+  void settle_in_next_turn(Channel& channel, std::function<void(Channel&)> rest);
+  /// Takes them from the front for `each(const Held&, Settlement)`, as far as the turn allows; true when that was all.
+  template <class Each>
+  bool take_outcomes(Outcomes& outcomes, Each each) {
+    for (; !outcomes.empty() && runs_left_ > 0; --runs_left_, outcomes.pop_front())
+      each(outcomes.front().first, outcomes.front().second);
+    return outcomes.empty();
+  }
   void send_settlements();
   /// Before a request that has to see what came before it.
   void send_what_waits() {
@@ -364,6 +384,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(Channel& channel, const TxSelect& method);
   void handle(Channel& channel, const TxCommit& method);
   void handle(Channel& channel, const TxRollback& method);
+  /// `loops`: whose hosts have been sent some so far.
+  void commit_settlements(Channel& channel, std::vector<std::uint32_t> loops);
+  void roll_back_settlements(Channel& channel);
   void sync_settlements(Channel& channel, std::vector<std::uint32_t> loops, bool complete);
 
   // session_reply.cpp
@@ -411,6 +434,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Consumers of channels that have ended, whose hosts are not told yet. Meanwhile the client is neither read nor
   /// answered: to it they end at once, and the number of their channel is nobody else's.
   Fifo<ConsumersByTag> ending_;
+  std::list<Returning> returning_;  ///< likewise their deliveries
   std::uint32_t ended_in_turn_ = 0;
   std::vector<ChannelNumber> touched_;  ///< channels that something happened to in this turn
   std::set<std::string> exclusive_queues_;
@@ -440,6 +464,11 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   MessageRecordReader record_reader_;
 
   Settlements settlements_;
+  /// Of deliveries that are settled or given back wholesale: a few bytes of a client may mean a million.
+  static constexpr std::size_t kRunsInTurn = 4096;
+  std::size_t runs_left_ = portion(kRunsInTurn);
+  std::uint32_t settling_ = 0;  ///< channels that go on with that in the next turn
+
   std::int64_t shortest_timeout_ms_ = 0;   ///< of deliveries so far; 0: none
   std::vector<std::uint64_t> grants_due_;  ///< consumers whose host is owed credit in bytes
   std::vector<ChannelNumber> rooms_due_;   ///< channels that may have more, and consumers that want it

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "actors/amqp/session.hpp"
 #include "actors/hooks/gate.hpp"
@@ -23,6 +24,7 @@ constexpr std::int64_t kCloseMs = 5000, kStopMs = 1000;
 constexpr std::int64_t kLingerMs = 200;
 /// Consumers. Each is a message to its host.
 constexpr std::uint32_t kEndedInTurn = 250;
+/// Consumers and runs of deliveries.
 constexpr std::size_t kFreedOnLoop = 1000;
 /// Exclusive queues. Each is an open request, and CAF looks through all of these for each answer.
 constexpr std::size_t kDroppedAtOnce = 256;
@@ -86,23 +88,37 @@ void Session::release(Channel& channel) {
   channel.backlog.reset();
   channel.busy = channel.stalled = false;
   if (channel.gates && channel.gates->out) channel.gates->out->give_up();  // nobody would count it any more
-  // A transaction that was not committed never was.
-  if (channel.transaction)
-    for (const auto& [held, settlement] : channel.transaction->settlements) channel.unacknowledged.put_back(held);
+  const bool is_first = !are_channels_ending();                            // else a turn for them is on its way
+  take_deliveries_from(channel);
   channel.transaction.reset();
   channel.parked.reset();
   channel.parked_bytes = 0;
   touch(channel);
   stop_replies(channel);
-  channel.unacknowledged.take_all([this](const Held& held) { settlements_.add(held, Settlement::requeue_uncounted); });
+  if (is_first) give_back_deliveries();
   send_what_waits();
-  if (!channel.consumers.empty()) {
-    ending_.push_back(std::exchange(channel.consumers, {}));
-    if (ending_.size() == 1) end_consumers();
-  }
+  if (!channel.consumers.empty()) ending_.push_back(std::exchange(channel.consumers, {}));
+  if (is_first) end_consumers();
   channel.wanting.clear();
   channel.promised = channel.stream_bytes = 0;
   finish_deletion(channel);
+}
+
+void Session::take_deliveries_from(Channel& channel) {
+  // A transaction that was not committed never was.
+  const bool has_uncommitted = channel.transaction && !channel.transaction->settlements.empty();
+  if (channel.unacknowledged.empty() && !has_uncommitted) return;
+  Returning& held = returning_.emplace_back();
+  std::swap(held.unacknowledged, channel.unacknowledged);
+  if (has_uncommitted) held.uncommitted.swap(channel.transaction->settlements);
+}
+
+void Session::give_back_deliveries() {
+  const auto give_back = [this](const Held& held) { settlements_.add(held, Settlement::requeue_uncounted); };
+  while (!returning_.empty() && take_outcomes(returning_.front().uncommitted, [&](const Held& held, Settlement) {
+    give_back(held);
+  }) && returning_.front().unacknowledged.take_up_to(UINT64_MAX, runs_left_, give_back))
+    returning_.pop_front();
 }
 
 void Session::end_consumers() {
@@ -114,20 +130,25 @@ void Session::end_consumers() {
     stop_consuming(*consumer.mapped(), true);
     --services_.metrics.amqp_consumers;
   }
-  if (ending_.empty()) return;
+  if (!are_channels_ending()) return;
   loop().post(guard([this] {
     turn([this] {
+      give_back_deliveries();
+      send_settlements();
       end_consumers();
       go_on_leaving();
     });
   }));
 }
 
-void Session::free_consumers_elsewhere() {
-  if (consumers_.size() <= kFreedOnLoop) return;
+void Session::free_elsewhere() {
+  for (auto& [number, channel] : channels_) take_deliveries_from(*channel);
+  std::size_t things = consumers_.size();
+  for (const Returning& held : returning_) things += held.unacknowledged.runs() + held.uncommitted.size();
+  if (things <= kFreedOnLoop) return;
   for (auto& [number, channel] : channels_) ending_.push_back(std::exchange(channel->consumers, {}));
-  auto all = std::make_shared<std::pair<decltype(consumers_), decltype(ending_)>>(std::exchange(consumers_, {}),
-                                                                                  std::exchange(ending_, {}));
+  auto all = std::make_shared<std::tuple<decltype(consumers_), decltype(ending_), decltype(returning_)>>(
+      std::exchange(consumers_, {}), std::exchange(ending_, {}), std::exchange(returning_, {}));
   loop().offload([gone = std::move(all)]() mutable { gone.reset(); }, [] {});
 }
 
@@ -174,7 +195,7 @@ void Session::leave() {
 }
 
 void Session::go_on_leaving() {
-  if (phase_ == Phase::leaving && flights_.empty() && ending_.empty()) drop_exclusive_queues();
+  if (phase_ == Phase::leaving && flights_.empty() && !are_channels_ending()) drop_exclusive_queues();
 }
 
 bool Session::is_own_queue(const std::string& name) const {

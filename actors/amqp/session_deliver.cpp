@@ -136,8 +136,7 @@ std::uint32_t Session::allowance(const Channel& channel, const Consumer& consume
 [[gnu::noinline]] void Session::settle_withheld(Channel& channel) {
   services_.metrics.amqp_delivered -= withheld_.size();  // their run is counted whole
   for (const std::uint64_t tag : std::exchange(withheld_, {}))
-    channel.unacknowledged.take(tag, false,
-                                [this](const Held& held) { settlements_.add(held, Settlement::acknowledge); });
+    channel.unacknowledged.take(tag, [this](const Held& held) { settlements_.add(held, Settlement::acknowledge); });
 }
 
 std::string_view Session::told_of_returns(std::string_view properties, const MessageRun& run, bool counts_returns) {

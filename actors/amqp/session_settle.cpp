@@ -24,22 +24,40 @@ void Session::handle(Channel& channel, const BasicReject& method) {
 }
 
 void Session::settle(Channel& channel, DeliveryTag tag, bool multiple, Settlement settlement, MethodId method) {
-  const auto each = [&](const Held& held) {
-    if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
-    if (services_.spans) [[unlikely]]
-      services_.spans->note_acknowledged({id(), channel.number, held.first_tag}, held.count,
-                                         settlement == Settlement::acknowledge ? "accepted"
-                                         : settlement == Settlement::reject    ? "rejected"
-                                                                               : "requeued");
-    if (!channel.transaction) return settlements_.add(held, settlement);
-    channel.transaction->settlements.emplace_back(held, settlement);
-    if (held.by_consumer) channel.transaction->settled += held.count;
-  };
-  if (tag.value == 0 && multiple)
-    channel.unacknowledged.take_all(each);  // all so far, should it be none
-  else if (!channel.unacknowledged.take(tag.value, multiple, each))
+  if (multiple && tag.value == 0) return settle_up_to(channel, channel.next_tag - 1, settlement);  // should it be none
+  if (multiple && channel.unacknowledged.has(tag.value)) return settle_up_to(channel, tag.value, settlement);
+  if (!channel.unacknowledged.take(tag.value, [&](const Held& held) { note_settled(channel, held, settlement); }))
     return fail(channel, ReplyCode::precondition_failed, fmt::format("unknown delivery tag {}", tag.value), method);
   deliver_parked(channel);
+}
+
+void Session::settle_up_to(Channel& channel, std::uint64_t tag, Settlement settlement) {
+  const auto each = [&](const Held& held) { note_settled(channel, held, settlement); };
+  if (channel.unacknowledged.take_up_to(tag, runs_left_, each)) return deliver_parked(channel);
+  settle_in_next_turn(channel, [this, tag, settlement](Channel& there) { settle_up_to(there, tag, settlement); });
+}
+
+void Session::note_settled(Channel& channel, const Held& held, Settlement settlement) {
+  if (settlement == Settlement::acknowledge) services_.metrics.amqp_acknowledged += held.count;
+  if (services_.spans) [[unlikely]]
+    services_.spans->note_acknowledged({id(), channel.number, held.first_tag}, held.count,
+                                       settlement == Settlement::acknowledge ? "accepted"
+                                       : settlement == Settlement::reject    ? "rejected"
+                                                                             : "requeued");
+  if (!channel.transaction) return settlements_.add(held, settlement);
+  channel.transaction->settlements.emplace_back(held, settlement);
+  if (held.by_consumer) channel.transaction->settled += held.count;
+}
+
+void Session::settle_in_next_turn(Channel& channel, std::function<void(Channel&)> rest) {
+  channel.busy = true;
+  ++settling_;
+  loop().post(guard([this, number = channel.number, serial = channel.serial, rest = std::move(rest)] {
+    turn([&] {
+      --settling_;
+      answered(number, serial, rest);
+    });
+  }));
 }
 
 void Session::handle(Channel& channel, const BasicRecover& method) {
@@ -51,13 +69,17 @@ void Session::handle(Channel& channel, const BasicRecoverAsync& method) {
 }
 
 bool Session::recover(Channel& channel, bool requeue, MethodId method) {
-  if (!requeue) {
+  if (requeue)
+    recover_up_to(channel, channel.next_tag - 1);
+  else
     fail(channel, ReplyCode::not_implemented, "requeue=false", method);
-    return false;
-  }
-  channel.unacknowledged.take_all([this](const Held& held) { settlements_.add(held, Settlement::requeue); });
-  deliver_parked(channel);
-  return true;
+  return requeue;
+}
+
+void Session::recover_up_to(Channel& channel, std::uint64_t tag) {
+  const auto each = [this](const Held& held) { settlements_.add(held, Settlement::requeue); };
+  if (channel.unacknowledged.take_up_to(tag, runs_left_, each)) return deliver_parked(channel);
+  settle_in_next_turn(channel, [this, tag](Channel& there) { recover_up_to(there, tag); });
 }
 
 void Session::send_settlements() {

@@ -36,16 +36,21 @@ void Session::handle(Channel& channel, const TxCommit&) {
   after_publishes(channel, [this](Channel& there) {
     if (std::exchange(there.commit_failed, false))
       return fail(there, ReplyCode::precondition_failed, "partial tx completion", TxCommit::info.id);
-    there.transaction->settled = 0;
-    std::vector<std::uint32_t> loops;
-    for (const auto& [held, settlement] : std::exchange(there.transaction->settlements, {})) {
-      settlements_.add(held, settlement);
-      if (held.loop == stream_loop) continue;
-      if (std::find(loops.begin(), loops.end(), held.loop) == loops.end()) loops.push_back(held.loop);
-    }
-    deliver_parked(there);
-    sync_settlements(there, std::move(loops), true);
+    commit_settlements(there, {});
   });
+}
+
+void Session::commit_settlements(Channel& channel, std::vector<std::uint32_t> loops) {
+  const auto each = [&](const Held& held, Settlement settlement) {
+    settlements_.add(held, settlement);
+    if (held.loop == stream_loop) return;
+    if (std::find(loops.begin(), loops.end(), held.loop) == loops.end()) loops.push_back(held.loop);
+  };
+  if (!take_outcomes(channel.transaction->settlements, each))
+    return settle_in_next_turn(channel, [this, loops](Channel& there) { commit_settlements(there, loops); });
+  channel.transaction->settled = 0;
+  deliver_parked(channel);
+  sync_settlements(channel, std::move(loops), true);
 }
 
 void Session::sync_settlements(Channel& channel, std::vector<std::uint32_t> loops, bool complete) {
@@ -69,10 +74,17 @@ void Session::handle(Channel& channel, const TxRollback&) {
   transaction.is_doomed = false;
   transaction.returns.clear();
   transaction.returned_bytes = 0;
-  // What was settled is the client's again.
-  transaction.settled = 0;
-  for (const auto& [held, settlement] : std::exchange(transaction.settlements, {}))
+  roll_back_settlements(channel);
+}
+
+/// What was settled is the client's again.
+void Session::roll_back_settlements(Channel& channel) {
+  const auto each = [&](const Held& held, Settlement) {
     channel.unacknowledged.put_back(held);
+    if (held.by_consumer) channel.transaction->settled -= held.count;
+  };
+  if (!take_outcomes(channel.transaction->settlements, each))
+    return settle_in_next_turn(channel, [this](Channel& there) { roll_back_settlements(there); });
   write(channel.number, TxRollbackOk{});
 }
 

@@ -45,17 +45,26 @@ class Unacknowledged {
   /// Where its tags belong: what a transaction gives back.
   void put_back(const Held& held);
 
-  /// Takes out the delivery `tag`, or all up to it, and calls `each(const Held&)` for each run. False, and nothing
-  /// happens, when `tag` is not there.
+  bool has(std::uint64_t tag) const {
+    const auto at = runs_.lower_bound(tag);
+    return at != runs_.end() && at->second.first_tag <= tag;
+  }
+  /// Takes out the delivery `tag` and calls `each(const Held&)` with it. False when it is not there.
   template <class Each>
-  bool take(std::uint64_t tag, bool multiple, Each&& each) {
-    auto at = runs_.lower_bound(tag);
+  bool take(std::uint64_t tag, Each&& each) {
+    const auto at = runs_.lower_bound(tag);
     if (at == runs_.end() || at->second.first_tag > tag) return false;
-    if (multiple) {
-      while (runs_.begin() != at) each(erase(runs_.begin()));
-      each(take_front(at, static_cast<std::uint32_t>(tag - at->second.first_tag + 1)));
-    } else {
-      each(take_one(at, tag));
+    each(take_one(at, tag));
+    return true;
+  }
+  /// The same for all up to `tag`, run by run, while there are `runs_left`, which it counts down. True when that was
+  /// all.
+  template <class Each>
+  bool take_up_to(std::uint64_t tag, std::size_t& runs_left, Each&& each) {
+    for (auto at = runs_.begin(); at != runs_.end() && at->second.first_tag <= tag; at = runs_.begin()) {
+      if (runs_left == 0) return false;
+      --runs_left;
+      each(take_front(at, static_cast<std::uint32_t>(std::min(tag, at->first) - at->second.first_tag + 1)));
     }
     return true;
   }
@@ -82,6 +91,7 @@ class Unacknowledged {
   bool empty() const { return runs_.empty(); }
   /// Here, and at the hosts of the queues, which note who holds each message.
   std::uint64_t memory_bytes() const { return runs_.size() * kRunBytes + size_ * kMessageBytes; }
+  std::size_t runs() const { return runs_.size(); }
   /// Messages.
   std::uint64_t size() const { return size_; }
   /// Of these, to consumers.

@@ -52,11 +52,17 @@ TEST_CASE("unacknowledged deliveries behave as a map from tag to message") {
       const std::uint64_t tag = random() % (next_tag + 2);
       const bool multiple = action == 9;
       std::map<std::uint64_t, Delivered> taken;
-      const bool found = held.take(tag, multiple, [&](const Held& part) {
+      const auto note = [&](const Held& part) {
         for (std::uint32_t i = 0; i < part.count; ++i)
           taken[part.first_tag + i] = {part.queue.value, part.first.value + i};
         if (action == 5) put_aside.push_back(part);
-      });
+      };
+      const bool found = multiple ? held.has(tag) : held.take(tag, note);
+      for (bool is_all = !multiple || !found; !is_all;) {
+        std::size_t runs_left = random() % 4;
+        is_all = held.take_up_to(tag, runs_left, note);
+        REQUIRE((is_all || runs_left == 0));
+      }
       REQUIRE(found == model.contains(tag));
       std::map<std::uint64_t, Delivered> expected;
       if (found) {
@@ -89,7 +95,7 @@ TEST_CASE("a thousand deliveries in a row are one run, and acknowledging each of
     held.add({tag, 1, 0, 1, true, Offset(static_cast<std::int64_t>(tag) + 41), QueueId(5), 9, 0});
   Settlements settlements;
   for (std::uint64_t tag = 1; tag <= 1000; ++tag)
-    REQUIRE(held.take(tag, false, [&](const Held& part) { settlements.add(part, Settlement::acknowledge); }));
+    REQUIRE(held.take(tag, [&](const Held& part) { settlements.add(part, Settlement::acknowledge); }));
   std::size_t calls = 0;
   settlements.take([&](std::uint32_t loop, const std::vector<Settle::Range>& ranges) {
     ++calls;
@@ -115,7 +121,7 @@ TEST_CASE("deliveries that came seconds apart are runs of their own, so that eac
   };
   held.each_from_oldest(note);
   REQUIRE(times == std::vector<std::int64_t>{1000, 5000, 5100});
-  REQUIRE(held.take(1, false, [](const Held&) {}));
+  REQUIRE(held.take(1, [](const Held&) {}));
   times.clear();
   held.each_from_oldest([&](const Held& each) { return note(each) && false; });
   CHECK(times == std::vector<std::int64_t>{5000});
