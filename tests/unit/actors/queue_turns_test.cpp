@@ -169,6 +169,29 @@ TEST_CASE("thousands of queues go with their last consumer without holding up an
   CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.empty());
 }
 
+TEST_CASE("a loop comes to have very many queues without holding up anybody") {
+  constexpr std::size_t queues = 180'000, at_once = 50;
+  QueueWorld world;
+  const std::vector<std::string> names = world.neighbours(queues);
+  const auto created = std::make_shared<std::size_t>(0);
+  for (std::size_t from = 0; from < queues; from += at_once) {
+    if (from == queues / 2) watch_turns(world.machine);  // what doubles does so in the second half
+    world.in(world.own(), [&](QueueSession& actor) {
+      for (std::size_t i = from; i < from + at_once; ++i) {
+        DeclareQueue request;
+        request.name = names[i];
+        request.settings.durable = false;
+        actor.call<QueueDeclared>(0, std::move(request), [created](const QueueDeclared& reply) {
+          if (reply.created) ++*created;
+        });
+      }
+    });
+    REQUIRE(world.wait([&] { return *created == from + at_once; }));
+  }
+  check_turns(world.machine);
+  for (std::size_t i = 0; i < queues; i += 1000) CHECK(world.describe(0, world.find(names[i]).queue).name == names[i]);
+}
+
 TEST_CASE("a million messages are settled at once without holding up anybody") {
   const auto settlement = GENERATE(Settlement::acknowledge, Settlement::requeue, Settlement::reject);
   CAPTURE(static_cast<int>(settlement));
