@@ -92,8 +92,7 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
 // -- rows -------------------------------------------------------------------------------------------------------------
 
 QueueHostActor::Row* QueueHostActor::find(QueueId queue) {
-  const auto found = rows_.find(queue);
-  return found == rows_.end() ? nullptr : found->second.get();
+  return rows_.find(queue);
 }
 
 QueueHostActor::Row& QueueHostActor::add_row(QueueId queue, Shard& shard, StoredQueue stored) {
@@ -105,7 +104,7 @@ QueueHostActor::Row& QueueHostActor::add_row(QueueId queue, Shard& shard, Stored
   Row& added = *row;
   if (!is_session_queue(queue)) by_name_.emplace(added.queue.name, &added);
   shard.rows.insert(queue);
-  rows_.emplace(queue, std::move(row));
+  rows_.insert(queue, std::move(row));
   defined_.set(defined_.bytes() + added.defined_bytes());
   watch_expiry(added);
   return added;
@@ -252,8 +251,7 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
     QueuesDescribed reply = {};
   };
   const auto job = std::make_shared<Job>(Job{std::move(promise), request.queues});
-  if (request.queues.empty())
-    for (const auto& [id, row] : rows_) job->queues.push_back(id);
+  if (request.queues.empty()) rows_.each([&](QueueId id, Row&) { job->queues.push_back(id); });
   if (!request.only_depths) job->reply.queues.reserve(job->queues.size());
   const auto describe_some = [this, job, only_depths = request.only_depths] {
     for (; job->next < job->queues.size(); ++job->next, gate_.spend(1)) {
@@ -275,13 +273,13 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {
   listeners_[static_cast<std::size_t>(request.owner)] = request.listener;
   DescribeQueues its;
-  for (const auto& [id, row] : rows_) {
-    if (row->queue.owner != request.owner) continue;
+  rows_.each([&](QueueId id, Row& row) {
+    if (row.queue.owner != request.owner) return;
     its.queues.push_back(id);
-    if (!row->active) continue;
-    row->active->queue.dead_letters_taken(true);
-    schedule_pump(*row);
-  }
+    if (!row.active) return;
+    row.active->queue.dead_letters_taken(true);
+    schedule_pump(row);
+  });
   if (its.queues.empty()) return promise.deliver(QueuesDescribed{});  // none would mean all
   describe(its, std::move(promise));
 }

@@ -25,11 +25,11 @@
 #include <set>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "actors/log/state_log.hpp"
 #include "actors/queues/interface.hpp"
+#include "actors/queues/row_table.hpp"
 #include "actors/queues/services.hpp"
 #include "actors/queues/state_codec.hpp"
 #include "persistence/queue/queue.hpp"
@@ -64,9 +64,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     PartitionId partition;
     std::unique_ptr<StateLog> log;
     std::uint64_t next_queue = 1;
-    std::uint64_t next_session = 1;     ///< number of a session's queue
-    std::set<QueueId> rows;             ///< its queues that have one, those of sessions last
-    std::unordered_set<QueueId> found;  ///< at the start: queues whose sessions have not been named yet
+    std::uint64_t next_session = 1;  ///< number of a session's queue
+    std::set<QueueId> rows;          ///< its queues that have one, those of sessions last
+    std::set<QueueId> found;         ///< at the start: queues whose sessions have not been named yet
     /// While the state is being read: by queue, in the order of the numbers.
     struct Read {
       std::optional<StoredQueue> definition;
@@ -288,8 +288,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   RequestGate gate_;                             ///< open when the state has been read
   std::optional<std::int64_t> clients_came_ms_;  ///< no queue was unused before anybody could use it
 
-  std::unordered_map<QueueId, std::unique_ptr<Row>> rows_;
-  std::unordered_map<std::string_view, Row*> by_name_;  ///< keys lie in the rows
+  RowTable<Row> rows_;
+  std::map<std::string_view, Row*> by_name_;  ///< keys lie in the rows; a tree, for a hash table grows all at once
   std::set<QueueId> active_;
   std::uint64_t next_serial_ = 1;
   std::unordered_map<std::uint64_t, Session> sessions_;

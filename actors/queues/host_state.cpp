@@ -205,7 +205,7 @@ void QueueHostActor::adopt_log(PartitionId partition) {
     return;
   }
   shard.next_queue = std::max(shard.next_queue, number_of(id) + 1);
-  if (rows_.contains(id)) return;
+  if (find(id)) return;
   if (shard.damaged)
     log::error("queues", "queue {} has messages, but its name is lost: they are left where they are", id.value);
   else
