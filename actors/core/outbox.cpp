@@ -7,6 +7,9 @@ namespace braid {
 namespace {
 /// An empty outbox keeps room for so many.
 constexpr std::size_t kIdleOutboxChunks = 16;
+/// Neighbours that are so short together become one. The limits are in bytes, which would allow millions of chunks, and
+/// those stop the loop whenever they are moved or counted.
+constexpr std::size_t kJoinedOutboxBytes = 512;
 }  // namespace
 
 void Outbox::add(Bytes chunk) {
@@ -41,7 +44,13 @@ void Outbox::move_to(std::span<char> room) {
 }
 
 void Outbox::compact() {
-  for (; compacted_ < chunks_.size(); ++compacted_) chunks_[compacted_] = chunks_[compacted_].compact();
+  for (std::size_t next = compacted_; next < chunks_.size(); ++next) {
+    if (compacted_ > 0 && chunks_[compacted_ - 1].size() + chunks_[next].size() <= kJoinedOutboxBytes)
+      chunks_[compacted_ - 1] = Bytes::copy(chunks_[compacted_ - 1].str().append(chunks_[next].view()));
+    else
+      chunks_[compacted_++] = chunks_[next].compact();
+  }
+  while (chunks_.size() > compacted_) chunks_.pop_back();
 }
 
 std::uint64_t Outbox::own_bytes() const {
