@@ -73,7 +73,7 @@ FilteredBatch Run::filter(const Bytes& batch, const BatchHeader& header) {
   FilteredBatch filtered = is_aborted(options_.aborted, header) ? gone
                            : options_.by_key                    ? filter_batch(batch, header, {keys_, end_}, rules_)
                                                                 : FilteredBatch{};
-  if (filtered.fate != Fate::gone || !std::ranges::binary_search(options_.newest_of_producers, header.base_offset))
+  if (filtered.fate != Fate::gone || !std::ranges::binary_search(options_.newest_of_producers, header.last_offset()))
     return filtered;
   BatchHeader left = header;
   left.attributes = 0;  // no marker has to stay for it

@@ -43,7 +43,7 @@ struct RunOptions {
   MergeLimits merge = {};
   /// Those that begin before `limit`, where no transaction is open; by producer, then by marker.
   std::vector<AbortedTransaction> aborted = {};
-  /// Where each producer's newest batch begins, ascending. Its header stays when its records go: a replica that copies
+  /// Where each producer's newest batch ends, ascending. Its header stays when its records go: a replica that copies
   /// the log has nothing else to tell the producer's next sequence by.
   std::vector<Offset> newest_of_producers = {};
   /// False: there is nothing to gather, and from `dirty_from` on nothing goes but what was aborted.

@@ -61,6 +61,8 @@ class ProducerStates {
     Timestamp last_used{-1};
   };
   const std::map<ProducerId, Producer>& all() const { return producers_; }
+  /// Where the newest batch of each ends, ascending; -1 if it has none.
+  const std::set<std::pair<Offset, ProducerId>>& newest_offsets() const { return newest_; }
   void restore(ProducerId id, const Producer& producer);
   bool empty() const { return producers_.empty() && transactions_.empty(); }
   /// They stay when their producers are forgotten.

@@ -131,18 +131,16 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   const bool has_waited = by_key && log.young_since && log.seen_to > options.dirty_from &&
                           log.young_since->value <= now.value - settings.min_compaction_lag_ms;
   if (has_waited) options.limit = std::min(options.limit, log.seen_to);
-  if (transactions) {
-    options.aborted = transactions->as_of(state.end).aborted;
-    for (const auto& [_, producer] : journal.producers(partition.id).all())
-      if (producer.count > 0) options.newest_of_producers.push_back(producer.batches[producer.count - 1u].base_offset);
-    std::ranges::sort(options.newest_of_producers);
-  }
+  if (transactions) options.aborted = transactions->as_of(state.end).aborted;
   if (!by_key) {
     options.dirty_from = options.limit;
     for (const AbortedTransaction& aborted : options.aborted)
       options.dirty_from = std::min(options.dirty_from, std::max(aborted.first, state.log_start));
   }
   if (options.limit <= options.dirty_from) return false;
+  if (transactions)
+    for (const auto& [last, _] : journal.producers(partition.id).newest_offsets())
+      options.newest_of_producers.push_back(last);
   options.last = Offset(stable.value - 1);
   options.map_bytes = !by_key ? 0
                               : static_cast<std::size_t>(std::min<std::uint64_t>(

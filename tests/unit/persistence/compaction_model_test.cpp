@@ -67,8 +67,8 @@ class World {
     for (const Bytes& batch : log_.batches(Offset(0))) {
       const BatchHeader header = *read_batch_header(batch);
       REQUIRE((header.record_count > 0) == (header.max_timestamp.value != -1));
-      if (header.has_producer()) found[header.producer_id] = header.base_offset;
-      REQUIRE((header.record_count > 0 || newest_of_producers_.at(header.producer_id) == header.base_offset));
+      if (header.has_producer()) found[header.producer_id] = header.last_offset();
+      REQUIRE((header.record_count > 0 || newest_of_producers_.at(header.producer_id) == header.last_offset()));
     }
     REQUIRE(found == newest_of_producers_);
   }
@@ -87,11 +87,10 @@ class World {
       sent_.emplace(Offset(log_.end().value + builder.count() - 1), message);
     }
     BatchProducer producer;
-    if (random_() % 3 == 0) {
-      producer = {ProducerId(static_cast<std::int64_t>(random_() % 40)), ProducerEpoch(0), 17, false};
-      newest_of_producers_[producer.id] = log_.end();
-    }
+    const bool has_producer = random_() % 3 == 0;
+    if (has_producer) producer = {ProducerId(static_cast<std::int64_t>(random_() % 40)), ProducerEpoch(0), 17, false};
     log_.append(builder.finish(codecs[random_() % 4], producer), LeaderEpoch(1 + now_ / 3000));
+    if (has_producer) newest_of_producers_[producer.id] = Offset(log_.end().value - 1);
   }
 
   RunOptions options(std::size_t map_bytes) {
