@@ -14,6 +14,8 @@ std::string file_path(std::uint64_t id) {
   return "/data/journal/" + file_name(id);
 }
 
+const std::string kNotePath = "/data/journal/synced";
+
 /// Ten batches of two partitions, each synced on its own, in one file.
 std::unique_ptr<JournalFixture> ten_batches() {
   auto fixture = std::make_unique<JournalFixture>(1, JournalOptions{.tail_cache_bytes = 0});
@@ -66,6 +68,48 @@ TEST_CASE("A last file that lost what was synced is reported, however much of it
     fixture->open();
     CHECK(fixture->read_all(kFirst).back() == plain_batch(99).str());
   }
+}
+
+TEST_CASE("A flipped bit in the last entry is no torn tail, though a power cut has taken the note of the last sync") {
+  for (std::uint32_t byte = 0; byte < kEntry; ++byte) {
+    CAPTURE(byte);
+    auto fixture = ten_batches();
+    fixture->crash();
+    fixture->disk.put(kNotePath, "");
+    fixture->disk.flip_bit(file_path(1), position_of(9) + byte, static_cast<int>(byte % 8));
+    const RecoveryReport report = fixture->open();
+    CHECK(report.damages.size() == 1);
+    CHECK(report.torn_bytes == 0);
+  }
+}
+
+TEST_CASE("What a power cut leaves of a write is a torn tail: a sector is missing, or is garbled") {
+  for (const bool is_garbled : {false, true}) {
+    auto fixture = ten_batches();
+    // One sector of the entry has a single bit set, so that without it no more is wrong.
+    constexpr std::size_t sector = (position_of(10) + 1024) / 512 * 512;
+    std::string body(2000, 'x');
+    body.replace(sector - position_of(10) - kEntryHeaderBytes, 512, std::string(511, '\0') + '\1');
+    REQUIRE(fixture->append(kFirst, Bytes::copy(body), 1, Durability::os) == Errc::none);
+    fixture->kill();
+    std::string content = fixture->disk.content(file_path(1));
+    REQUIRE(content[sector + 511] == '\1');
+    content.replace(sector, 512, 512, is_garbled ? '\xff' : '\0');
+    fixture->disk.put(file_path(1), content);
+    const RecoveryReport report = fixture->open();
+    CHECK(report.damages.empty());
+    CHECK(report.torn_bytes == content.size() - position_of(10));
+  }
+}
+
+TEST_CASE("A start notes what it has found, so that its end is no torn tail later") {
+  auto fixture = ten_batches();
+  fixture->crash();
+  fixture->disk.put(kNotePath, "");
+  REQUIRE(fixture->open().damages.empty());
+  fixture->kill();
+  fixture->disk.put(file_path(1), fixture->disk.content(file_path(1)).substr(0, position_of(9)));
+  CHECK_FALSE(fixture->open().damages.empty());
 }
 
 TEST_CASE("A last file that is gone is reported, also when the one before it has its footer") {
