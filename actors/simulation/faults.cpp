@@ -229,7 +229,7 @@ Faults::Undo Faults::fill_disk(Machine& machine) {
   return count_among(machine.refusals, [&disk] { disk.heal(); });
 }
 
-/// Behind a kill, which leaves the note of the last sync: without that, damage at the very end is a torn write.
+/// Behind a kill, which leaves the note of the last sync: without that, damage at the very end may seem torn.
 Faults::Undo Faults::damage(Machine& machine) {
   machine.kill();
   SimDisk& disk = machine.node.disk();

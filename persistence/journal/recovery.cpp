@@ -7,48 +7,11 @@
 #include "model/crc32c.hpp"
 #include "persistence/journal/loss_note.hpp"
 #include "persistence/journal/recovery_chain.hpp"
+#include "persistence/journal/recovery_texts.hpp"
 #include "persistence/journal/replay.hpp"
 
 namespace braid::journal {
 namespace {
-
-std::string to_text(const IoError& error) {
-  return error.what + (error.system_error ? ": error " + std::to_string(error.system_error) : std::string());
-}
-std::string later_version_text(const std::string& path) {
-  return path + " was written by a later version of this program: start that one, or restore the data directory";
-}
-std::string unreadable_text(const std::string& path) {
-  return path + " cannot be read, and nothing was given up: start again when the disk is well. If it stays so, put " +
-         "a copy of what can be read in its place (ddrescue), or start a node of a cluster with an empty directory";
-}
-std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end) {
-  return file_name(id) + ": bytes " + std::to_string(begin) + " to " + std::to_string(end);
-}
-
-/// Whose offsets an entry with a damaged body held, as far as it can be told.
-std::string damaged_text(const FileScan::Entry& entry, std::vector<DamagedRange>& ranges) {
-  const EntryHeader& header = entry.header;
-  if (header.kind != EntryKind::record_batch && header.kind != EntryKind::shared_batch)
-    return "; no records were there";
-  std::vector<SharedTarget> targets{{header.partition, header.base_offset}};
-  bool all = true;
-  if (header.kind == EntryKind::shared_batch) {
-    auto decoded = decode_prefix(header, entry.body.span());
-    all = decoded.has_value();
-    if (decoded) targets = std::move(decoded->targets);
-  }
-  std::string text;
-  for (const SharedTarget& target : targets) {
-    const Offset last(target.base_offset.value + header.last_offset_delta);
-    ranges.push_back({target.partition, target.base_offset, last});
-    text += "; partition " + std::to_string(target.partition.value) + ", offsets " +
-            std::to_string(target.base_offset.value) + " to " + std::to_string(last.value);
-  }
-  if (!all)
-    text += "; and of " + std::to_string(header.sharing.targets - 1) + " partitions whose names are damaged too";
-  return text;
-}
 
 class Recovery {
  public:
@@ -128,6 +91,15 @@ class Recovery {
     if (const auto bytes = read_patiently(**file, 0, SyncedNote::kBytes))
       synced_note_ = decode_synced_note(bytes->span());
     result_.synced_note = std::move(*file);
+  }
+
+  /// A power cut may have taken the note, and nothing may be written for long.
+  void note_synced(const FileInfo& file) {
+    if (!result_.synced_note || (synced_note_ && synced_note_->id == file.id && synced_note_->synced == file.end))
+      return;
+    std::string note(SyncedNote::kBytes, '\0');
+    encode(SyncedNote{file.id, file.end}, reinterpret_cast<std::uint8_t*>(note.data()));
+    (void)result_.synced_note->write_now(0, Bytes::copy(note));
   }
 
   /// What lay behind the last file that is there, and what was the last file's own end. A note about an older file says
@@ -313,7 +285,8 @@ class Recovery {
       const auto next = entry ? std::optional(position + entry_bytes(entry->header.body_length))
                               : scan.next_entry(position + kAlignment, limit);
       const std::uint32_t behind = next.value_or(limit);
-      if (position >= *synced && !scan.has_unreadable(position, behind)) return cut(file, source, position);
+      if (position >= *synced && !scan.has_unreadable(position, behind) && !scan.has_flipped_bit(position, limit))
+        return cut(file, source, position);
       damaged_.insert(source.id);
       replay.pass_damage();
       report_.is_whole &=
@@ -420,6 +393,7 @@ class Recovery {
       FileInfo& file = *store().files.find(chain_.files[k].id);
       if (k + 1 == chain_.files.size() && can_go_on(file, k)) {
         result_.open = &file;
+        note_synced(file);
         continue;
       }
       file.rolled = true;

@@ -7,7 +7,8 @@
 // `synced` field, a later file, or the checkpoint may say so. If it was, somebody's acknowledged data is damaged: that
 // is reported, the offsets that can be told to be missing are fenced (reads there give Errc::damaged), and recovery
 // goes on behind it. If it was not, this is the torn tail of a crash: the journal ends there, and what lies behind is
-// cut. Of the last file's end, which nothing lies behind, the note of the last sync knows.
+// cut. Of the last file's end, which nothing lies behind, the note of the last sync knows. A power cut may take that
+// note: then bytes that cannot be read are still damage, and so is an entry with one wrong bit.
 #pragma once
 
 #include <memory>

@@ -2,6 +2,7 @@
 #include "persistence/journal/scan.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "model/byte_io.hpp"
@@ -11,9 +12,39 @@ namespace braid::journal {
 namespace {
 
 constexpr std::uint32_t kWindowBytes = 1u << 20;
-constexpr std::uint32_t kPageBytes = 4096;
+constexpr std::uint32_t kPageBytes = 4096, kSectorBytes = 512;
 /// Of one window.
 constexpr std::uint32_t kMostBadBytes = 64u << 10;
+
+/// A CRC is linear: one wrong bit changes it by the polynomial, carried through the bits that follow.
+bool is_one_bit_off(std::span<const std::uint8_t> bytes, std::uint32_t checksum) {
+  constexpr std::uint32_t kPolynomial = 0x82f63b78;
+  const std::uint32_t difference = crc32c(bytes) ^ checksum;
+  std::uint32_t change = kPolynomial;
+  for (std::size_t bit = 0; bit < 8 * bytes.size(); ++bit, change = (change >> 1) ^ (change & 1 ? kPolynomial : 0))
+    if (change == difference) return true;
+  return false;
+}
+
+std::optional<EntryHeader> decode_with_a_bit_flipped(std::span<const std::uint8_t> bytes, std::uint32_t seed,
+                                                     std::uint32_t position) {
+  std::array<std::uint8_t, kEntryHeaderBytes> other;
+  for (std::size_t bit = 0; bytes.size() == other.size() && bit < 8 * other.size(); ++bit) {
+    std::ranges::copy(bytes, other.begin());
+    other[bit / 8] ^= static_cast<std::uint8_t>(1u << bit % 8);
+    if (const auto header = decode_entry_header(other, seed, position)) return header;
+  }
+  return std::nullopt;
+}
+
+/// Of bytes that lie at this place. One that was not written reads as zeros.
+bool may_lack_sector(std::span<const std::uint8_t> bytes, std::uint32_t position) {
+  for (std::size_t at = 0, length = 0; at < bytes.size(); at += length) {
+    length = std::min<std::size_t>(bytes.size() - at, kSectorBytes - (position + at) % kSectorBytes);
+    if (std::ranges::all_of(bytes.subspan(at, length), [](std::uint8_t byte) { return byte == 0; })) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -100,6 +131,16 @@ std::uint32_t FileScan::highest_synced(std::uint32_t position, std::uint32_t lim
     at = entry_at(next, limit) ? std::optional(next) : next_entry(next, limit);
   }
   return highest;
+}
+
+bool FileScan::has_flipped_bit(std::uint32_t position, std::uint32_t limit) {
+  const auto head = view(position, kEntryHeaderBytes);
+  const auto intact = decode_entry_header(head, seed_, position);
+  const auto header = intact ? intact : decode_with_a_bit_flipped(head, seed_, position);
+  if (!header || std::uint64_t{position} + entry_bytes(header->body_length) > std::min(limit, size_)) return false;
+  const auto bytes = view(position, entry_bytes(header->body_length));
+  return !may_lack_sector(bytes, position) &&
+         (!intact || is_one_bit_off(bytes.subspan(kEntryHeaderBytes, header->body_length), header->body_checksum));
 }
 
 bool FileScan::has_unreadable(std::uint32_t begin, std::uint32_t end) const {

@@ -49,6 +49,9 @@ class FileScan {
   std::optional<std::uint32_t> next_entry(std::uint32_t position, std::uint32_t limit);
   /// Highest `synced` of the valid entries in this range.
   std::uint32_t highest_synced(std::uint32_t position, std::uint32_t limit);
+  /// An entry was written here, all of it, and one bit is wrong. No crash does that: it leaves sectors out, or on a
+  /// cheap disk garbles them.
+  bool has_flipped_bit(std::uint32_t position, std::uint32_t limit);
 
   bool has_unreadable(std::uint32_t begin, std::uint32_t end) const;
   /// More has failed than bad sectors explain, and nothing is known of what lies there.

@@ -127,7 +127,7 @@ class ShardChaos {
     shards_.wipe(*unlucky_);
     shards_.start(*unlucky_);
   }
-  /// Behind a kill, which leaves the note of the last sync: without that, damage at the very end is a torn write.
+  /// Behind a kill, which leaves the note of the last sync: without that, damage at the very end may seem torn.
   void flip_bit() {
     if (!unlucky_->node.running()) return;
     unlucky_->node.disk().heal();
