@@ -94,3 +94,16 @@ TEST_CASE("A replica that lacks the file of its checkpoint is not whole, though 
   it.disk.erase(it.path(3));
   CHECK_FALSE(it.passes_for_the_old_replica());
 }
+
+TEST_CASE("The replica that follows the loss of the checkpoint's file outlasts a kill before the next checkpoint") {
+  ReplicaJournal it;
+  REQUIRE(it.checkpoint() == Errc::none);
+  it.kill();
+  it.disk.erase(it.path(3));
+  REQUIRE_FALSE(it.open().is_whole);
+  it.mark_as("new");
+  it.loop.run();
+  it.kill();
+  CHECK(it.open().is_whole);
+  CHECK(it.mark().view() == "new");
+}
