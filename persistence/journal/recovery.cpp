@@ -338,7 +338,8 @@ class Recovery {
     for (auto& [id, file] : store().files.all()) {
       if (file.handle) continue;
       file.missing = file.rolled = true;
-      report_.is_whole &= id != head_.position.file;  // whatever followed the checkpoint was there
+      // Whatever followed the checkpoint was there. Had it gone behind a noted loss, the next file would tell.
+      report_.is_whole &= id != head_.position.file || id < loss_note_.first_good_file();
       if (file.live == 0)
         dead.push_back(id);
       else
