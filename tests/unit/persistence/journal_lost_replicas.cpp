@@ -107,3 +107,16 @@ TEST_CASE("The replica that follows the loss of the checkpoint's file outlasts a
   CHECK(it.open().is_whole);
   CHECK(it.mark().view() == "new");
 }
+
+TEST_CASE("A file that was reclaimed under two checkpoints that are cut short is no loss") {
+  ReplicaJournal it;
+  REQUIRE(it.set_log_start(kFirst, it.journal->state(kFirst).end.value) == Errc::none);
+  it.journal->reclaim(0);
+  it.loop.run();
+  it.shut();
+  REQUIRE(it.disk.content(it.path(1)).empty());
+  // As earlier versions wrote them behind the deletion of a large topic, on all nodes alike.
+  for (const std::string& path : it.disk.paths())
+    if (path.find("/checkpoint-") != std::string::npos) it.disk.put(path, it.disk.content(path).substr(0, 40));
+  CHECK(it.passes_for_the_old_replica());
+}
