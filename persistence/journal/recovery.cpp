@@ -25,8 +25,9 @@ class Recovery {
     if (auto failed = load_checkpoint()) return Unexpected{*failed};
     if (auto failed = open_known_files()) return Unexpected{*failed};
     std::vector<std::uint32_t> ids(files_.lower_bound(head_.position.file), files_.end());
-    auto chain =
-        build_chain(disk_, options_.directory, ids, head_.position.file, from_checkpoint_ || options_.is_in_cluster);
+    // Files go under two checkpoints. When neither can be used, nothing says which have.
+    const bool expects_all = from_checkpoint_ || (options_.is_in_cluster && checkpoints_.size() < 2);
+    auto chain = build_chain(disk_, options_.directory, ids, head_.position.file, expects_all);
     if (!chain) return Unexpected{chain.error()};
     chain_ = std::move(*chain);
     report_.is_whole = chain_.damages.empty();
