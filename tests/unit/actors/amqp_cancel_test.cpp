@@ -13,6 +13,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
+#include "support/tiny_portions.hpp"
 #include "unit/actors/kafka_world.hpp"
 #include "unit/actors/turns.hpp"
 
@@ -291,6 +292,40 @@ TEST_CASE("very many separate deliveries are settled or given back at once witho
 
   CancellingClient next(it.world(), it.clients);
   CHECK(next.declare() == (fate == Fate::acknowledged || fate == Fate::committed ? 0 : kSeparate));
+}
+
+TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done in portions") {
+  constexpr std::size_t kSeparate = 1000;
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  client.declare();
+  client.say(amqp::BasicQos{});
+  amqp::BasicConsume request;
+  request.queue = "q";
+  request.consumer_tag = "t";
+  client.say(request);
+  client.publish(2 * kSeparate);
+  REQUIRE(client.hears("basic.deliver", 2 * kSeparate));
+  client.acknowledge_every_other(1, 2 * kSeparate);
+  const TinyPortions tiny;
+  client.cancel();
+  REQUIRE(client.hears("basic.cancel-ok", 1));
+
+  const auto acknowledged = [&] {
+    std::uint64_t sum = 0;
+    for (std::size_t loop = 0; loop < it.node().loops(); ++loop)
+      sum += it.node().services(loop).metrics.amqp_acknowledged;
+    return sum;
+  };
+  client.say(amqp::BasicAck{{2 * kSeparate}, true});
+  REQUIRE(it.world().run_until([&] { return acknowledged() > kSeparate; }, 10000));
+  REQUIRE(acknowledged() < 2 * kSeparate);
+  for (std::size_t loop = 0; loop < it.node().loops(); ++loop) {
+    auto& services = it.node().services(loop);
+    it.world().on(services.loop, [&] { services.sessions.end_all(); });
+  }
+  REQUIRE(client.hears("connection.close", 1));
+  CHECK(CancellingClient(it.world(), it.clients).declare() == 0);
 }
 
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
