@@ -249,8 +249,8 @@ void Session::drain() {
     return;
   }
   if (!is_open()) return end();
-  // What was read is answered first: publishes that wait for the disk hold the end back.
-  if (!flights_.empty()) return;
+  // What was begun is finished first: publishes that wait for the disk hold the end back, and so does half a commit.
+  if (!flights_.empty() || settling_ > 0) return;
   write_confirms();
   fail_connection(ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
 }
