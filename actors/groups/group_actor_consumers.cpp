@@ -76,8 +76,9 @@ void GroupActor::return_to_classic(GroupSnapshot snapshot) {
 void GroupActor::settle_consumers() {
   if (auto input = consumers_->begin_assignment()) assign_elsewhere(std::move(*input));
   if (auto changes = consumers_->take_changes()) {
-    if (unkept_) changes->merge(*unkept_);
-    unkept_ = std::move(changes);
+    // Into those that wait for the disk, which may be thousands.
+    ConsumerChanges& all = unkept_ ? *unkept_ : unkept_.emplace();
+    for (auto& [member, record] : *changes) all.insert_or_assign(member, std::move(record));
   }
   kept_memory_.set(this, kBytes + consumers_->bytes(), [this] { give_up_memory(); });
   const GroupState state = consumers_->state();
