@@ -9,6 +9,7 @@
 #include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
 #include "actors/member/common_login.hpp"
+#include "actors/member/deposed.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/kafka_dues.hpp"
@@ -380,18 +381,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (lacks_majority())
       return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
-    // A node that has been deposed in its absence has let its clients do what they may no more.
-    const auto tell = [this, answer = std::move(answer)](std::vector<ApplyResult> results) {
-      if (is_deposed())
-        std::ranges::fill(results, refused_command(Errc::unknown_outcome, "another node leads the shards now"));
-      answer(std::move(results));
-    };
-    replica_->read([this, tell, commands = std::move(commands)](const ApplyResult& read) mutable {
-      if (read.error != Errc::none || is_deposed()) return tell(std::vector<ApplyResult>(commands.size(), read));
-      replica_->apply(std::move(commands), tell);
-    });
+    const auto is_deposed = [this] { return noted_ && !is_noted_for_data() && !left_; };
+    apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
   }
-  bool is_deposed() const { return noted_ && !is_noted_for_data() && !left_; }
   void catch_up(Done reply) override {
     replica_->read([reply](const ApplyResult& read) { reply({read.error, read.reason}); });
   }
