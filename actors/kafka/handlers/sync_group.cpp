@@ -13,7 +13,9 @@ constexpr std::int16_t kFirstSyncGroupWithProtocol = 5;
 
 void respond(Session& session, const Call& call, const SyncedGroup& synced) {
   SyncGroupResponse response;
-  response.error_code = synced.error;
+  // Java's consumer ends at that error here. The rebalance that was under way is not in the log, so it begins anew.
+  response.error_code =
+      synced.error == ErrorCode::coordinator_load_in_progress ? ErrorCode::rebalance_in_progress : synced.error;
   response.protocol_type = text(synced.protocol_type);
   response.protocol_name = text(synced.protocol);
   response.assignment = synced.assignment;

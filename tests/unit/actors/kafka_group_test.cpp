@@ -298,13 +298,17 @@ TEST_CASE("committed offsets and members survive a power failure") {
   CHECK(client.call<JoinGroupResponse>(join_request("g", member), 3).generation_id == 2);
 }
 
-TEST_CASE("a heartbeat that comes before the coordinator has read its log is no failure") {
+TEST_CASE("a heartbeat or a sync that comes before the coordinator has read its log is no failure") {
   KafkaWorld world;
   world.create_topic("t");
   HeartbeatRequest beat;
   beat.group_id = Text("g");
   beat.generation_id = 1;
   beat.member_id = Text(alone(world.client(), "g"));
+  SyncGroupRequest sync;
+  sync.group_id = beat.group_id;
+  sync.generation_id = 1;
+  sync.member_id = beat.member_id;
   // Megabytes, which take many reads.
   world.create_topic("wide", 250);
   std::vector<std::pair<std::int32_t, std::int64_t>> all;
@@ -319,9 +323,11 @@ TEST_CASE("a heartbeat that comes before the coordinator has read its log is no 
   for (int starts = 0; starts < 200 && !was_early; ++starts) {
     world.restart();
     auto& client = world.client();
-    const auto first = client.send(beat, 3);
+    const auto first = client.send(beat, 3), second = client.send(sync, 3);
     was_early = client.call<OffsetFetchResponse>(offsets, 5).error_code == ErrorCode::coordinator_load_in_progress;
     REQUIRE(client.read<HeartbeatResponse>(first, 3).error_code == ErrorCode::none);
+    const ErrorCode synced = client.read<SyncGroupResponse>(second, 3).error_code;
+    REQUIRE((synced == ErrorCode::rebalance_in_progress || (!was_early && synced == ErrorCode::none)));
   }
   CHECK(was_early);
 }
