@@ -40,6 +40,33 @@ TEST_CASE("a fetch waits for records and is woken by them") {
   CHECK(values_of(response.responses.at(0).partitions.at(1)) == std::vector<std::string>{"news"});
 }
 
+TEST_CASE("a fetch waits and is woken also where the log ends in a gap") {
+  KafkaWorld world;
+  world.create_topic("t");
+  auto& before = world.client();
+  produce(before, produce_to("t", 0, make_batch({"kept"})));
+  IncrementalAlterConfigsRequest to_memory;
+  to_memory.resources.push_back({2, Text("t"), {{Text("durability"), 0, Text("memory")}}});
+  REQUIRE(before.call<IncrementalAlterConfigsResponse>(to_memory, 1).responses.at(0).error_code == ErrorCode::none);
+  world.world().run_for(1000);
+  produce(before, produce_to("t", 0, make_batch({"gone"})));
+  REQUIRE(world.stop());
+  world.restart();
+
+  auto& reader = world.client();
+  auto& writer = world.client();
+  const auto gap = fetch(reader, fetch_from("t", {{0, 1}}));
+  REQUIRE(gap.high_watermark == 2);
+  REQUIRE(values_of(gap).empty());
+  const auto waiting = reader.send(fetch_from("t", {{0, 1}}, 20000), 12);
+  world.world().run_for(5000);
+  CHECK_FALSE(reader.answered(waiting));
+  produce(writer, produce_to("t", 0, make_batch({"news"})));
+  REQUIRE(reader.wait(waiting, 100));
+  const auto response = reader.read<FetchResponse>(waiting, 12);
+  CHECK(values_of(response.responses.at(0).partitions.at(0)) == std::vector<std::string>{"news"});
+}
+
 TEST_CASE("a fetch that finds nothing is answered when its wait is over") {
   KafkaWorld world;
   world.create_topic("t");
