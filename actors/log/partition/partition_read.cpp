@@ -69,23 +69,28 @@ void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<ReadPro
 void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise) {
   if (is_read_by_tier(request.from)) return read_cold(request, std::move(promise));
   ++reading_;
+  const Offset limit = readable_end(request.committed_only);
   log_.read(
       {.partition = placement_.id,
        .from = request.from,
-       .limit = readable_end(request.committed_only),
+       .limit = limit,
        .max_bytes = request.max_bytes,
        .at_least_one = request.at_least_one,
        .asker = promise.get()},
-      guard([this, promise, from = request.from, max_bytes = request.max_bytes, one = request.at_least_one,
+      guard([this, promise, request, limit,
              forgotten = request.committed_only ? std::optional(forgettings()) : std::nullopt](ReadResult result) {
         --reading_;
         // What has left the disk meanwhile is still in the log.
-        const bool has_moved = result.batches.empty() && is_cold(from);
-        if (has_moved || (forgotten && forgotten != forgettings()))
-          return read_or_park(
-              {.from = from, .max_bytes = max_bytes, .at_least_one = one, .committed_only = forgotten.has_value()},
-              promise);
+        const bool has_moved = result.batches.empty() && is_cold(request.from);
+        // A log may end in a gap: of batches that were in memory before a start. Who is in it is at the end.
+        const bool is_gap = result.batches.empty() && result.error == Errc::none && request.at_least_one;
+        if (has_moved || (is_gap && limit < readable_end(request.committed_only)) ||
+            (forgotten && forgotten != forgettings()))
+          return read_or_park(request, promise);
         auto reply = watermarks(result.error);
+        reply.parked = is_gap && static_cast<bool>(request.park);
+        if (reply.parked)
+          park({.from = limit, .park = request.park, .token = request.token, .committed_only = request.committed_only});
         if (forgotten) reply.aborted = find_aborted(result.batches);
         reply.batches = std::move(result.batches);
         reply.bytes = result.bytes;
