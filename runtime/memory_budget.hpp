@@ -42,8 +42,8 @@ namespace braid {
 
 class Loop;
 
-enum class MemoryOf : std::uint8_t { topics, retained_messages, queues, offsets, transactions, schemas };
-inline constexpr std::size_t kKindsOfDefined = 6;
+enum class MemoryOf : std::uint8_t { topics, retained_messages, queues, offsets, transactions, schemas, producers };
+inline constexpr std::size_t kKindsOfDefined = 7;
 
 class MemoryBudget {
  public:

@@ -161,10 +161,10 @@ class FileJournal final : public Journal {
     return &store_.partitions[number].producers->transactions();
   }
 
-  void expire_producers(PartitionId partition, Timestamp now, std::int64_t idle_ms) override {
+  void expire_producers(PartitionId partition, Timestamp now, std::int64_t idle_ms, std::size_t most) override {
     if (!transactions(partition)) return;
     if (expiries_.empty()) expire_later();
-    expiries_.push_back({partition, now, idle_ms});
+    expiries_.push_back({partition, now, idle_ms, most});
   }
 
   std::vector<ReplicatedEntry> take_tail(ShardId shard) override { return store_.shards.take_tail(shard); }
@@ -237,6 +237,7 @@ class FileJournal final : public Journal {
     PartitionId partition;
     Timestamp now;
     std::int64_t idle_ms;
+    std::size_t most;
   };
   void expire_later() {
     store_.disk.in_next_turn(while_alive(store_, [this] { expire_some(); }));
@@ -248,6 +249,10 @@ class FileJournal final : public Journal {
       if (number != PartitionTable::kNone && store_.partitions[number].producers) {
         auto& states = store_.partitions[number].producers;
         left -= states->expire(expiry.now, expiry.idle_ms, left);
+        if (left > 0 && states->all().size() > expiry.most) {
+          states->keep_at_most(expiry.most);
+          left = 0;
+        }
         if (states->empty()) states.reset();
         if (left == 0) break;
       }

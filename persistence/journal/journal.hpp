@@ -288,7 +288,8 @@ class Journal {
   /// Their transactions; null when it has no producers. Not to be kept.
   virtual TransactionIndex* transactions(PartitionId) = 0;
   /// Forgets producers of a partition that have been idle for longer than `idle_ms`, if it has any: in the next turns.
-  virtual void expire_producers(PartitionId, Timestamp now, std::int64_t idle_ms) = 0;
+  /// Then those idle longest, until no more than `most` are left.
+  virtual void expire_producers(PartitionId, Timestamp now, std::int64_t idle_ms, std::size_t most = SIZE_MAX) = 0;
 
   // Replicated shards (README.md). A shard is one from its first `write_position` on. What the calls above write of it
   // is the node's own affair then, and has no index. These refuse nothing: who calls them bounds what is on its way.

@@ -32,6 +32,8 @@ class ProducerStates {
  public:
   /// So many are forgotten or encoded in less than a millisecond.
   static constexpr std::size_t kSlice = 1000;
+  /// Of one producer, with its place in each tree.
+  static constexpr std::size_t kBytesEach = 352;
 
   struct Verdict {
     Errc error = Errc::none;  ///< none, out_of_order_sequence, invalid_producer_epoch

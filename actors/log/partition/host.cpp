@@ -260,6 +260,7 @@ void PartitionHostActor::sweep_some() {
   }
   report_removed();
   transactions_memory_.set(std::exchange(swept_transaction_bytes_, 0));
+  producers_.end_sweep();
   compactor_.begin();
   for (auto* journal : services_.journals) journal->reclaim(kMoveBytes);
   sweep_later();
@@ -271,8 +272,15 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
   if (!place) return;
   const ShardId shard = place->topic->partition(place->index)->shard;
   Journal& journal = services_.journal_of(shard);
-  if (expiring_producers_)
-    journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms);
+  const std::size_t producers = journal.transactions(partition) ? journal.producers(partition).all().size() : 0;
+  producers_.count(producers);
+  if (expiring_producers_ || producers > producers_.most())
+    journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms,
+                             producers_.most());
+  if (producers > producers_.most())
+    BRAID_LOG_LIMITED(warning, "partition", {{"topic", place->topic->name}},
+                      "producers take all of limits.memory_budget_bytes that they may: a partition with {} keeps {}",
+                      producers, producers_.most());
   const auto& settings = place->topic->settings;
   // State in the broker's own topics goes by snapshots, never by age; these are kept as their settings say.
   if (const std::string& name = place->topic->name;

@@ -24,6 +24,7 @@
 #include "actors/log/partition/compactor.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
+#include "actors/log/partition/producer_census.hpp"
 #include "actors/log/services.hpp"
 #include "runtime/pinned.hpp"
 
@@ -114,6 +115,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   /// What the logs know of transactions, as of the last sweep, and of the current one so far.
   DefinedMemory transactions_memory_{services_.budget, MemoryOf::transactions};
   std::uint64_t swept_transaction_bytes_ = 0;
+  ProducerCensus producers_{services_.budget, services_.loops};
   // Trees: a hash table of a hundred thousand stops the loop when it grows.
   std::map<PartitionId, Entry> active_;
   std::map<caf::actor_id, PartitionId> by_actor_;

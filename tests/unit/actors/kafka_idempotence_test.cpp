@@ -171,6 +171,31 @@ TEST_CASE("a partition remembers so many producers and forgets those idle longes
   CHECK(send(client, 9, 1, 0, 1000).error_code == ErrorCode::none);
 }
 
+TEST_CASE("when producers take too much memory, the partition that remembers most forgets, and no other") {
+  KafkaWorld world([](Settings& settings) {
+    settings.limits.memory_budget_bytes = 16 << 20;  // a quarter holds 12,000
+    settings.storage.retention_check_interval_ms = 1000;
+  });
+  auto& client = world.client();
+  const auto first_error = [&](const std::string& topic, int from, int to, std::int32_t sequence) {
+    for (int producer = from; producer < to; ++producer)
+      if (const auto error = send(client, sequence, 1, 0, producer, topic).error_code; error != ErrorCode::none)
+        return error;
+    return ErrorCode::none;
+  };
+  world.create_topic("modest");
+  world.create_topic("greedy");
+  REQUIRE(first_error("modest", 0, 100, 5) == ErrorCode::none);
+  REQUIRE(first_error("greedy", 0, 11'000, 5) == ErrorCode::none);
+  world.world().run_for(5000);
+  CHECK(first_error("greedy", 0, 1, 9) == ErrorCode::out_of_order_sequence_number);
+  REQUIRE(first_error("greedy", 11'000, 13'000, 5) == ErrorCode::none);
+  world.world().run_for(5000);
+  CHECK(first_error("greedy", 1, 2, 9) == ErrorCode::none);  // who is not known may begin anywhere
+  CHECK(first_error("greedy", 9000, 9001, 9) == ErrorCode::out_of_order_sequence_number);
+  CHECK(first_error("modest", 0, 1, 9) == ErrorCode::out_of_order_sequence_number);
+}
+
 TEST_CASE("identities of producers: fresh ones in every version, whole ones or none, and none for transactions") {
   KafkaWorld world;
   auto& client = world.client();
