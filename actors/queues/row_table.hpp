@@ -1,66 +1,48 @@
 // Braid, Apache-2.0.
 //
 // The rows of a loop's queues by their numbers. Each publish and each acknowledgement looks here, so it is no tree; and
-// there may be a million, so it is no std::unordered_map, which stops the loop when it grows.
+// there may be a million, so it is not one hash table, which stops the loop when it grows, but many.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <unordered_map>
 
-#include "actors/routing/index/slot_table.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid {
 
-/// Owns its rows.
 template <class Row>
 class RowTable {
  public:
-  RowTable() = default;
-  RowTable(const RowTable&) = delete;
-  RowTable& operator=(const RowTable&) = delete;
-  ~RowTable() {
-    each([](QueueId, Row& row) { delete &row; });
-  }
-
   Row* find(QueueId queue) const {
-    const Slot* slot = locate(queue);
-    return slot ? slot->row : nullptr;
+    const Part& part = parts_[part_of(queue)];
+    const auto found = part.find(queue);
+    return found == part.end() ? nullptr : found->second.get();
   }
   /// It is not there yet.
-  void insert(QueueId queue, std::unique_ptr<Row> row) {
-    const Slot slot{queue, row.release()};
-    slots_.insert(hash_of(slot), slot, hash_of);
-  }
-  /// It is there.
-  void erase(QueueId queue) {
-    const Slot* slot = locate(queue);
-    const std::unique_ptr<Row> row(slot->row);
-    slots_.erase(hash_of(*slot), slot, hash_of);
-  }
+  void insert(QueueId queue, std::unique_ptr<Row> row) { parts_[part_of(queue)].emplace(queue, std::move(row)); }
+  void erase(QueueId queue) { parts_[part_of(queue)].erase(queue); }
   /// Calls `call(QueueId, Row&)` for all, in no order.
   template <class Each>
   void each(Each call) const {
-    slots_.each([&](const Slot& slot) { call(slot.queue, *slot.row); });
+    for (const Part& part : parts_)
+      for (const auto& [queue, row] : part) call(queue, *row);
   }
 
  private:
-  struct Slot {
-    QueueId queue{0};
-    Row* row = nullptr;
-    bool is_free() const { return row == nullptr; }
-  };
-  /// Mixed well: numbers that count up would fill the parts of the table evenly, and all would grow in one turn.
-  static std::uint32_t hash_of(const Slot& slot) {
+  using Part = std::unordered_map<QueueId, std::unique_ptr<Row>>;
+  static constexpr int kPartBits = 8;
+
+  /// Mixed well: numbers that count up would fill the parts evenly, and all would grow in one turn.
+  static std::size_t part_of(QueueId queue) {
     constexpr std::uint64_t odd = 0x9e3779b97f4a7c15;
-    const std::uint64_t spread = slot.queue.value * odd;
-    return static_cast<std::uint32_t>((spread ^ spread >> 32) * odd >> 32);
-  }
-  const Slot* locate(QueueId queue) const {
-    return slots_.find(hash_of({queue}), [queue](const Slot& slot) { return slot.queue == queue; });
+    const std::uint64_t spread = queue.value * odd;
+    return (spread ^ spread >> 32) * odd >> (64 - kPartBits);
   }
 
-  routing::SlotTable<Slot> slots_;
+  std::array<Part, 1 << kPartBits> parts_;
 };
 
 }  // namespace braid
