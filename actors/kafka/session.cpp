@@ -21,6 +21,9 @@ namespace {
 
 /// One costs its client a dozen bytes, and may have a batch read from the disk ahead of everybody else's reads.
 constexpr std::size_t kMostOpenQuestions = 256;
+/// CAF looks through all of an actor's open requests for each new one: a millisecond for so many. They pile up while
+/// the disk hangs.
+constexpr std::size_t kMostLookedThrough = 2'000'000;
 constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 
 /// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it,
@@ -135,6 +138,7 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
   const auto limit = static_cast<std::int32_t>(
       std::min<std::uint64_t>({settings().max_request_bytes, services_.budget.largest_request_bytes(),
                                std::numeric_limits<std::int32_t>::max()}));
+  std::size_t looked_through = 0;
   while (!ended_) {
     if (login_.bare_frames) return take_bare_frame(buffer);
     const bool is_in = access_.is_in() && !access_.has_run_out();
@@ -146,6 +150,15 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
       case FrameProbe::Kind::frame:
         if (!has_room_for(buffer.readable().substr(0, probe.bytes))) return false;
         start(buffer.take(probe.bytes).slice(frame_prefix_bytes));
+        if ((looked_through += multiplexed_responses_.size()) > kMostLookedThrough) {
+          hold_requests();
+          loop().post(guard([this] {
+            // Not by `release_requests`: no limit was met, so there is no room to wait for.
+            --holds_;
+            if (ended_ || !has_stream() || draining_ || overloaded()) return;
+            if (std::exchange(paused_, false)) stream().resume_reading();
+          }));
+        }
         if (overloaded()) return true;
         break;
       case FrameProbe::Kind::other_protocol:
