@@ -51,6 +51,33 @@ TEST_CASE_METHOD(NodesWithShards, "a node that has forgotten only messages makes
   CHECK(!forgetful.says("may be lost"));
 }
 
+TEST_CASE_METHOD(NodesWithShards, "a node that was away notices a copy by what a witness has told it", "[nodes]") {
+  const bool is_of_later_start = GENERATE(false, true), is_restarted = GENERATE(false, true);
+  Machine &forgetful = n1, &witness = n2, &away = n3;
+  form();
+  crash(away);
+  if (is_of_later_start) crash(forgetful);
+  start(forgetful);
+  run_for(10'000);
+  const auto former = forgetful.status.replica;
+  const Files files = forgetful.copy_files();
+  acknowledge_for(50, forgetful, witness);
+  run_for(3000);
+  put_files(forgetful, files);
+  start(away);
+  run_for(3000);  // its shards may need hours to catch up
+  crash(witness);
+  if (is_restarted) crash(away);
+  start(away);
+  start(forgetful);
+  require_says(forgetful, "it was put back from a copy");
+  run_for(5000);
+  CHECK(!run_until([&] { return leader(); }, 10'000));
+  form();
+  CHECK(forgetful.status.replica != former);
+  CHECK(!forgetful.says("may be lost"));
+}
+
 TEST_CASE_METHOD(NodesWithShards, "a copy that is noticed behind its majority says so until the witness is emptied",
                  "[nodes]") {
   Machine &forgetful = n1, &witness = n2, &unaware = n3;
@@ -67,7 +94,12 @@ TEST_CASE_METHOD(NodesWithShards, "a copy that is noticed behind its majority sa
   start(forgetful);
   start(unaware);
   REQUIRE(run_until([&] { return start_in_roster(forgetful) > copied_start; }));
-  start(witness);
+  if (GENERATE(false, true)) {  // it is told of the copy's start first, and must not forget the original for that
+    crash(forgetful);
+    start(witness);
+    run_for(3000);
+  }
+  start_all();
   require_says(forgetful, "may be lost");
   require_whole();
   CHECK(forgetful.says("may be lost"));
