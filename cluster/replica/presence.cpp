@@ -125,7 +125,17 @@ std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
   if (leader() == own_.replica && !committed_members().is_member(peer.card.replica) &&
       !host_.roster().has_room_for(peer.card.replica.node))
     return Refusal{fmt::format("a cluster has at most {} nodes", max_nodes)};
-  return refusal_by_roster(host_.roster(), committed_members(), peer.card.replica);
+  if (auto refusal = refusal_by_roster(host_.roster(), committed_members(), peer.card.replica)) return refusal;
+  // One in reach is judged again and again, by the same hello.
+  if (!mesh_.reaches(peer.card.replica)) note_hearsay(peer);
+  return std::nullopt;
+}
+
+/// A node that was away has this long before it has the messages, and the peer may be gone when the copy comes.
+void Presence::note_hearsay(const Hello& peer) {
+  for (const Sighting& seen : peer.sightings)
+    if (seen.replica != own_.replica && committed_members().is_member(seen.replica))
+      note_sighting(seen, Source::hearsay);
 }
 
 /// A start of the copy's that is in the roster was committed by nodes that knew no better. They have gone on without
@@ -149,7 +159,7 @@ void Presence::hear_refusal(const Refusal& refusal) {
 void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (ending_ || !own_.charter) return;
   has_heard_peer_ = true;
-  note_sighting({peer.replica, {peer.mark.start, peer.mark.nonce, frame.writes}});
+  note_sighting({peer.replica, {peer.mark.start, peer.mark.nonce, frame.writes}}, Source::itself);
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
@@ -189,15 +199,16 @@ void Presence::save_mark() {
   have_shards_written_ = has_new_sightings_ = false;
 }
 
-void Presence::note_sighting(Sighting seen) {
+/// A replica that speaks itself has been held against what was seen of it. A later start that is only told of may be a
+/// copy's, so the earlier ones stay beside it.
+void Presence::note_sighting(Sighting seen, Source source) {
   auto& all = context_.sightings;
-  for (auto& [replica, mark] : all) {
-    if (replica != seen.replica) continue;
-    if (std::tie(seen.mark.start, seen.mark.writes) <= std::tie(mark.start, mark.writes)) return;
-    mark = seen.mark;
-    has_new_sightings_ = true;
-    return;
-  }
+  for (const auto& [replica, mark] : all)
+    if (replica == seen.replica && std::tie(seen.mark.start, seen.mark.writes) <= std::tie(mark.start, mark.writes))
+      return;
+  std::erase_if(all, [&](const Sighting& one) {
+    return one.replica == seen.replica && (source == Source::itself || one.mark.nonce == seen.mark.nonce);
+  });
   if (all.size() >= max_sightings) {
     const auto gone =
         std::find_if(all.begin(), all.end(), [&](auto& one) { return !committed_members().is_member(one.replica); });

@@ -38,6 +38,8 @@ class Presence final : Mesh::Handler {
   PeerIndexes peers() const;
 
  private:
+  enum class Source { itself, hearsay };
+
   Hello own_hello() const override;
   Pulse own_pulse() const override;
   std::optional<Refusal> judge_peer(const Hello& peer) override;
@@ -47,7 +49,8 @@ class Presence final : Mesh::Handler {
 
   const raft::Membership& committed_members() const { return host_.replica().log().applied().members; }
   void notice_copy(const Hello& witness, const Mark& forgotten);
-  void note_sighting(Sighting seen);
+  void note_sighting(Sighting seen, Source source);
+  void note_hearsay(const Hello& peer);
   void note_parcel(const Parcel& parcel);
   void save_mark();
   void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
