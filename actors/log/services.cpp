@@ -43,7 +43,7 @@ std::uint32_t LogServices::tenure_of(ShardId shard) const {
 }
 
 bool LogServices::serves(ShardId shard) const {
-  return !is_replicated() || lane->replica_of(shard).serves();
+  return !is_replicated() || lane->replica_of(shard).takes_changes();
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {

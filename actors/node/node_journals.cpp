@@ -188,6 +188,7 @@ void Node::open_lanes() {
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     options.version = common_version_at(start_.link);
     options.is_disk_low = [space = services->disk_space] { return space->low(); };
+    options.has_node_ended = [this] { return has_lost_term_.load(); };
     options.confirm = [&own = *services](std::function<void(bool)> done) {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
     };

@@ -130,11 +130,10 @@ void Node::stop(std::function<void(bool)> done) {
   });
   if (!has_journals()) return terminator_->run(std::move(done));
   if (has_data())
-    terminator_->add(
-        "settle queues", kDrainPartitionsMs, everywhere([](Services& services, std::function<void()> finished) {
-          services.is_replicated() && !services.lane->serves() ? finished()
-                                                               : drain_queues(services, std::move(finished));
-        }));
+    terminator_->add("settle queues", kDrainPartitionsMs,
+                     everywhere([this](Services& services, std::function<void()> finished) {
+                       has_lost_term_ ? finished() : drain_queues(services, std::move(finished));
+                     }));
   terminator_->add("finish appends", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.drain_partitions(std::move(finished));

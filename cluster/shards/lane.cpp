@@ -215,7 +215,7 @@ Errc Lane::refusal_of(const Bytes& batch) {
 }
 
 Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
-  if (!serves_) return Errc::not_leader;
+  if (!serves_ || options_.has_node_ended()) return Errc::not_leader;
   if (request.durability == Durability::memory) {
     Journal& journal = by_shard_[request.shard.value]->log().journal();
     if (shared_.empty()) return journal.append_shared(request, std::move(done));

@@ -65,8 +65,11 @@ class ShardReplica final : public Quorum {
   /// changes when one begins or ends. At home one ends only by a loan: else the node starts anew.
   std::uint32_t tenure() const { return tenure_; }
   bool has_tenure() const { return has_tenure_; }
-  /// Residents may write.
+  /// Residents are at work in it, and are answered.
   bool serves() const;
+  /// They may write. A change of theirs may have parts in several lanes, so at home this ends for all lanes at once:
+  /// else one would take a message away that another has refused to store.
+  bool takes_changes() const;
   bool is_lent() const { return loan_.borrower.has_value(); }
   void follow_loan(const Loan& loan, std::optional<NodeId> guest);
   /// What it wants to go on with, once the catalog has confirmed the loan.

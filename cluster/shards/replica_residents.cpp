@@ -43,7 +43,7 @@ void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> don
 }
 
 Errc ShardReplica::append(AppendRequest request, AppendDone done) {
-  if (!serves()) return Errc::not_leader;
+  if (!takes_changes()) return Errc::not_leader;
   if (dropping_.contains(request.partition)) return Errc::unknown_partition;
   if (request.durability == Durability::memory) {
     // Never answered by the journal: earlier answers may wait here or in the lane.
@@ -80,7 +80,7 @@ void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
 }
 
 Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone done) {
-  if (!serves()) return Errc::not_leader;
+  if (!takes_changes()) return Errc::not_leader;
   for (const LogStart& start : starts) {
     if (!knows(start.partition)) return Errc::unknown_partition;
     if (start.offset.value < 0 || start.offset > journal_.state(start.partition).end) return Errc::offset_out_of_range;
@@ -100,7 +100,7 @@ Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone d
 }
 
 Errc ShardReplica::drop(PartitionId partition, AppendDone done) {
-  if (!serves()) return Errc::not_leader;
+  if (!takes_changes()) return Errc::not_leader;
   dropping_.insert(partition).second ? propose(DropLog{partition}, std::move(done)) : answer_in_turn(std::move(done));
   return Errc::none;
 }

@@ -22,6 +22,10 @@ bool ShardReplica::serves() const {
   return has_tenure_ && (is_lent() || lane_.serves());
 }
 
+bool ShardReplica::takes_changes() const {
+  return serves() && (is_lent() || !lane_.options().has_node_ended());
+}
+
 std::optional<NodeId> ShardReplica::wanted_leader() const {
   return is_lent() ? loan_.borrower : lane_.order().leader;
 }

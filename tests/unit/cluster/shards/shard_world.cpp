@@ -47,6 +47,7 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .serves = is_alone,
           .history_bytes = history_bytes_,
           .tail_bytes = 256 << 10,
+          .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
           .followed = [&keeper](std::int64_t at_ms) { keeper.followed_at_ms = at_ms; },
           .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
           .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); }});

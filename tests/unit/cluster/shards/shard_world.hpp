@@ -26,6 +26,7 @@ struct Keeper {
   std::int64_t hears_late_ms = 0;        ///< as behind a narrow link
   std::int64_t has_entries_late_ms = 0;  ///< on top of that, while heartbeats overtake them
   bool hears_catalog = true;
+  bool has_other_lane_ended = false;
   std::int64_t ended_at_us = 0;
   std::int64_t followed_at_ms = 0;  ///< what a lease would count from
 
