@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kMostOpening = 50;
 /// Of the messages that wait for a session that is over. Several may end in one handler.
 constexpr std::size_t kDisposedAtOnce = 500;
-constexpr std::int64_t kTermEndsMs = 3000, kWillAgainLeastS = 2, kWillAgainMostS = 300;
+constexpr std::int64_t kWillAgainLeastS = 2, kWillAgainMostS = 300;
 }  // namespace
 
 ShardId client_shard(const SessionServices& services, std::string_view client_id) {
@@ -278,11 +278,7 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
     will.has_failed |= reason == ReasonCode::unspecified_error;
     if (--will.parts != 0) continue;
     const WillUnderWay over = wills_.extract(receipt).mapped();
-    // Another loop's term has ended, most likely. When this one's has too, the next data node finds the will.
-    if (over.has_failed && services_.is_replicated())
-      loop().after(kTermEndsMs, guard([this, over] { end_will(*over.entry, false); }));
-    else
-      end_will(*over.entry, !over.has_failed);
+    end_will(*over.entry, !over.has_failed);
   }
 }
 

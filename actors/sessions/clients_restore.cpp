@@ -35,9 +35,6 @@ constexpr std::size_t kBytesOfPut = 1024, kBytesOfChange = 128;
 
 void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored) {
   const bool waits = services_.settings.mqtt_protocol.session_durability != Durability::memory;
-  // This shard may still be led when another has ended the term. But no will is stored any more, so the sessions have
-  // to stay as they were for the next data node.
-  if (!services_.has_residents) return loop().post(guard([stored, waits] { stored(!waits); }));
   // The connection may be gone, or answered, long before. The log has each as a change and in a batch.
   std::uint64_t bytes = kBytesOfPut;
   for (const auto& [key, value] : changes) bytes += kBytesOfChange + 2 * (key.size() + (value ? value->size() : 0));

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // When the will of an MQTT client comes: with a delay, at the end of its session, behind a take-over.
-#include "mqtt_restart_support.hpp"
+#include "mqtt_world.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "support/seed.hpp"
 
@@ -132,22 +132,4 @@ TEST_CASE("an MQTT 3.1.1 will comes at once, and not after any DISCONNECT") {
   client.connect(options);
   client.disconnect();
   CHECK_FALSE(watch.comes(world.now_ms(), 60'000));
-}
-
-TEST_CASE("a node that has given up its residents leaves wills in their sessions, though it could still write") {
-  const std::uint32_t delay_s = GENERATE(0u, 1u);
-  MqttWorld world(test_seed());
-  auto& heir = world.client(kept("heir"));
-  heir.subscribe("will/#", 1);
-  auto options = kept("s");
-  options.will = SimWill{"will/s", "gone", 1, false, delay_s};
-  auto& client = world.client(options);
-  for (std::size_t loop = 0; loop < world.node().loops(); ++loop) world.node().services(loop).has_residents = false;
-  client.drop();
-  world.run_for(5000);
-  REQUIRE(heir.received.empty());
-  world.restart(true);
-  heir.connect(kept("heir"));
-  world.run_for(5000);
-  CHECK(heir.payloads() == std::vector<std::string>{"gone"});
 }
