@@ -102,6 +102,20 @@ class CancellingClient final : public StreamHandler {
     request.consumer_tag = "t";
     say(request);
   }
+  /// So many deliveries of "q" of which no two are neighbours, and no consumer.
+  void hold_separate(std::size_t deliveries) {
+    declare();
+    say(amqp::BasicQos{});
+    amqp::BasicConsume request;
+    request.queue = "q";
+    request.consumer_tag = "t";
+    say(request);
+    publish(2 * deliveries);
+    REQUIRE(hears("basic.deliver", 2 * deliveries));
+    acknowledge_every_other(1, 2 * deliveries);
+    cancel();
+    REQUIRE(hears("basic.cancel-ok", 1));
+  }
   bool hears(const std::string& method, std::size_t times) {
     return world_.run_until([&] { return heard_[method] >= times; }, 10000);
   }
@@ -298,18 +312,9 @@ TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done
   constexpr std::size_t kSeparate = 1000;
   CancelWorld it;
   CancellingClient client(it.world(), it.clients);
-  client.declare();
-  client.say(amqp::BasicQos{});
-  amqp::BasicConsume request;
-  request.queue = "q";
-  request.consumer_tag = "t";
-  client.say(request);
-  client.publish(2 * kSeparate);
-  REQUIRE(client.hears("basic.deliver", 2 * kSeparate));
-  client.acknowledge_every_other(1, 2 * kSeparate);
+  client.hold_separate(kSeparate);
   const TinyPortions tiny;
-  client.cancel();
-  REQUIRE(client.hears("basic.cancel-ok", 1));
+  client.declare();  // a turn has the portion that was set when the one before it ended
 
   const auto acknowledged = [&] {
     std::uint64_t sum = 0;
@@ -326,6 +331,29 @@ TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done
   }
   REQUIRE(client.hears("connection.close", 1));
   CHECK(CancellingClient(it.world(), it.clients).declare() == 0);
+}
+
+TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back") {
+  constexpr std::size_t kSeparate = 1000;
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  client.hold_separate(kSeparate);
+  const TinyPortions tiny;
+  client.declare();
+  const auto sent_bytes = [&] {
+    std::uint64_t sum = 0;
+    for (std::size_t loop = 0; loop < it.node().loops(); ++loop)
+      sum += it.node().services(loop).metrics.amqp_bytes_sent;
+    return sum;
+  };
+  const std::uint64_t sent_before = sent_bytes(), kept_before = it.budget().kept_bytes();
+  amqp::BasicRecover request;
+  request.requeue = true;
+  client.say(request);
+  REQUIRE(it.world().run_until([&] { return sent_bytes() > sent_before; }, 10000));
+  CHECK(it.budget().kept_bytes() < kept_before / 10);
+  REQUIRE(client.hears("basic.recover-ok", 1));
+  CHECK(client.declare() == kSeparate);
 }
 
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
