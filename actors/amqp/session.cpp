@@ -85,7 +85,7 @@ void Session::take_frames(ReceiveBuffer& buffer) {
     if (deaf_ && phase_ == Phase::closing && read.view().ends_with(kCloseOk)) return end();
     if (deaf_ || leave_due_ || phase_ == Phase::leaving || phase_ == Phase::ended) return buffer.clear();
     if (phase_ == Phase::opening) break;  // what the client did not wait with is looked at when it is open
-    if (is_open() && (are_channels_ending() || settling_ > 0)) break;
+    if (is_open() && is_between_portions()) break;
     Frame frame;
     const auto step = decoder_.next(buffer.readable(), frame);
     switch (step.status) {
@@ -173,9 +173,9 @@ void Session::finish_turn() {
   if (!rooms_due_.empty()) grant_room();
   if (!replies_.empty()) send_replies();
   write_confirms();
-  if (!are_channels_ending()) flush();
+  if (!is_between_portions()) flush();
   if (phase_ == Phase::ended) return;
-  if (!are_channels_ending()) grant_all();
+  if (!is_between_portions()) grant_all();
   count_kept();
   put_back_pressure();
 }
@@ -204,8 +204,7 @@ void Session::put_back_pressure() {
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
   const bool full = in_flight_bytes_ > limits.max_inflight_bytes || backlog_bytes_ > backlog_limit ||
                     access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
-                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || are_channels_ending() ||
-                    settling_ > 0;
+                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || is_between_portions();
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && (in_flight_bytes_ > limits.max_inflight_bytes / 2 || backlog_bytes_ > backlog_limit / 2)) return;

@@ -115,6 +115,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void put_back_pressure();
   const AmqpSettings& settings() const { return services_.settings.amqp_protocol; }
   bool is_open() const { return phase_ == Phase::running; }
+  /// Then the client is neither read nor written to: to it, what takes several turns happens at once.
+  bool is_between_portions() const { return are_channels_ending() || settling_ > 0; }
 
   // session_handshake.cpp
   void say_start();
@@ -354,7 +356,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void recover_up_to(Channel& channel, std::uint64_t tag);
   void note_settled(Channel& channel, const Held& held, Settlement settlement);
   bool recover(Channel& channel, bool requeue, MethodId method);
-  /// When the turn has no runs left: the channel waits for the `rest`, and the client is not read.
+  /// When the turn has no runs left: the channel and the client wait for the `rest`.
   void settle_in_next_turn(Channel& channel, std::function<void(Channel&)> rest);
   /// Takes them from the front for `each(const Held&, Settlement)`, as far as the turn allows; true when that was all.
   template <class Each>
