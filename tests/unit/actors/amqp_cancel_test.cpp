@@ -356,6 +356,20 @@ TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back"
   CHECK(client.declare() == kSeparate);
 }
 
+TEST_CASE("the deliveries of a channel that has ended are counted until they have gone back") {
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  client.hold_separate(1000);
+  const TinyPortions tiny;
+  client.declare();
+  const std::uint64_t before = it.budget().kept_bytes();
+  client.say(amqp::ChannelClose{});
+  REQUIRE(it.world().run_until([&] { return it.budget().kept_bytes() < before; }, 10000));
+  CHECK(it.budget().kept_bytes() > before / 2);
+  REQUIRE(client.hears("channel.close-ok", 1));
+  CHECK(it.budget().kept_bytes() < before / 10);
+}
+
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
   constexpr std::size_t kRounds = 280, kWatchedRounds = 5;
   CancelWorld it;
