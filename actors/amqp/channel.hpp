@@ -65,6 +65,10 @@ using Outcomes = std::deque<std::pair<Held, Settlement>>;
 struct Returning {
   Unacknowledged unacknowledged;
   Outcomes uncommitted;
+
+  std::uint64_t memory_bytes() const {
+    return unacknowledged.memory_bytes() + uncommitted.size() * sizeof uncommitted.front();
+  }
 };
 
 /// What a transaction has gathered (1.9).

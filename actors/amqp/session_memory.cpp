@@ -41,7 +41,9 @@ void Session::count_kept() {
   }
   touched_.clear();
   const std::uint64_t named_bytes = consumers_.size() * kConsumerBytes + exclusive_queues_.size() * kNameBytes;
-  kept_.set(this, kept_bytes_ + pinned_bytes_ + backlog_bytes_ + named_bytes, [this] {
+  std::uint64_t all_bytes = kept_bytes_ + pinned_bytes_ + backlog_bytes_ + named_bytes;
+  for (const Returning& held : returning_) all_bytes += held.memory_bytes();
+  kept_.set(this, all_bytes, [this] {
     turn([this] {
       fail_connection(ReplyCode::resource_error, "the node is short of memory, and this connection keeps most of it");
     });
