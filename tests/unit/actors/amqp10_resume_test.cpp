@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Links of AMQP 1.0 while the disk fails or memory is short. All else of it: tests/clients/python/.
+// Links of AMQP 1.0 while the disk fails or memory is short, and with very many deliveries. All else of it:
+// tests/clients/python/.
+#include <optional>
 #include <set>
 
 #include "actors/amqp10/delivery_tag.hpp"
@@ -10,7 +12,9 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
+#include "support/tiny_portions.hpp"
 #include "unit/actors/kafka_world.hpp"
+#include "unit/actors/turns.hpp"
 
 namespace braid::test {
 
@@ -50,17 +54,19 @@ class ResumingClient final : public StreamHandler {
     world_.on(loop_, [&] { stream_->write(out.finish()); });
   }
   /// To the queue "q".
-  void attach(bool is_receiver, amqp10::Value unsettled = {}) {
+  void attach(bool is_receiver, amqp10::Value unsettled = {}, std::uint32_t handle = 0) {
     amqp10::Terminus terminus;
     terminus.address = "q";
-    attach_to(terminus, is_receiver, unsettled);
+    attach_to(terminus, is_receiver, unsettled, handle);
   }
-  void attach_to(const amqp10::Terminus& terminus, bool is_receiver, amqp10::Value unsettled = {}) {
+  void attach_to(const amqp10::Terminus& terminus, bool is_receiver, amqp10::Value unsettled = {},
+                 std::uint32_t handle = 0) {
     ByteWriter bytes;
     amqp10::Writer to(bytes);
     amqp10::encode(to, is_receiver ? amqp10::Descriptor::source : amqp10::Descriptor::target, terminus);
     amqp10::Attach request;
     request.name = "link";
+    request.handle = handle;
     request.is_receiver = is_receiver;
     (is_receiver ? request.source : request.target) = amqp10::Value::of(bytes.view());
     request.unsettled = unsettled;
@@ -89,6 +95,55 @@ class ResumingClient final : public StreamHandler {
   std::unique_ptr<Stream> stream_;
   std::set<amqp10::Descriptor> heard_;
   bool has_header_ = false;
+};
+
+/// A receiver that holds so many deliveries of which no two are neighbours, and has no credit left.
+struct SeparateDeliveries : KafkaWorld {
+  static constexpr std::uint32_t kAtOnce = 2000;
+
+  SeparateDeliveries(std::uint32_t separate, bool are_accepted_by_default)
+      : KafkaWorld([](Settings& with) { with.amqp_protocol.bare_addresses = true; }) {
+    ResumingClient sender(world(), clients);
+    sender.attach(false);
+    REQUIRE(sender.hears(amqp10::Descriptor::flow));
+    receive(2 * separate, are_accepted_by_default);
+    for (std::uint32_t first = 0; first < 2 * separate; first += kAtOnce) {
+      amqp10::Transfer transfer;
+      transfer.tag = "tag";
+      transfer.settled = true;
+      for (std::uint32_t i = first; i < first + kAtOnce; ++i) {
+        transfer.delivery_id = i;
+        sender.say(transfer, std::string_view("\0\x53\x77\xa1\1x", 6));
+      }
+      REQUIRE(world().run_until([&] { return delivered() == first + kAtOnce; }, 10000));
+      for (std::uint32_t i = first; i < first + kAtOnce; i += 2) accept(i, i);
+      REQUIRE(world().run_until([&] { return accepted() == (first + kAtOnce) / 2; }, 10000));
+    }
+  }
+  /// On a new connection.
+  void receive(std::uint32_t messages, bool are_accepted_by_default) {
+    amqp10::Terminus source;
+    source.address = "q";
+    if (are_accepted_by_default) source.default_outcome = amqp10::Value::of(std::string_view("\0\x53\x24\x45", 4));
+    receiver.emplace(world(), clients).attach_to(source, true);
+    amqp10::Flow credit;
+    credit.incoming_window = messages;
+    credit.handle = 0u;
+    credit.link_credit = messages;
+    receiver->say(credit);
+  }
+  void accept(std::uint32_t first, std::uint32_t last) {
+    receiver->say(amqp10::Disposition{true, first, last, true, amqp10::State{amqp10::Descriptor::accepted}});
+  }
+  std::uint64_t delivered() {
+    return node().services(0).metrics.amqp_delivered + node().services(1).metrics.amqp_delivered;
+  }
+  std::uint64_t accepted() {
+    return node().services(0).metrics.amqp_acknowledged + node().services(1).metrics.amqp_acknowledged;
+  }
+
+  Loop& clients = world().add_node("clients").loop();
+  std::optional<ResumingClient> receiver;
 };
 
 }  // namespace
@@ -235,6 +290,65 @@ TEST_CASE("a sender that has overdrawn a link is listened to again when there is
   others.set(0);
   sender.say(amqp10::Ending{amqp10::Descriptor::close});
   CHECK(sender.hears(amqp10::Descriptor::close));
+}
+
+TEST_CASE("very many separate deliveries of AMQP 1.0 get their outcome at once without holding up anybody") {
+  using amqp10::Descriptor;
+  constexpr std::uint32_t kSeparate = 120'000;
+  const Descriptor by = GENERATE(Descriptor::disposition, Descriptor::detach, Descriptor::end, Descriptor::close);
+  CAPTURE(by);
+  SeparateDeliveries it(kSeparate, by != Descriptor::disposition);
+  watch_turns(it.machine());
+  if (by == Descriptor::disposition) it.accept(0, 2 * kSeparate - 1);
+  const Descriptor ending = by == Descriptor::disposition ? Descriptor::detach : by;
+  if (ending == Descriptor::detach)
+    it.receiver->say(amqp10::Detach{0, true});
+  else
+    it.receiver->say(amqp10::Ending{ending});
+  REQUIRE(it.receiver->hears(ending));
+  CHECK(it.accepted() == 2 * kSeparate);
+  it.world().run_for(1000);
+  check_turns(it.machine());
+
+  it.receive(1, false);
+  CHECK_FALSE(it.receiver->hears(Descriptor::transfer));
+}
+
+TEST_CASE("very many separate deliveries of AMQP 1.0 are taken back without holding up anybody") {
+  constexpr std::uint32_t kSeparate = 120'000;
+  const bool is_lost = GENERATE(false, true);
+  CAPTURE(is_lost);
+  SeparateDeliveries it(kSeparate, false);
+  watch_turns(it.machine());
+  if (is_lost) {
+    it.receiver.reset();
+  } else {
+    it.receiver->attach(true, {}, 1);  // steals the link, which the broker detaches
+    REQUIRE(it.receiver->hears(amqp10::Descriptor::detach));
+    it.receiver->say(amqp10::Detach{0, true});
+  }
+  it.world().run_for(1000);
+  check_turns(it.machine());
+
+  it.receive(kSeparate, false);
+  CHECK(it.world().run_until([&] { return it.delivered() == 3 * kSeparate; }, 60000));
+}
+
+TEST_CASE("an ordered stop waits for the rest of a disposition that is done in portions") {
+  constexpr std::uint32_t kSeparate = 1000;
+  SeparateDeliveries it(kSeparate, false);
+  const TinyPortions tiny;
+  it.accept(0, 0);  // again: a turn has the portion that was set when the one before it ended
+  it.world().run_for(100);
+  it.accept(0, 2 * kSeparate - 1);
+  REQUIRE(it.world().run_until([&] { return it.accepted() > kSeparate; }, 10000));
+  REQUIRE(it.accepted() < 2 * kSeparate);
+  for (std::size_t loop = 0; loop < it.node().loops(); ++loop) {
+    auto& services = it.node().services(loop);
+    it.world().on(services.loop, [&] { services.sessions.end_all(); });
+  }
+  REQUIRE(it.receiver->hears(amqp10::Descriptor::close));
+  CHECK(it.accepted() == 2 * kSeparate);
 }
 
 TEST_CASE("what a sender has had stored is remembered for five minutes, whatever the time of day does") {
