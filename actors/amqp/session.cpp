@@ -166,7 +166,7 @@ FrameWriter& Session::out(std::size_t expected_bytes) {
 
 void Session::finish_turn() {
   ended_in_turn_ = 0;
-  runs_left_ = portion(kRunsInTurn);
+  runs_left_ = portion(runs_in_turn);
   if (phase_ == Phase::ended || !has_stream()) return;
   if (leave_due_) leave();
   send_what_waits();

@@ -466,9 +466,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   MessageRecordReader record_reader_;
 
   Settlements settlements_;
-  /// Of deliveries that are settled or given back wholesale: a few bytes of a client may mean a million.
-  static constexpr std::size_t kRunsInTurn = 4096;
-  std::size_t runs_left_ = portion(kRunsInTurn);
+  std::size_t runs_left_ = portion(runs_in_turn);
   std::uint32_t settling_ = 0;  ///< channels that go on with that in the next turn
 
   std::int64_t shortest_timeout_ms_ = 0;   ///< of deliveries so far; 0: none

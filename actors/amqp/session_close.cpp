@@ -117,7 +117,7 @@ void Session::give_back_deliveries() {
   const auto give_back = [this](const Held& held) { settlements_.add(held, Settlement::requeue_uncounted); };
   while (!returning_.empty() && take_outcomes(returning_.front().uncommitted, [&](const Held& held, Settlement) {
     give_back(held);
-  }) && returning_.front().unacknowledged.take_up_to(UINT64_MAX, runs_left_, give_back))
+  }) && returning_.front().unacknowledged.take_all(runs_left_, give_back))
     returning_.pop_front();
 }
 

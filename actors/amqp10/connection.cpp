@@ -84,9 +84,22 @@ void Connection::on_exit() {
   if (has_ledgers_)
     for (const auto& [number, link] : links_) link->in.ledger.reset();
   ledgers_.reset();
+  free_elsewhere();
   // The hosts of queues see the end, and take back what was delivered and not settled.
   access_.leave();
   ConnectionActor::on_exit();
+}
+
+void Connection::free_elsewhere() {
+  std::size_t runs = 0;
+  for (const auto& [channel, session] : sessions_) runs += session->unsettled.runs() + session->taken_back.runs();
+  if (runs <= amqp::runs_in_turn) return;
+  auto all = std::make_shared<std::vector<amqp::Unacknowledged>>();
+  for (const auto& [channel, session] : sessions_) {
+    all->push_back(std::exchange(session->unsettled, {}));
+    all->push_back(std::exchange(session->taken_back, {}));
+  }
+  loop().offload([gone = std::move(all)]() mutable { gone.reset(); }, [] {});
 }
 
 void Connection::closed(CloseReason reason) {
@@ -111,7 +124,7 @@ void Connection::received(ReceiveBuffer& buffer) {
 }
 
 void Connection::take_frames(ReceiveBuffer& buffer) {
-  while (waits_ == 0) {
+  while (waits_ == 0 && tasks_.empty()) {
     if (phase_ == Phase::ended) return buffer.clear();
     if (phase_ == Phase::first_header || phase_ == Phase::second_header) {
       if (buffer.size() < amqp_header.size()) return;
@@ -159,7 +172,7 @@ void Connection::take_session_frame(Session& session, Descriptor kind, const Fra
   if (Transfer transfer; kind == Descriptor::transfer && decode(said, transfer)) {
     if (Link* link = find_attached(session, transfer.handle)) take_transfer(*link, transfer, frame.payload);
   } else if (Disposition disposition; kind == Descriptor::disposition && decode(said, disposition)) {
-    take_disposition(session, disposition);
+    take_disposition(session, disposition, said);
   } else if (Flow flow; kind == Descriptor::flow && decode(said, flow)) {
     take_flow(session, flow);
   } else if (Detach detach; kind == Descriptor::detach && decode(said, detach)) {
@@ -190,6 +203,22 @@ void Connection::go_on(const std::function<void()>& work) {
   if (is_open()) turn(work);
 }
 
+void Connection::work_on_later() {
+  loop().post(guard([this] {
+    go_on([this] {
+      while (!tasks_.empty()) {
+        // Off the list while it runs: it may add to that, or fail the connection.
+        std::function<bool()> step = std::move(tasks_.front());
+        tasks_.pop_front();
+        if (step() || !is_open()) continue;
+        tasks_.push_front(std::move(step));
+        return work_on_later();
+      }
+      if (is_draining_ && is_open()) drain();
+    });
+  }));
+}
+
 void Connection::send_what_waits() {
   arrived_ = Timestamp(-1);
   if (!batches_.empty())
@@ -200,6 +229,7 @@ void Connection::send_what_waits() {
 }
 
 void Connection::finish_turn() {
+  runs_left_ = portion(amqp::runs_in_turn);
   if (phase_ == Phase::ended || !has_stream()) return;
   if (is_lost_) return flights_ == 0 || !is_open() ? end() : void();
   send_what_waits();  // a drain has to find what came before it
@@ -296,7 +326,7 @@ void Connection::put_back_pressure() {
                        confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||
                        access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
                        stream().unsent_bytes() > limits.max_send_buffer_bytes;
-  const bool pauses = waits_ > 0 || (is_open() && (is_full || is_draining_));
+  const bool pauses = waits_ > 0 || !tasks_.empty() || (is_open() && (is_full || is_draining_));
   if (pauses == std::exchange(is_paused_, pauses)) return;
   last_received_ms_ = loop().now_ms();  // who is not listened to is not silent
   pauses ? stream().pause_reading() : stream().resume_reading();

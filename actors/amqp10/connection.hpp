@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <unordered_map>
 
 #include "actors/access/amqp_access.hpp"
@@ -16,6 +17,7 @@
 #include "codecs/amqp10/conversion.hpp"
 #include "codecs/amqp10/filters.hpp"
 #include "codecs/frame_writer.hpp"
+#include "model/portion.hpp"
 #include "runtime/connection_actor.hpp"
 
 namespace braid::amqp10 {
@@ -110,6 +112,22 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
     then(refused);
   }
   void go_on(const std::function<void()>& work);
+  /// Calls `step`, which draws on `runs_left_`, once a turn until it says that it is done, and only when those before
+  /// it are. No frame is taken until then. If the connection ends meanwhile, the rest is not done.
+  template <class Step>
+  void in_portions(Step step) {
+    if (tasks_.empty() && step()) return;
+    if (!is_open()) return;
+    if (tasks_.empty()) work_on_later();
+    tasks_.push_back(std::move(step));
+  }
+  template <class Work>
+  void after_portions(Work work) {
+    in_portions([work = std::move(work)] { return work(), true; });
+  }
+  void work_on_later();
+  /// For the actor's end: very many deliveries take longer to free than a handler may.
+  void free_elsewhere();
   /// Before a request that has to see what came before it.
   void send_what_waits();
   /// The link is served and counted at the end of the turn.
@@ -270,7 +288,12 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   bool is_congested();
 
   // connection_settle.cpp: outcomes and transactions
-  void take_disposition(Session& session, const Disposition& disposition);
+  /// `said`: what it was decoded from.
+  void take_disposition(Session& session, const Disposition& disposition, const Value& said);
+  /// The deliveries of these numbers, as far as the turn allows; true when that was all.
+  bool settle_between(Session& session, const Disposition& disposition, std::uint64_t first, std::uint64_t last);
+  /// Its link ends, and the client has not said one.
+  void settle_by_default(const amqp::Held& held);
   void settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment = {});
   void sync_settlements(const std::vector<Transaction::Retirement>& retirements, std::function<void(bool)> then);
   void confirm_settlements();
@@ -351,6 +374,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::size_t abandoned_readers_ = 0;             ///< links that have ended, and whose reads have not
 
   amqp::Settlements settlements_;
+  std::size_t runs_left_ = portion(amqp::runs_in_turn);
+  std::list<std::function<bool()>> tasks_;            ///< see `in_portions`
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second
   std::size_t confirmations_ = 0;                     ///< earlier turns whose outcomes wait for the disk
   std::map<std::string, Transaction, std::less<>> transactions_;

@@ -411,18 +411,20 @@ void Connection::stop_consuming(Link& link) {
   give_back_parked(link);
   const bool comes_again = out.holds() && (out.default_outcome == Settlement::requeue ||
                                            out.default_outcome == Settlement::requeue_uncounted);
-  if (std::exchange(out.unsettled, 0) > 0)
-    link.session.unsettled.take_of(link.number, [&](const amqp::Held& held) {
-      settle(held, out.default_outcome);
+  in_portions([this, &link, comes_again, from_tag = std::uint64_t{0}]() mutable {
+    const auto each = [&](const amqp::Held& held) {
+      settle_by_default(held);
       if (comes_again && link.is_detached) link.session.taken_back.put_back(held);
-    });
+    };
+    return link.out.unsettled == 0 || link.session.unsettled.take_of(link.number, from_tag, runs_left_, each);
+  });
   if (out.stream || out.scan.is_asking) ++abandoned_readers_;
   if (out.stream) {
     monitor(out.stream);
     send(out.stream, amqp::StopStream{});
   }
   if (!out.holds()) return;
-  // What a transaction has retired stays the consumer's until that ends.
+  // What a transaction has retired stays the consumer's until that ends, and so does what waits for its portion.
   send_what_waits();
   stopping_.emplace(link.number, out.loop);
   inquire<ConsumeStopped>(access_.queue_host(out.loop), StopConsuming{out.queue, id(), link.number, !is_open(), false},

@@ -42,14 +42,16 @@ void Connection::take_begin(std::uint16_t channel, const Begin& begin) {
 
 void Connection::take_end(Session& session) {
   after_publishes([this, &session] {
-    const std::uint16_t channel = session.channel;
     release(session);
-    if (!session.is_ending) write(channel, Ending{Descriptor::end});
-    session.blocked.clear();
-    while (!session.links.empty()) forget(*session.links.begin()->second);
-    kept_bytes_ -= session.kept_bytes;
-    sessions_.erase(channel);
-    --services_.metrics.amqp_channels;
+    after_portions([this, &session] {
+      const std::uint16_t channel = session.channel;
+      if (!session.is_ending) write(channel, Ending{Descriptor::end});
+      session.blocked.clear();
+      while (!session.links.empty()) forget(*session.links.begin()->second);
+      kept_bytes_ -= session.kept_bytes;
+      sessions_.erase(channel);
+      --services_.metrics.amqp_channels;
+    });
   });
 }
 
@@ -75,12 +77,10 @@ void Connection::give_back_unfinished(Session& session) {
 
 void Connection::release(Session& session) {
   if (session.unfinished) give_back_unfinished(session);
-  session.taken_back = amqp::Unacknowledged();
-  // All at once, where each link would have to look for its own.
-  session.unsettled.take_all([this](const amqp::Held& held) {
-    Link* link = find(held.consumer);
-    link->out.unsettled -= held.count;
-    settle(held, link->out.default_outcome);
+  // In one walk, where each link would have to look for its own.
+  in_portions([this, &session] {
+    return session.unsettled.take_all(runs_left_, [this](const amqp::Held& held) { settle_by_default(held); }) &&
+           session.taken_back.take_all(runs_left_, [](const amqp::Held&) {});
   });
   for (const auto& [handle, link] : session.links) release(*link);
 }
@@ -122,7 +122,8 @@ void Connection::take_attach(Session& session, const Value& performative) {
   if (!link.is_outbound) link.delivery_count = attach.initial_delivery_count;
   touch(link);
   attaching_.reset(new Attaching{link, std::move(frame), attach});
-  if (names_.size() <= kMostLinks) return attach_terminus();
+  // Who resumes a link that it has stolen has to find all that this has held.
+  if (names_.size() <= kMostLinks) return after_portions([this] { attach_terminus(); });
   refuse_attach({condition::resource_limit_exceeded, fmt::format("a connection has {} links at most", kMostLinks)});
 }
 
@@ -139,10 +140,15 @@ void Connection::take_detach(Link& link, bool closed) {
     const std::string queue = std::exchange(link.own_queue, {});
     if (closed && link.in.ledger) link.in.ledger->close();
     release(link);
-    if (!has_to_go) return answer_detach({});
-    define<amqp::QueueDropped>(
-        amqp::DropQueue{vhost_->name(), queue, link.own_queue_lasts, false, amqp::connection_number(id())},
-        answer_detach);
+    in_portions([this, &link, from_tag = std::uint64_t{0}]() mutable {
+      return link.session.taken_back.take_of(link.number, from_tag, runs_left_, [](const amqp::Held&) {});
+    });
+    after_portions([this, &link, has_to_go, queue, answer_detach] {
+      if (!has_to_go) return answer_detach({});
+      define<amqp::QueueDropped>(
+          amqp::DropQueue{vhost_->name(), queue, link.own_queue_lasts, false, amqp::connection_number(id())},
+          answer_detach);
+    });
   });
 }
 
@@ -184,7 +190,6 @@ void Connection::release(Link& link) {
 }
 
 void Connection::forget(Link& link) {
-  link.session.taken_back.take_of(link.number, [](const amqp::Held&) {});
   count_kept(link);
   kept_bytes_ -= link.kept_bytes;
   links_.erase(link.number);

@@ -249,18 +249,21 @@ void Connection::take_close() {
   if (!is_open()) return end();
   after_publishes([this] {
     for (const auto& [channel, session] : sessions_) release(*session);
-    send_what_waits();
-    write(0, Ending{Descriptor::close});
-    end();
+    after_portions([this] {
+      send_what_waits();
+      write(0, Ending{Descriptor::close});
+      end();
+    });
   });
 }
 
 void Connection::drain() {
   is_draining_ = true;
   if (!is_open()) return end();
-  // What was read is answered first: publishes that wait for the disk hold the end back.
+  // What was read is answered first: publishes that wait for the disk hold the end back, and so does half a
+  // disposition.
   send_what_waits();
-  if (flights_ == 0) fail({condition::connection_forced, "the broker shuts down"});
+  if (flights_ == 0 && tasks_.empty()) fail({condition::connection_forced, "the broker shuts down"});
 }
 
 void Connection::give_no_answer(std::string why) {
@@ -279,6 +282,7 @@ void Connection::fail(const Error& error) {
   write(0, Ending{Descriptor::close, &error});
   phase_ = Phase::closing;
   waits_ = 0;
+  tasks_.clear();
   // What is in front of the mistake counts.
   for (const auto& [channel, session] : sessions_) release(*session);
   send_what_waits();

@@ -26,24 +26,38 @@ Settlement settlement_of(const State& state) {
   return state.delivery_failed ? Settlement::requeue : Settlement::requeue_uncounted;
 }
 
-void Connection::take_disposition(Session& session, const Disposition& disposition) {
+void Connection::take_disposition(Session& session, const Disposition& disposition, const Value& said) {
   if (!disposition.is_receiver)  // of what the broker has decided
     return disposition.settled ? forget_remembered(session, disposition.first, disposition.last) : void();
+  if (disposition.state.outcome == Descriptor::none && !disposition.settled) return;
+  // The last delivery that had this id; and none of those that are sent while this takes its turns.
+  const std::uint32_t ago = static_cast<std::uint32_t>(session.next_delivery) - disposition.first;
+  const std::uint64_t first = session.next_delivery - ago;
+  const std::uint64_t last = std::min(first + (disposition.last - disposition.first), session.next_delivery - 1);
+  if (settle_between(session, disposition, first, last)) return;
+  // A state lies in its frame, and the read does not last.
+  in_portions([this, &session, first, last, frame = Bytes::copy(said.encoded())] {
+    Disposition again;
+    return !decode(Value::of(frame.view()), again) || settle_between(session, again, first, last);
+  });
+}
+
+bool Connection::settle_between(Session& session, const Disposition& disposition, std::uint64_t first,
+                                std::uint64_t last) {
   const State& state = disposition.state;
   const bool has_outcome = state.outcome != Descriptor::none;
-  if (!has_outcome && !disposition.settled) return;
   Transaction* transaction = state.transaction ? find_transaction(*state.transaction) : nullptr;
-  if (state.transaction && !transaction) return fail(session, {condition::unknown_transaction, "no such transaction"});
+  if (state.transaction && !transaction) {
+    fail(session, {condition::unknown_transaction, "no such transaction"});
+    return true;
+  }
   const bool is_amended = state.annotations.encoded().size() <= Amendments::most_bytes_of_one;
   const Bytes amendment = is_amended ? amendment_of(state.annotations) : Bytes();
   if (transaction) transaction->amended_bytes += amendment.pinned();
-  // The last delivery that had this id.
-  const std::uint32_t ago = static_cast<std::uint32_t>(session.next_delivery) - disposition.first;
-  const std::uint64_t first = session.next_delivery - ago, last = first + (disposition.last - disposition.first);
   // What the transaction has made of these would be there twice.
-  if (transaction)
-    session.taken_back.take_between(first, last, [transaction](const amqp::Held&) { transaction->is_doomed = true; });
-  session.unsettled.take_between(first, last, [&](const amqp::Held& held) {
+  const auto doom = [transaction](const amqp::Held&) { transaction->is_doomed = true; };
+  if (transaction && !session.taken_back.take_between(first, last, runs_left_, doom)) return false;
+  return session.unsettled.take_between(first, last, runs_left_, [&](const amqp::Held& held) {
     Link& link = *find(held.consumer);
     link.out.unsettled -= held.count;
     touch(link);
@@ -69,6 +83,13 @@ void Connection::take_disposition(Session& session, const Disposition& dispositi
                                          static_cast<std::uint32_t>(held.last_tag()), false, state});
     (transaction ? transaction->retirements : unconfirmed_).push_back(retirement);
   });
+}
+
+void Connection::settle_by_default(const amqp::Held& held) {
+  Link& link = *find(held.consumer);
+  link.out.unsettled -= held.count;
+  touch(link);
+  settle(held, link.out.default_outcome);
 }
 
 void Connection::settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment) {

@@ -18,6 +18,9 @@ namespace braid::amqp {
 /// In place of a loop: no queue's host has the messages, they are of a stream.
 inline constexpr std::uint32_t stream_loop = UINT32_MAX;
 
+/// Of deliveries that are settled or given back wholesale: a few bytes of a client may mean a million.
+inline constexpr std::size_t runs_in_turn = 4096;
+
 /// A run of deliveries: tags and offsets count up together.
 struct Held {
   std::uint64_t first_tag = 0;
@@ -68,24 +71,38 @@ class Unacknowledged {
     }
     return true;
   }
-  /// Those that are there of the tags from `first` to `last`.
+  /// Likewise those that are there of the tags from `first` to `last`.
   template <class Each>
-  void take_between(std::uint64_t first, std::uint64_t last, Each&& each) {
+  bool take_between(std::uint64_t first, std::uint64_t last, std::size_t& runs_left, Each&& each) {
     for (auto at = runs_.lower_bound(first); at != runs_.end() && at->second.first_tag <= last;
          at = runs_.lower_bound(first)) {
+      if (runs_left == 0) return false;
+      --runs_left;
       if (at->second.first_tag < first)
         put_back(take_front(at, static_cast<std::uint32_t>(first - at->second.first_tag)));
       each(take_front(at, static_cast<std::uint32_t>(std::min(last, at->first) - at->second.first_tag + 1)));
     }
+    return true;
   }
   template <class Each>
-  void take_of(std::uint64_t consumer, Each&& each) {
-    for (auto at = runs_.begin(); at != runs_.end();)
+  void take_between(std::uint64_t first, std::uint64_t last, Each&& each) {
+    std::size_t runs_left = SIZE_MAX;
+    take_between(first, last, runs_left, each);
+  }
+  /// Likewise those of one consumer. Runs of others count too; `from_tag` moves behind those that were looked at.
+  template <class Each>
+  bool take_of(std::uint64_t consumer, std::uint64_t& from_tag, std::size_t& runs_left, Each&& each) {
+    for (auto at = runs_.lower_bound(from_tag); at != runs_.end();) {
+      if (runs_left == 0) return false;
+      --runs_left;
+      from_tag = at->first + 1;
       if (const auto run = at++; run->second.consumer == consumer) each(erase(run));
+    }
+    return true;
   }
   template <class Each>
-  void take_all(Each&& each) {
-    while (!runs_.empty()) each(erase(runs_.begin()));
+  bool take_all(std::size_t& runs_left, Each&& each) {
+    return take_up_to(UINT64_MAX, runs_left, each);
   }
 
   bool empty() const { return runs_.empty(); }

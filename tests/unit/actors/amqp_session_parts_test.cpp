@@ -84,7 +84,8 @@ TEST_CASE("unacknowledged deliveries behave as a map from tag to message") {
     REQUIRE(held.by_consumers() == static_cast<std::uint64_t>(to_consumers));
   }
   std::uint64_t left = 0;
-  held.take_all([&](const Held& part) { left += part.count; });
+  std::size_t all_runs = held.runs();
+  held.take_all(all_runs, [&](const Held& part) { left += part.count; });
   CHECK(left == model.size());
   CHECK(held.empty());
 }
