@@ -2,6 +2,8 @@
 //
 // Fetch and ListOffsets against real partitions of a simulated node.
 #include "actors/node/node.hpp"
+#include "model/empty_batch.hpp"
+#include "model/transaction_marker.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_partition_support.hpp"
 
@@ -23,6 +25,18 @@ ListOffsetsResponse::Partition list(KafkaClient& client, const std::string& topi
   return client.call<ListOffsetsResponse>(request, version).topics.at(0).partitions.at(0);
 }
 
+/// The last batch of the answer is a marker of no producer, which takes every consumer to the high watermark.
+void check_ends_with_marker(const FetchResponse::Partition& place) {
+  REQUIRE(place.records);
+  Bytes last;
+  for (BatchSequence batches(place.records->joined()); batches.next();) last = batches.batch();
+  const auto header = validate_batch(last, {.from_client = false});
+  REQUIRE(header);
+  CHECK(decode_marker(last) == Marker::commit);
+  CHECK_FALSE(header->has_producer());
+  CHECK(header->next_offset().value == place.high_watermark);
+}
+
 }  // namespace
 
 TEST_CASE("a fetch waits for records and is woken by them") {
@@ -40,7 +54,7 @@ TEST_CASE("a fetch waits for records and is woken by them") {
   CHECK(values_of(response.responses.at(0).partitions.at(1)) == std::vector<std::string>{"news"});
 }
 
-TEST_CASE("a fetch waits and is woken also where the log ends in a gap") {
+TEST_CASE("a fetch gets over a gap at the end of a log, and waits behind it") {
   KafkaWorld world;
   world.create_topic("t");
   auto& before = world.client();
@@ -49,22 +63,54 @@ TEST_CASE("a fetch waits and is woken also where the log ends in a gap") {
   to_memory.resources.push_back({2, Text("t"), {{Text("durability"), 0, Text("memory")}}});
   REQUIRE(before.call<IncrementalAlterConfigsResponse>(to_memory, 1).responses.at(0).error_code == ErrorCode::none);
   world.world().run_for(1000);
-  produce(before, produce_to("t", 0, make_batch({"gone"})));
+  produce(before, produce_to("t", 0, make_batch({"gone", "too"})));
   REQUIRE(world.stop());
   world.restart();
 
   auto& reader = world.client();
   auto& writer = world.client();
-  const auto gap = fetch(reader, fetch_from("t", {{0, 1}}));
-  REQUIRE(gap.high_watermark == 2);
-  REQUIRE(values_of(gap).empty());
-  const auto waiting = reader.send(fetch_from("t", {{0, 1}}, 20000), 12);
+  for (const std::int64_t from : {1, 2})
+    for (const bool committed_only : {false, true}) {
+      auto request = fetch_from("t", {{0, from}}, 20000);
+      request.isolation_level = committed_only;
+      const auto gap = fetch(reader, request);
+      REQUIRE(gap.high_watermark == 3);
+      check_ends_with_marker(gap);
+    }
+  const auto waiting = reader.send(fetch_from("t", {{0, 3}}, 20000), 12);
   world.world().run_for(5000);
   CHECK_FALSE(reader.answered(waiting));
   produce(writer, produce_to("t", 0, make_batch({"news"})));
   REQUIRE(reader.wait(waiting, 100));
   const auto response = reader.read<FetchResponse>(waiting, 12);
   CHECK(values_of(response.responses.at(0).partitions.at(0)) == std::vector<std::string>{"news"});
+}
+
+TEST_CASE("a batch without records is fetched as a marker while it is the last of its log") {
+  KafkaWorld world;
+  world.create_topic("t");
+  const PartitionPlacement partition = world.node().services(0).directory.find("t")->partitions.at(0);
+  auto& client = world.client();
+  produce(client, produce_to("t", 0, make_batch({"kept"})));
+  // As a new data node passes the offsets that the one before had reserved.
+  Services& home = world.node().services(world.node().services(0).loop_of(partition.shard));
+  home.loop.post([&] {
+    home.log_of(partition.shard)
+        .append({.partition = partition.id,
+                 .batch = batch_without_records({.base_offset = Offset(1), .last_offset_delta = 998}),
+                 .base_offset = Offset(1),
+                 .last_offset = Offset(999),
+                 .arrived = home.loop.wall_clock()},
+                [](Errc) {});
+  });
+  world.world().run_for(1000);
+  for (const std::int64_t from : {0, 1, 999}) {
+    const auto place = fetch(client, fetch_from("t", {{0, from}}));
+    REQUIRE(place.high_watermark == 1000);
+    check_ends_with_marker(place);
+  }
+  produce(client, produce_to("t", 0, make_batch({"news"})));
+  CHECK(values_of(fetch(client, fetch_from("t", {{0, 0}}))) == std::vector<std::string>{"kept", "news"});
 }
 
 TEST_CASE("a fetch that finds nothing is answered when its wait is over") {
