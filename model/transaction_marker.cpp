@@ -9,6 +9,7 @@
 
 namespace braid {
 
+/// One without a producer is of no transaction, and must not say that it is.
 Bytes encode_marker(ProducerIdentity producer, Marker marker, std::int32_t coordinator_epoch, Timestamp now) {
   std::uint8_t key[4] = {}, value[6] = {};
   store_big(key + 2, static_cast<std::int16_t>(marker));
@@ -17,7 +18,7 @@ Bytes encode_marker(ProducerIdentity producer, Marker marker, std::int32_t coord
   builder.reserve(kBatchHeaderBytes + 32);
   builder.add(now, std::string_view(reinterpret_cast<const char*>(key), sizeof key),
               std::string_view(reinterpret_cast<const char*>(value), sizeof value));
-  return builder.finish_control({producer.id, producer.epoch, -1, true});
+  return builder.finish_control({producer.id, producer.epoch, -1, producer.is_set()});
 }
 
 std::optional<Marker> decode_marker(const Bytes& batch) {

@@ -30,7 +30,7 @@ Offset StateLog::apply_records(const Bytes& batches, Offset next, const Replay& 
     auto walker = BatchWalker::open(sequence.batch(), sequence.batch().size());
     RecordView record;
     while (walker && walker->next(record)) {
-      if (record.offset < next || !record.key) continue;
+      if (record.offset < next || !record.key || sequence.header().is_control()) continue;
       replay.apply(walker->share(*record.key), walker->share(record.value));
     }
     // Whole as the journal sees it, and still nothing that can be read.

@@ -13,6 +13,26 @@
 
 namespace braid {
 
+namespace {
+/// A log may end without a record: in a gap of batches that were in memory before a start, or in a batch that has none.
+/// Its readers get a marker of no producer at the last offset. A batch without records would not do: kafkajs asks for
+/// that again and again without a pause, and librdkafka does not commit the offset behind it.
+void mark_bare_end(ReadResult& read, Offset end) {
+  LeaderEpoch epoch{-1};
+  if (!read.batches.empty()) {
+    if (read.batches.back().size() != kBatchHeaderBytes) return;
+    const auto last = read_batch_header(read.batches.back());
+    if (!last || last->next_offset() != end) return;
+    epoch = last->partition_leader_epoch;
+    read.batches.pop_back();
+    read.bytes -= kBatchHeaderBytes;
+  }
+  Bytes& marker = read.batches.emplace_back(encode_marker({}, Marker::commit, 0, Timestamp{-1}));
+  stamp_batch(marker, Offset(end.value - 1), epoch);
+  read.bytes += marker.size();
+}
+}  // namespace
+
 // -- read -------------------------------------------------------------------------------------------------------------
 
 BatchesRead Partition::watermarks(Errc error) const {
@@ -82,15 +102,12 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPro
         --reading_;
         // What has left the disk meanwhile is still in the log.
         const bool has_moved = result.batches.empty() && is_cold(request.from);
-        // A log may end in a gap: of batches that were in memory before a start. Who is in it is at the end.
-        const bool is_gap = result.batches.empty() && result.error == Errc::none && request.at_least_one;
-        if (has_moved || (is_gap && limit < readable_end(request.committed_only)) ||
-            (forgotten && forgotten != forgettings()))
-          return read_or_park(request, promise);
+        if (has_moved || (forgotten && forgotten != forgettings())) return read_or_park(request, promise);
+        // That nothing fits says nothing of what is there; and a log that was cut meanwhile has no gap for that.
+        if (result.error == Errc::none && (request.at_least_one || !result.batches.empty()) &&
+            limit <= log_.state(placement_.id).end)
+          mark_bare_end(result, limit);
         auto reply = watermarks(result.error);
-        reply.parked = is_gap && static_cast<bool>(request.park);
-        if (reply.parked)
-          park({.from = limit, .park = request.park, .token = request.token, .committed_only = request.committed_only});
         if (forgotten) reply.aborted = find_aborted(result.batches);
         reply.batches = std::move(result.batches);
         reply.bytes = result.bytes;

@@ -92,7 +92,7 @@ class LogFifo {
         if (!walker) return Errc::damaged;
         RecordView record;
         while (walker->next(record)) {
-          if (record.offset < next_) continue;
+          if (record.offset < next_ || sequence.header().is_control()) continue;
           each(*walker, std::as_const(record));
           ++records;
         }
