@@ -8,6 +8,7 @@
 #include "model/transaction_marker.hpp"
 #include "shard_world.hpp"
 #include "support/seed.hpp"
+#include "unit/actors/turns.hpp"
 
 namespace braid::cluster::test {
 namespace {
@@ -412,6 +413,28 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   CHECK(piece->lost_until <= wanted.start);
   CHECK(piece->log_start == wanted.end);
+}
+
+TEST_CASE_METHOD(Copying, "a copy gets the newest batches of very many producers, and holds up nobody", "[shards]") {
+  constexpr std::int64_t producers = 100'000, end = 5 * producers;
+  Keeper& leader = shards.appointed();
+  append(1);
+  for (std::int64_t at = 0; at < end; ++at) {
+    const auto sequence = static_cast<std::int32_t>(at / producers);
+    leader.journal->producers(partition).appended(ProducerId(at * 7919 % producers), ProducerEpoch(0),
+                                                  {sequence, sequence, Offset(at), Offset(at), Timestamp(1)},
+                                                  Timestamp(1));
+  }
+  const LogRange gone{partition, Offset(5), Offset(end - 100)};
+  std::optional<CopyPiece> piece;
+  braid::test::watch_turns(leader.node);
+  shards.on(leader,
+            [&] { read_piece(*leader.journal, gone, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); }); });
+  REQUIRE(shards.run_until([&] { return piece.has_value(); }));
+  braid::test::check_turns(leader.node);
+  REQUIRE(piece->batches.size() == 8192);
+  std::int64_t next = gone.end.value - 8192;
+  CHECK(std::ranges::all_of(piece->batches, [&](const CopiedBatch& each) { return each.base_offset.value == next++; }));
 }
 
 TEST_CASE_METHOD(Copying, "a copy goes over a link that takes seconds only once", "[shards]") {
