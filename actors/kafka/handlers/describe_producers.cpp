@@ -42,9 +42,11 @@ void describe_producers(Session& session, const Call& call, DescribeProducersReq
           return;
         }
         work->ask(*partition, DescribeProducers{},
-                  [t, p](DescribeProducersResponse& response, const ProducersDescribed& reply) {
+                  [t, p, &things = work->things](DescribeProducersResponse& response, const ProducersDescribed& reply) {
                     auto& answered = response.topics[t].partitions[p];
                     answered.error_code = to_error_code(reply.error);
+                    things += reply.producers.size();
+                    answered.active_producers.reserve(reply.producers.size());
                     for (const ProducerDescription& known_producer : reply.producers)
                       answered.active_producers.push_back(describe(known_producer));
                   });

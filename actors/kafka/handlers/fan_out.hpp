@@ -43,6 +43,7 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   Session& session;
   const Call call;
   Response response;
+  std::size_t things = 0;  ///< that replies have listed: an answer with many is written on another thread
 
  private:
   void answer_late() {
@@ -51,8 +52,8 @@ class FanOut : public std::enable_shared_from_this<FanOut<Response>> {
   }
   void one_done() {
     if (--left_ > 0) return;
-    if (session.is_open(call)) return session.respond(call, response);
-    session.release_held(held_);
+    if (!session.is_open(call)) return session.release_held(held_);
+    respond_with(session, call, things, [whole = std::move(response)]() mutable { return std::move(whole); });
   }
   ResponseQueue::Held held_;
   std::size_t left_ = 1;  ///< questions without a reply, and the handler itself

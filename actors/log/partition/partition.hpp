@@ -171,7 +171,9 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Where the records of `epoch` end, among those before `limit`.
   void find_epoch_end(LeaderEpoch epoch, Offset limit, std::function<void(Errc, EpochEnd)> found);
   caf::result<EpochEndFound> epoch_end(const FindEpochEnd& request);
-  ProducersDescribed describe_producers();
+  struct Describing;
+  caf::result<ProducersDescribed> describe_producers();
+  void describe_some_producers(const std::shared_ptr<Describing>& work);
   caf::result<RecordsDeleted> delete_records(const DeleteRecords& request);
   void removed();
   void rest();

@@ -10,6 +10,7 @@
 #include "actors/log/partition/epoch_search.hpp"
 #include "actors/log/partition/partition.hpp"
 #include "actors/log/partition/time_search.hpp"
+#include "model/portion.hpp"
 
 namespace braid {
 
@@ -316,18 +317,40 @@ caf::result<EpochEndFound> Partition::epoch_end(const FindEpochEnd& request) {
   return later;
 }
 
-ProducersDescribed Partition::describe_producers() {
+struct Partition::Describing {
+  Promise<ProducersDescribed> promise;
+  ProducersDescribed described = {};
+  ProducerId next{INT64_MIN};
+};
+
+caf::result<ProducersDescribed> Partition::describe_producers() {
   ++uses_;
-  ProducersDescribed described;
-  const ProducerStates& producers = log_.producers(placement_.id);
-  for (const auto& [id, producer] : producers.all()) {
-    ProducerDescription description{id, producer.epoch, -1, producer.last_used};
-    description.transaction_from = producers.transactions().open_from(id).value_or(Offset{-1});
-    if (producer.count > 0) description.last_sequence = producer.batches[producer.count - 1u].last_sequence;
-    if (producer.count > 0) description.last_timestamp = producer.batches[producer.count - 1u].timestamp;
-    described.producers.push_back(description);
+  ++reading_;
+  const auto work = std::make_shared<Describing>(Describing{Promise<ProducersDescribed>(this)});
+  auto later = work->promise.later();
+  work->described.producers.reserve(log_.producers(placement_.id).all().size());
+  describe_some_producers(work);
+  return later;
+}
+
+/// Each is as its slice finds it.
+void Partition::describe_some_producers(const std::shared_ptr<Describing>& work) {
+  if (log_.transactions(placement_.id)) {  // or its log has been dropped meanwhile
+    const ProducerStates& producers = log_.producers(placement_.id);
+    std::size_t left = portion(ProducerStates::kSlice);
+    for (auto at = producers.all().lower_bound(work->next); at != producers.all().end(); ++at, --left) {
+      const auto& [id, producer] = *at;
+      work->next = id;
+      if (left == 0) return loop().post(guard([this, work] { describe_some_producers(work); }));
+      ProducerDescription description{id, producer.epoch, -1, producer.last_used};
+      description.transaction_from = producers.transactions().open_from(id).value_or(Offset{-1});
+      if (producer.count > 0) description.last_sequence = producer.batches[producer.count - 1u].last_sequence;
+      if (producer.count > 0) description.last_timestamp = producer.batches[producer.count - 1u].timestamp;
+      work->described.producers.push_back(description);
+    }
   }
-  return described;
+  --reading_;
+  work->promise.deliver(std::move(work->described));
 }
 
 caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& request) {
