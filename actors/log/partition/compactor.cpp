@@ -138,9 +138,6 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
       options.dirty_from = std::min(options.dirty_from, std::max(aborted.first, state.log_start));
   }
   if (options.limit <= options.dirty_from) return false;
-  if (transactions)
-    for (const auto& [last, _] : journal.producers(partition.id).newest_offsets())
-      options.newest_of_producers.push_back(last);
   options.last = Offset(stable.value - 1);
   options.map_bytes = !by_key ? 0
                               : static_cast<std::size_t>(std::min<std::uint64_t>(

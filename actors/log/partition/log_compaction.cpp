@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/core/work_elsewhere.hpp"
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
@@ -21,13 +22,26 @@ LogCompaction::LogCompaction(Host& host, LogServices& services, Journal& journal
     : host_(host),
       journal_(journal),
       partition_(partition),
-      limit_(options.limit),
+      options_(options),
       wanted_(std::move(wanted)),
       done_(std::move(done)),
-      run_(std::make_shared<compaction::Run>(options)),
       memory_(services.budget, true),
       gathering_(options.by_key),
       next_(options.dirty_from) {
+  note_producers({Offset(0), ProducerId(INT64_MIN)});
+}
+
+/// Who writes meanwhile moves behind the limit, where the run has no business.
+void LogCompaction::note_producers(std::pair<Offset, ProducerId> next) {
+  if (journal_.transactions(partition_)) {
+    const auto& newest = journal_.producers(partition_).newest_offsets();
+    std::size_t left = portion(ProducerStates::kSlice);
+    for (auto at = newest.lower_bound(next); at != newest.end() && at->first < options_.limit; ++at, --left) {
+      if (left == 0) return host_.loop().post(host_.guard([this, rest = *at] { note_producers(rest); }));
+      options_.newest_of_producers.push_back(at->first);
+    }
+  }
+  run_ = std::make_shared<compaction::Run>(options_);
   memory_.set(run_->map_bytes());
   read_slice();
 }
@@ -37,7 +51,7 @@ void LogCompaction::read_slice() {
   slice_began_us_ = host_.loop().now_us();
   journal_.read({.partition = partition_,
                  .from = next_,
-                 .limit = gathering_ ? limit_ : run_->end(),
+                 .limit = gathering_ ? options_.limit : run_->end(),
                  .max_bytes = kSliceBytes,
                  .at_least_one = true},
                 host_.guard([this](ReadResult result) { have_read(std::move(result)); }));

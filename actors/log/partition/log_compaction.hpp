@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "actors/log/partition/interface.hpp"
@@ -29,8 +30,8 @@ class LogCompaction {
     compaction::Run::Statistics statistics = {};
   };
 
-  /// `wanted` is asked before each slice. `done` comes in a later turn, and may destroy this object; nobody else may
-  /// while the host lives.
+  /// The options' `newest_of_producers` are found here. `wanted` is asked before each slice. `done` comes in a later
+  /// turn, and may destroy this object; nobody else may while the host lives.
   LogCompaction(Host& host, LogServices& services, Journal& journal, PartitionId partition,
                 const compaction::RunOptions& options, std::function<bool()> wanted, std::function<void(Result)> done);
 
@@ -46,6 +47,8 @@ class LogCompaction {
     void work();
   };
 
+  /// From `next` on, a slice in each turn; then the run begins.
+  void note_producers(std::pair<Offset, ProducerId> next);
   void read_slice();
   void have_read(ReadResult result);
   void have_worked(Slice& slice);
@@ -60,7 +63,7 @@ class LogCompaction {
   Host& host_;
   Journal& journal_;
   const PartitionId partition_;
-  const Offset limit_;
+  compaction::RunOptions options_;
   std::function<bool()> wanted_;
   std::function<void(Result)> done_;
   std::shared_ptr<compaction::Run> run_;
