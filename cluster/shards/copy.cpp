@@ -2,11 +2,13 @@
 #include "cluster/shards/copy.hpp"
 
 #include <algorithm>
+#include <memory>
 
 #include "model/empty_batch.hpp"
 #include "model/portion.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
+#include "runtime/loop.hpp"
 
 namespace braid::cluster {
 namespace {
@@ -20,27 +22,52 @@ constexpr std::int64_t longest_delay_us = 200'000;
 /// So many fit into a piece, and into a handler's time.
 constexpr std::size_t most_past_batches = 8192;
 
-/// The newest that producers are known by before `start`, without their records. A follower writes them before its
-/// start moves there, and so knows a retry as the leader does, also after a crash.
-std::vector<CopiedBatch> past_batches(Journal& journal, PartitionId partition, Offset start) {
-  if (!journal.transactions(partition)) return {};
-  std::vector<BatchHeader> headers;
-  for (const auto& [id, producer] : journal.producers(partition).all())
-    for (const ProducerBatch& batch : std::span(producer.batches).first(producer.count))
-      if (batch.last_offset < start)
-        headers.push_back(
-            {.base_offset = batch.base_offset,
-             .last_offset_delta = static_cast<std::int32_t>(batch.last_offset.value - batch.base_offset.value),
-             .max_timestamp = batch.timestamp,
-             .producer_id = id,
-             .producer_epoch = producer.epoch,
-             .base_sequence = batch.first_sequence});
-  std::ranges::sort(headers, {}, &BatchHeader::base_offset);
-  std::vector<CopiedBatch> batches;
-  for (const BatchHeader& header : std::span(headers).last(std::min(headers.size(), most_past_batches)))
-    batches.push_back({header.base_offset, batch_without_records(header)});
-  return batches;
-}
+/// Answers with the newest that producers are known by before the log's start, without their records. A follower writes
+/// them before its start moves there, and so knows a retry as the leader does, also after a crash. Producers are looked
+/// at a slice in each turn: what one writes meanwhile lies behind the start.
+struct PastBatches {
+  Loop& loop;
+  Journal& journal;
+  CopyPiece piece;
+  std::function<void(CopyPiece, Errc)> done;
+  ProducerId next{INT64_MIN};
+  std::vector<BatchHeader> newest = {};  ///< a heap, with the oldest on top
+
+  void note(ProducerId id, const ProducerStates::Producer& producer) {
+    for (const ProducerBatch& batch : std::span(producer.batches).first(producer.count)) {
+      if (batch.last_offset >= std::min(piece.log_start, piece.wanted.end)) continue;
+      if (newest.size() == most_past_batches) {
+        if (batch.base_offset < newest.front().base_offset) continue;
+        std::ranges::pop_heap(newest, std::greater(), &BatchHeader::base_offset);
+        newest.pop_back();
+      }
+      newest.push_back(
+          {.base_offset = batch.base_offset,
+           .last_offset_delta = static_cast<std::int32_t>(batch.last_offset.value - batch.base_offset.value),
+           .max_timestamp = batch.timestamp,
+           .producer_id = id,
+           .producer_epoch = producer.epoch,
+           .base_sequence = batch.first_sequence});
+      std::ranges::push_heap(newest, std::greater(), &BatchHeader::base_offset);
+    }
+  }
+
+  static void look_on(const std::shared_ptr<PastBatches>& it) {
+    if (it->journal.transactions(it->piece.wanted.partition)) {
+      const auto& all = it->journal.producers(it->piece.wanted.partition).all();
+      std::size_t left = portion(ProducerStates::kSlice);
+      for (auto at = all.lower_bound(it->next); at != all.end(); ++at, --left) {
+        it->next = at->first;
+        if (left == 0) return it->loop.post([it] { look_on(it); });
+        it->note(at->first, at->second);
+      }
+    }
+    std::ranges::sort(it->newest, {}, &BatchHeader::base_offset);
+    for (const BatchHeader& header : it->newest)
+      it->piece.batches.push_back({header.base_offset, batch_without_records(header)});
+    it->done(std::move(it->piece), Errc::none);
+  }
+};
 
 /// Into a log that has nothing.
 void write_past_batches(const std::vector<CopiedBatch>& batches, const LogRange& log, const ShardCopy::Write& write) {
@@ -75,19 +102,21 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
   return logs;
 }
 
-void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
+void read_piece(Loop& loop, Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
                 std::function<void(CopyPiece, Errc)> done) {
   const Offset start = start_for(journal, wanted);
   if (start > wanted.start)
-    return done({wanted, start, {}, past_batches(journal, wanted.partition, std::min(start, wanted.end))}, Errc::none);
+    return PastBatches::look_on(
+        std::make_shared<PastBatches>(PastBatches{loop, journal, {wanted, start, {}, {}}, std::move(done)}));
   journal.read({.partition = wanted.partition,
                 .from = wanted.start,
                 .limit = wanted.end,
                 .max_bytes = most_bytes,
                 .with_base_offsets = true},
-               [&journal, wanted, most_bytes, start, done = std::move(done)](ReadResult read) {
+               [&loop, &journal, wanted, most_bytes, start, done = std::move(done)](ReadResult read) {
                  // The start has moved meanwhile; a read that is cut short by that does not look like an end.
-                 if (start_for(journal, wanted) > wanted.start) return read_piece(journal, wanted, most_bytes, done);
+                 if (start_for(journal, wanted) > wanted.start)
+                   return read_piece(loop, journal, wanted, most_bytes, done);
                  CopyPiece piece{wanted, start, {}, {}};
                  for (std::size_t i = 0; i < read.batches.size(); ++i)
                    piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});

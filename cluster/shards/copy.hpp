@@ -9,12 +9,16 @@
 #include "cluster/wire/parcel.hpp"
 #include "persistence/journal/journal.hpp"
 
+namespace braid {
+class Loop;
+}
+
 namespace braid::cluster {
 
 /// The leader's side: a shard's logs as the journal has them, ascending.
 std::vector<LogRange> list_logs(const Journal& journal, ShardId shard);
 /// `done` with so many bytes of them, or with one batch; and with why, if the piece tells of a loss.
-void read_piece(Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
+void read_piece(Loop& loop, Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
                 std::function<void(CopyPiece, Errc)> done);
 
 /// Pieces share a leader's core, disk and connections with what its clients write. So while they do, pieces are small

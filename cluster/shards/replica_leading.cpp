@@ -105,7 +105,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   // A piece that is asked for again may only be slow, and each double of it would hold up the next one.
   if (fetch->wanted == offer->second.sent && offer->second.on_its_way != 0) return;
   const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
-  read_piece(journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece, Errc error) {
+  read_piece(lane_.loop(), journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece, Errc error) {
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
     if (piece.lost_until > piece.wanted.start) {

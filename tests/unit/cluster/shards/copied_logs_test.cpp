@@ -408,8 +408,10 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   append(1);
   const LogRange wanted{partition, Offset(5), Offset(10)};
   std::optional<CopyPiece> piece;
-  shards.on(leader,
-            [&] { read_piece(*leader.journal, wanted, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); }); });
+  shards.on(leader, [&] {
+    read_piece(leader.lane->loop(), *leader.journal, wanted, 1024,
+               [&](CopyPiece got, Errc) { piece = std::move(got); });
+  });
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   CHECK(piece->lost_until <= wanted.start);
   CHECK(piece->log_start == wanted.end);
@@ -428,8 +430,9 @@ TEST_CASE_METHOD(Copying, "a copy gets the newest batches of very many producers
   const LogRange gone{partition, Offset(5), Offset(end - 100)};
   std::optional<CopyPiece> piece;
   braid::test::watch_turns(leader.node);
-  shards.on(leader,
-            [&] { read_piece(*leader.journal, gone, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); }); });
+  shards.on(leader, [&] {
+    read_piece(leader.lane->loop(), *leader.journal, gone, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); });
+  });
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   braid::test::check_turns(leader.node);
   REQUIRE(piece->batches.size() == 8192);
