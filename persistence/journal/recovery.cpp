@@ -20,7 +20,7 @@ class Recovery {
 
   Result<Recovered, std::string> run() {
     if (auto failed = list_directory()) return Unexpected{*failed};
-    if (auto failed = check_file_headers()) return Unexpected{*failed};
+    if (auto failed = check_file_headers(disk_, options_, files_)) return Unexpected{*failed};
     read_synced_note();
     if (auto failed = load_checkpoint()) return Unexpected{*failed};
     if (auto failed = open_known_files()) return Unexpected{*failed};
@@ -63,23 +63,6 @@ class Recovery {
         leftovers_.push_back(options_.directory + "/" + name);
       else
         loss_note_.look_at(name);
-    }
-    return std::nullopt;
-  }
-
-  /// Before anything is changed: what is not ours to read is not ours to cut or remove either.
-  std::optional<std::string> check_file_headers() {
-    for (const std::uint32_t id : files_) {
-      const std::string path = options_.directory + "/" + file_name(id);
-      const auto file = disk_.open(path, Disk::Open::existing);
-      const auto header = file ? read_file_header(**file) : std::nullopt;
-      if (!header) continue;
-      if (header->version > kFormatVersion) return later_version_text(path);
-      if (header->owner.node != 0 && header->owner != options_.owner)
-        return path + " was written by another " +
-               (header->owner.cluster == options_.owner.cluster ? "node than the files beside it"
-                                                                : "broker than the catalog") +
-               ": restore the whole data directory, catalog.db included";
     }
     return std::nullopt;
   }

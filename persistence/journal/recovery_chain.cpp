@@ -3,12 +3,10 @@
 
 #include <algorithm>
 
+#include "persistence/journal/recovery_texts.hpp"
+
 namespace braid::journal {
 namespace {
-
-std::string system_text(const IoError& error) {
-  return error.what + (error.system_error ? ": error " + std::to_string(error.system_error) : std::string());
-}
 
 /// A file that was created ahead of its use, or of whose first write nothing is left that could be read.
 bool is_blank(ChainFile& file) {
@@ -30,6 +28,23 @@ std::optional<FooterTrailer> find_trailer(const ChainFile& file) {
 
 }  // namespace
 
+std::optional<std::string> check_file_headers(Disk& disk, const JournalOptions& options,
+                                              const std::set<std::uint32_t>& ids) {
+  for (const std::uint32_t id : ids) {
+    const std::string path = options.directory + "/" + file_name(id);
+    const auto file = disk.open(path, Disk::Open::existing);
+    const auto header = file ? read_file_header(**file) : std::nullopt;
+    if (!header) continue;
+    if (header->version > kFormatVersion) return later_version_text(path);
+    if (header->owner.node != 0 && header->owner != options.owner)
+      return path + " was written by another " +
+             (header->owner.cluster == options.owner.cluster ? "node than the files beside it"
+                                                             : "broker than the catalog") +
+             ": restore the whole data directory, catalog.db included";
+  }
+  return std::nullopt;
+}
+
 Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory, const std::vector<std::uint32_t>& ids,
                                        std::uint32_t first, bool expects_all) {
   Chain chain;
@@ -37,9 +52,9 @@ Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory,
   for (const std::uint32_t id : ids) {
     const std::string path = directory + "/" + file_name(id);
     auto handle = disk.open(path, Disk::Open::existing);
-    if (!handle) return Unexpected{system_text(handle.error())};
+    if (!handle) return Unexpected{to_text(handle.error())};
     auto size = (*handle)->size_now();
-    if (!size) return Unexpected{system_text(size.error())};
+    if (!size) return Unexpected{to_text(size.error())};
     if (*size > UINT32_MAX - kAlignment) return Unexpected{path + " is larger than any journal file"};
     ChainFile file;
     file.id = id;

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,9 @@ struct Chain {
   std::vector<std::uint32_t> unused;  ///< given up, or never begun
   std::vector<std::string> damages;
 };
+
+/// Before anything is changed: what is not ours to read is not ours to cut or remove either.
+std::optional<std::string> check_file_headers(Disk&, const JournalOptions&, const std::set<std::uint32_t>& ids);
 
 /// `ids` ascending: the files to be replayed, from `first` on. Without `expects_all` one that is not there is taken for
 /// reclaimed, under checkpoints that are lost.
