@@ -33,6 +33,26 @@ struct ReplicaJournal : JournalFixture {
     journal->note_commit(shard, Term(1), index, {});
     loop.run();
   }
+  /// The first file goes, under two checkpoints. Behind them the third is filled, and two more are begun.
+  void reclaim_first_file_and_go_on() {
+    REQUIRE(set_log_start(kFirst, journal->state(kFirst).end.value) == Errc::none);
+    journal->reclaim(0);
+    loop.run();
+    REQUIRE(disk.content(path(1)).empty());
+    while (disk.content(path(5)).empty()) replicate(kThird);
+    kill();
+  }
+  std::vector<std::string> checkpoints() const {
+    std::vector<std::string> paths = disk.paths();
+    std::erase_if(paths, [](const std::string& it) { return it.find("/checkpoint-") == std::string::npos; });
+    return paths;
+  }
+  /// As earlier versions wrote them behind the deletion of a large topic, on all nodes alike: rows, and no end.
+  void cut_checkpoints_short() {
+    constexpr std::size_t kEndBytes = 5;
+    for (const std::string& it : checkpoints())
+      disk.put(it, disk.content(it).substr(0, disk.content(it).size() - kEndBytes));
+  }
   /// Starts.
   bool passes_for_the_old_replica() { return open().is_whole && mark().view() == "old"; }
 };
@@ -108,15 +128,44 @@ TEST_CASE("The replica that follows the loss of the checkpoint's file outlasts a
   CHECK(it.mark().view() == "new");
 }
 
-TEST_CASE("A file that was reclaimed under two checkpoints that are cut short is no loss") {
+TEST_CASE("A file that was reclaimed under checkpoints that are cut short is no loss, at any start") {
+  const bool has_both = GENERATE(true, false);
+  CAPTURE(has_both);
   ReplicaJournal it;
-  REQUIRE(it.set_log_start(kFirst, it.journal->state(kFirst).end.value) == Errc::none);
-  it.journal->reclaim(0);
-  it.loop.run();
-  it.shut();
-  REQUIRE(it.disk.content(it.path(1)).empty());
-  // As earlier versions wrote them behind the deletion of a large topic, on all nodes alike.
-  for (const std::string& path : it.disk.paths())
-    if (path.find("/checkpoint-") != std::string::npos) it.disk.put(path, it.disk.content(path).substr(0, 40));
-  CHECK(it.passes_for_the_old_replica());
+  it.reclaim_first_file_and_go_on();
+  it.cut_checkpoints_short();
+  if (!has_both) it.disk.erase(it.checkpoints().front());
+  REQUIRE(it.passes_for_the_old_replica());
+  it.crash();
+  REQUIRE(it.passes_for_the_old_replica());
+  for (int i = 0; i < 2; ++i) REQUIRE(it.checkpoint() == Errc::none);
+  it.kill();
+  CHECK(it.open().damages.empty());
+  CHECK(it.mark().view() == "old");
+}
+
+TEST_CASE("A replica that lacks a file which was not reclaimed is not whole, though its checkpoints are cut short") {
+  const std::uint64_t gone = GENERATE(2, 3, 4);  // before their position, at it, behind it
+  CAPTURE(gone);
+  ReplicaJournal it;
+  it.reclaim_first_file_and_go_on();
+  it.cut_checkpoints_short();
+  it.disk.erase(it.path(gone));
+  const RecoveryReport report = it.open();
+  CHECK_FALSE(report.is_whole);
+  const auto times_missed = [&](std::uint64_t id) {
+    return std::ranges::count_if(report.damages, [&](const std::string& damage) {
+      return damage.starts_with(journal::file_name(id) + " is missing");
+    });
+  };
+  CHECK(times_missed(gone) == 1);
+  CHECK(times_missed(1) == 0);
+}
+
+TEST_CASE("A replica that lacks a file is not whole when both checkpoints are damaged") {
+  ReplicaJournal it;
+  it.reclaim_first_file_and_go_on();
+  for (const std::string& path : it.checkpoints()) it.disk.flip_bit(path, 60, 1);
+  it.disk.erase(it.path(4));
+  CHECK_FALSE(it.passes_for_the_old_replica());
 }
