@@ -188,6 +188,26 @@ bool decode_head(ByteReader& in, CheckpointHead& head) {
   return !in.failed() && head.position.file != 0 && decode_shards_of(head.version, in, head.shards);
 }
 
+/// All but the checksum.
+bool decode_tables(const Bytes& bytes, Store& store, CheckpointHead& head) {
+  ByteReader in(bytes);
+  if (!decode_head(in, head)) return false;
+  store.shards.restore(head.shards);
+  const std::uint64_t files = in.varint();
+  if (in.failed() || files > in.remaining() / 6) return false;
+  for (std::uint64_t i = 0; i < files; ++i)
+    if (!decode_file(in, store, head.version)) return false;
+  std::uint64_t rows = head.version == kVersionWithCount ? in.varint() : 0;
+  const auto next_row = [&]() -> std::uint8_t {
+    if (head.version == kVersionWithCount) return rows-- > 0 ? kRow : 0;
+    return in.u8();
+  };
+  while (const std::uint8_t flags = next_row())
+    if ((flags & ~(kRowErased | kRowWithTransactions)) != kRow || !decode_row(in, store, head.version, flags))
+      return false;
+  return !in.failed() && in.remaining() == 0;
+}
+
 bool checksum_holds(const Bytes& bytes) {
   return bytes.size() >= 4 &&
          load_big<std::uint32_t>(bytes.data() + bytes.size() - 4) == crc32c(bytes.span().first(bytes.size() - 4));
@@ -312,23 +332,18 @@ void CheckpointEncoder::encode_row(const Row& row, ByteWriter& out) {
 }
 
 bool decode_checkpoint(const Bytes& bytes, Store& store, CheckpointHead& head) {
-  if (!checksum_holds(bytes)) return false;
-  ByteReader in(bytes.slice(0, bytes.size() - 4));
-  if (!decode_head(in, head)) return false;
-  store.shards.restore(head.shards);
-  const std::uint64_t files = in.varint();
-  if (in.failed() || files > in.remaining() / 6) return false;
-  for (std::uint64_t i = 0; i < files; ++i)
-    if (!decode_file(in, store, head.version)) return false;
-  std::uint64_t rows = head.version == kVersionWithCount ? in.varint() : 0;
-  const auto next_row = [&]() -> std::uint8_t {
-    if (head.version == kVersionWithCount) return rows-- > 0 ? kRow : 0;
-    return in.u8();
-  };
-  while (const std::uint8_t flags = next_row())
-    if ((flags & ~(kRowErased | kRowWithTransactions)) != kRow || !decode_row(in, store, head.version, flags))
-      return false;
-  return !in.failed() && in.remaining() == 0;
+  return checksum_holds(bytes) && decode_tables(bytes.slice(0, bytes.size() - 4), store, head);
+}
+
+std::optional<CutCheckpoint> decode_cut_checkpoint(const Bytes& bytes, Disk& disk, const JournalOptions& options) {
+  ByteWriter ended(bytes.size() + 1);
+  ended.raw(bytes.view());
+  ended.u8(0);
+  Store store(disk, options);
+  CutCheckpoint cut;
+  if (!decode_tables(ended.finish(), store, cut.head)) return std::nullopt;
+  for (const auto& [id, file] : store.files.all()) cut.file_ends[id] = file.end;
+  return cut;
 }
 
 std::optional<CheckpointHead> decode_checkpoint_head(const Bytes& bytes) {

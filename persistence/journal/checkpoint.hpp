@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -69,5 +70,14 @@ class CheckpointEncoder {
 bool decode_checkpoint(const Bytes&, Store&, CheckpointHead&);
 /// Only looks at checksum and head.
 std::optional<CheckpointHead> decode_checkpoint_head(const Bytes&);
+
+/// Behind the deletion of a large topic earlier versions ended each checkpoint between two rows, on all nodes alike,
+/// and reclaimed files under it. It cannot be used, but it says which files had not gone.
+struct CutCheckpoint {
+  CheckpointHead head;
+  std::map<std::uint32_t, std::uint32_t> file_ends;  ///< by id
+};
+/// Nothing if it is whole, or damaged in another way.
+std::optional<CutCheckpoint> decode_cut_checkpoint(const Bytes&, Disk&, const JournalOptions&);
 
 }  // namespace braid::journal

@@ -25,9 +25,7 @@ class Recovery {
     if (auto failed = load_checkpoint()) return Unexpected{*failed};
     if (auto failed = open_known_files()) return Unexpected{*failed};
     std::vector<std::uint32_t> ids(files_.lower_bound(head_.position.file), files_.end());
-    // Files go under two checkpoints. When neither can be used, nothing says which have.
-    const bool expects_all = from_checkpoint_ || (options_.is_in_cluster && checkpoints_.size() < 2);
-    auto chain = build_chain(disk_, options_.directory, ids, head_.position.file, expects_all);
+    auto chain = build_chain(disk_, options_.directory, ids, expected_files());
     if (!chain) return Unexpected{chain.error()};
     chain_ = std::move(*chain);
     report_.is_whole = chain_.damages.empty();
@@ -136,6 +134,9 @@ class Recovery {
           result_.kept.push_back(head);
           continue;
         }
+        if (auto cut = decode_cut_checkpoint(*bytes, disk_, options_);
+            cut && cut->head.sequence == *sequence && !cut_checkpoint_)
+          cut_checkpoint_ = std::move(cut);
       } else if (bytes) {
         if (const auto older = decode_checkpoint_head(*bytes); older && older->sequence == *sequence) {
           result_.kept.push_back(*older);
@@ -148,6 +149,19 @@ class Recovery {
     std::reverse(result_.kept.begin(), result_.kept.end());
     if (!result_.store) result_.store = std::make_unique<Store>(disk_, options_);
     return from_checkpoint_ ? std::nullopt : unread;
+  }
+
+  /// Without a checkpoint nothing says which files were reclaimed. A node alone goes on with what is there. A replica
+  /// takes each for lost, unless a checkpoint that was cut short knows better.
+  ExpectedFiles expected_files() {
+    if (from_checkpoint_) return {head_.position.file};
+    if (!options_.is_in_cluster) return {UINT32_MAX};
+    if (!cut_checkpoint_) return {};
+    // The next start may need it too, so it goes in its turn. Without a position it lets no file go.
+    const CheckpointHead& head = cut_checkpoint_->head;
+    std::erase(leftovers_, options_.directory + "/" + checkpoint_name(head.sequence));
+    result_.kept.push_back({.sequence = head.sequence, .position = {}});
+    return {head.position.file, cut_checkpoint_->file_ends};
   }
 
   /// Files that the checkpoint speaks of and that need no replay.
@@ -460,6 +474,7 @@ class Recovery {
   std::vector<std::string> leftovers_;
   CheckpointHead head_;
   bool from_checkpoint_ = false;
+  std::optional<CutCheckpoint> cut_checkpoint_;  ///< the newest
   bool names_durable_ = false;
   std::optional<SyncedNote> synced_note_;
   LossNote loss_note_;

@@ -46,7 +46,7 @@ std::optional<std::string> check_file_headers(Disk& disk, const JournalOptions& 
 }
 
 Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory, const std::vector<std::uint32_t>& ids,
-                                       std::uint32_t first, bool expects_all) {
+                                       const ExpectedFiles& expected) {
   Chain chain;
   std::vector<ChainFile> candidates;
   for (const std::uint32_t id : ids) {
@@ -83,13 +83,20 @@ Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory,
       if (!candidates.empty() && candidates.back().id == previous) {
         candidates.back().end = file.header->previous_end;
         candidates.back().known_synced = file.header->previous_synced;
-      } else if (previous >= first && previous != 0 && expects_all) {
+      } else if (previous >= expected.first && previous != 0 && !expected.ends.contains(previous)) {
         chain.damages.push_back(file_name(previous) + " is missing, though " + file_name(file.id) + " follows it");
       }
     }
     chain.files.push_back(std::move(file));
   }
   std::reverse(chain.files.begin(), chain.files.end());
+  for (const auto& [id, end] : expected.ends) {
+    const auto file = std::ranges::lower_bound(chain.files, id, {}, &ChainFile::id);
+    if (file != chain.files.end() && file->id == id)
+      file->known_synced = std::max(file->known_synced, end);
+    else
+      chain.damages.push_back(file_name(id) + " is missing, though a checkpoint names it");
+  }
   return chain;
 }
 

@@ -4,6 +4,7 @@
 // last file along these links leaves out what a failure made the journal give up.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -38,9 +39,14 @@ struct Chain {
 /// Before anything is changed: what is not ours to read is not ours to cut or remove either.
 std::optional<std::string> check_file_headers(Disk&, const JournalOptions&, const std::set<std::uint32_t>& ids);
 
-/// `ids` ascending: the files to be replayed, from `first` on. Without `expects_all` one that is not there is taken for
-/// reclaimed, under checkpoints that are lost.
+/// The files that cannot have been reclaimed.
+struct ExpectedFiles {
+  std::uint32_t first = 0;                        ///< and all behind it
+  std::map<std::uint32_t, std::uint32_t> ends{};  ///< of others, by id: so much of each was on the disk
+};
+
+/// `ids` ascending: the files to be replayed.
 Result<Chain, std::string> build_chain(Disk&, const std::string& directory, const std::vector<std::uint32_t>& ids,
-                                       std::uint32_t first, bool expects_all);
+                                       const ExpectedFiles&);
 
 }  // namespace braid::journal
