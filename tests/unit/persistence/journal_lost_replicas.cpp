@@ -121,9 +121,25 @@ TEST_CASE("The replica that follows the loss of the checkpoint's file outlasts a
   it.kill();
   it.disk.erase(it.path(3));
   REQUIRE_FALSE(it.open().is_whole);
+  const auto checkpoints = it.checkpoints();
+  it.disk.fail(SimDisk::Operation::name);  // the start's own is not written
+  it.loop.run();
   it.mark_as("new");
   it.loop.run();
   it.kill();
+  REQUIRE(it.checkpoints() == checkpoints);
+  CHECK(it.open().is_whole);
+  CHECK(it.mark().view() == "new");
+}
+
+TEST_CASE("A file that is missing between others makes one new replica, not one at each start") {
+  ReplicaJournal it;
+  it.kill();
+  it.disk.erase(it.path(2));
+  REQUIRE_FALSE(it.open().is_whole);
+  it.mark_as("new");
+  it.loop.run();
+  it.crash();
   CHECK(it.open().is_whole);
   CHECK(it.mark().view() == "new");
 }
