@@ -41,6 +41,8 @@ class FileJournal final : public Journal {
     if (!recovered.is_durable && store_.options.is_in_cluster) writer_.halt();
     checkpointer_.resume(std::move(recovered.kept));
     for (const std::uint32_t id : recovered.unsealed) seal(*store_.files.find(id));
+    // Until there is one, each start finds the loss again, and gives up the replicas that have followed.
+    if (recovered.has_given_up_marks && recovered.is_durable) checkpointer_.start([](Errc) {});
   }
 
   ShardPosition shard_position(ShardId shard) const override { return store_.shards.position(shard); }

@@ -375,7 +375,7 @@ class Recovery {
                                 });
     if (is_behind_loss && (report_.is_whole || !store().shards.has_replicated())) return std::nullopt;
     report_.is_whole = false;
-    tail_discarded_ = true;
+    tail_discarded_ = result_.has_given_up_marks = true;
     const auto noted = loss_note_.move_to(result_.next_id, disk_, options_.directory);
     return noted ? std::nullopt : std::optional(to_text(noted.error()));
   }

@@ -33,6 +33,7 @@ struct Recovered {
   std::vector<std::uint32_t> unsealed;  ///< complete files without a footer
   std::shared_ptr<File> synced_note;    ///< null when it cannot be opened
   bool is_durable = true;               ///< all that was found is known to be on the disk
+  bool has_given_up_marks = false;      ///< for a loss of entries
 };
 
 Result<Recovered, std::string> recover(Disk&, const JournalOptions&, RecoveryReport&);
