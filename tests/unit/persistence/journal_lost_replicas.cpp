@@ -144,6 +144,26 @@ TEST_CASE("A file that is missing between others makes one new replica, not one 
   CHECK(it.mark().view() == "new");
 }
 
+TEST_CASE("A start that cannot note a loss of entries says so, and leaves the loss for the next to find") {
+  int refusals = 0;
+  for (std::uint64_t nth = 1; nth < 30; ++nth) {
+    CAPTURE(nth);
+    ReplicaJournal it;
+    it.kill();
+    it.disk.erase(it.path(3));
+    it.disk.fail(SimDisk::Operation::name, nth, UINT64_MAX);
+    it.view = it.loop.attach(it.disk);
+    if (const auto opened = Journal::open(*it.view, it.options); opened)
+      CHECK((*opened)->shard_position(it.shard).mark.empty());
+    else
+      refusals += opened.error().find("has lost entries") != std::string::npos;
+    it.disk.heal();
+    it.kill();
+    CHECK_FALSE(it.passes_for_the_old_replica());
+  }
+  CHECK(refusals > 0);
+}
+
 TEST_CASE("A file that was reclaimed under checkpoints that are cut short is no loss, at any start") {
   const bool has_both = GENERATE(true, false);
   CAPTURE(has_both);
