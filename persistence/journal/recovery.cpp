@@ -377,7 +377,7 @@ class Recovery {
     report_.is_whole = false;
     tail_discarded_ = result_.has_given_up_marks = true;
     const auto noted = loss_note_.move_to(result_.next_id, disk_, options_.directory);
-    return noted ? std::nullopt : std::optional(to_text(noted.error()));
+    return noted ? std::nullopt : std::optional(unnoted_loss_text(noted.error()));
   }
 
   void settle_chain() {

@@ -20,6 +20,10 @@ inline std::string unreadable_text(const std::string& path) {
   return path + " cannot be read, and nothing was given up: start again when the disk is well. If it stays so, put " +
          "a copy of what can be read in its place (ddrescue), or start a node of a cluster with an empty directory";
 }
+inline std::string unnoted_loss_text(const IoError& error) {
+  return "a journal has lost entries and cannot note that (" + to_text(error) +
+         "): start again when the disk takes a new file";
+}
 inline std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end) {
   return file_name(id) + ": bytes " + std::to_string(begin) + " to " + std::to_string(end);
 }
