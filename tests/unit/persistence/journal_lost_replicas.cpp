@@ -205,3 +205,22 @@ TEST_CASE("A replica that lacks a file is not whole when both checkpoints are da
   it.disk.erase(it.path(4));
   CHECK_FALSE(it.passes_for_the_old_replica());
 }
+
+TEST_CASE("Without a checkpoint a log keeps a first batch that moved with one whose old file is left") {
+  ReplicaJournal it;
+  it.replicate(kSecond);
+  while (it.disk.content(it.path(5)).empty()) it.replicate(kFirst);
+  const std::string third = it.disk.content(it.path(3));
+  REQUIRE(it.set_log_start(kFirst, it.journal->state(kFirst).end.value) == Errc::none);
+  for (int i = 0; i < 4; ++i) {
+    it.journal->reclaim(1 << 20);
+    it.loop.run();
+  }
+  REQUIRE(it.disk.content(it.path(2)).empty());
+  while (it.disk.content(it.path(8)).empty()) it.replicate(kFirst);
+  it.kill();
+  it.disk.put(it.path(3), third);  // as if its turn to go had not come
+  it.cut_checkpoints_short();
+  REQUIRE(it.passes_for_the_old_replica());
+  CHECK(it.read_all(kSecond).size() == 2);
+}
