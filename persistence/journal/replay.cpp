@@ -178,10 +178,9 @@ Row* Replay::find_owner(PartitionId partition, ShardId shard, Offset first, Offs
   }
   Row& row = store_.partitions[number];
   const auto guessed = guessed_starts_.find(partition);
-  if (last < row.log_start) {
-    if (guessed == guessed_starts_.end() || last < guessed->second) return nullptr;
-    row.log_start = std::max(first, guessed->second);
-  }
+  if (guessed != guessed_starts_.end() && last >= guessed->second)
+    row.log_start = std::min(row.log_start, std::max(first, guessed->second));
+  if (last < row.log_start) return nullptr;
   if (last >= row.end) {
     if (from_checkpoint_) return nullptr;  // cut off since
     row.end = Offset(last.value + 1);
