@@ -31,13 +31,13 @@ class Subscriber : public Pinned<SubscriberActor::base> {
 };
 
 /// Live traffic, as an MQTT session sends it to the loops that are interested.
-void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload) {
+void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload, std::uint64_t publisher = 7) {
   BatchBuilder batch;
   const std::array<HeaderView, 2> headers{{{"colour", "blue"}, {"braid.content-type", "text/plain"}}};
   REQUIRE(batch.add(world.machine.loop(1).wall_clock(), topic, payload, headers));
   const Bytes bytes = batch.finish();
   world.services(1).interest.loops(topic.substr(0, topic.find('/'))).each([&](std::size_t at) {
-    tell_from_outside(world.services(1).routers[at], PublishBatch{nullptr, bytes, Bytes::literal("\1"), 7});
+    tell_from_outside(world.services(1).routers[at], PublishBatch{nullptr, bytes, Bytes::literal("\1"), publisher});
   });
 }
 
@@ -66,6 +66,50 @@ TEST_CASE("what MQTT publishes reaches queues that are bound to amq.topic, once"
   CHECK(world.unbind("q", "amq.topic", "sensors.#") == "ok");
   world.world.run_for(100);
   CHECK(world.services(1).interest.loops("sensors").empty());
+}
+
+TEST_CASE("a client that calls itself amq.topic reaches bound queues like any other") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  REQUIRE(world.bind("q", "amq.topic", "a.*") == "ok");
+  publish_live(world, "a/b", "mine", client_number("amq.topic"));
+  const auto noted = world.consume("q");
+  CHECK(world.wait([&] { return noted->messages.size() == 1; }));
+}
+
+TEST_CASE("a publisher is acknowledged when the queues that are bound to amq.topic have its message") {
+  AmqpWorld world;
+  CreateTopics create;
+  create.topics.push_back(
+      {.name = "meters", .id = {}, .partitions = 1, .config = {{"durability", "memory"}}, .placement = {}});
+  REQUIRE(world.call<TopicsApplied>(world.own(), world.services(0).catalog, create).error == Errc::none);
+  REQUIRE(world.queue("q") == "ok");
+  world.services(1).lasting_sessions = world.services(0).lasting_sessions;  // as a node has it
+  REQUIRE(world.bind("q", "amq.topic", "meters.*") == "ok");
+  const auto append = [&world] {
+    BatchBuilder batch;
+    REQUIRE(batch.add(world.machine.loop(0).wall_clock(), "meters/7", "21", {}));
+    AppendBatch request;
+    request.batch = batch.finish();
+    request.trusted = true;
+    const auto topic = world.services(0).directory.find("meters");
+    return world.ask_partition<Appended>(topic->partitions.at(0).id, std::move(request)).error;
+  };
+  SECTION("it is there behind a power failure") {
+    REQUIRE(append() == Errc::none);
+    world.restart();
+    const auto noted = world.consume("q");
+    CHECK(world.wait([&] { return noted->messages.size() == 1; }));
+  }
+  SECTION("what the disk refuses is not acknowledged") {
+    world.machine.disk().fail(SimDisk::Operation::write, 1, 1000000);
+    CHECK(append() != Errc::none);
+    world.machine.disk().heal();
+  }
+  SECTION("without a binding nobody waits") {
+    REQUIRE(world.unbind("q", "amq.topic", "meters.*") == "ok");
+    CHECK_FALSE(world.services(0).waits_for_sessions());
+  }
 }
 
 TEST_CASE("bindings that are restored bring MQTT's messages again after a power failure") {
