@@ -164,6 +164,8 @@ class Router : public Pinned<RouterActor::base> {
   };
   /// What a session that outlives its connection gets is stored.
   void gather(Subscriber& subscriber);
+  /// So is what the queues that are bound to amq.topic get, and has the same outcome.
+  void store_in_bound_queues(Subscriber& subscriber);
   /// `all`: nothing of what was matched is left.
   void store_gathered(bool all);
   void count_refused(std::uint64_t messages, bool tells);

@@ -4,6 +4,7 @@
 #include "actors/core/damaged_batch.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "actors/routing/bound_queues.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -390,6 +391,8 @@ bool Router::flush() {
     spend(kStepsPerSubscriber);
     if (is_lasting(subscriber.session))
       gather(subscriber);
+    else if (subscriber.client == kBoundQueuesClient && !storing_.empty())
+      store_in_bound_queues(subscriber);
     else
       send(subscriber.actor, Deliver{subscriber.session, std::move(subscriber.pending)});
     subscriber.pending.clear();

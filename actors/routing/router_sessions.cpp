@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 
+#include "actors/routing/bound_queues.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/delivery_record.hpp"
 #include "actors/routing/router.hpp"
@@ -76,6 +77,19 @@ void Router::gather(Subscriber& subscriber) {
   if (same != gathered_.end()) return same->queues.push_back(queue);
   spend(pending.size());
   gathered_.push_back({loop, std::move(pending), {queue}});
+}
+
+void Router::store_in_bound_queues(Subscriber& subscriber) {
+  if (!storage_) storage_ = std::make_shared<Storage>();
+  ++storage_->left;
+  const auto finish = [this, storage = storage_](Errc error) {
+    if (error != Errc::none) storage->error = error;
+    finish_one(*storage);
+  };
+  ask(
+      this, caf::actor_cast<BoundQueues>(subscriber.actor), DeliverToQueues{std::move(subscriber.pending)},
+      [finish](const DeliveredToQueues& reply) { finish(reply.error); },
+      [finish](const caf::error&) { finish(Errc::unknown_outcome); });
 }
 
 void Router::store_gathered(bool all) {

@@ -22,7 +22,7 @@ namespace {
 constexpr std::uint32_t kPrefetch = 4096;
 constexpr std::int64_t kBridgeRetryMs = 1000;
 constexpr std::size_t kBridgeBatchBytes = 1u << 20;
-/// What is on its way to queues; past it MQTT's messages are dropped, as for a subscriber that does not keep up.
+/// What is on its way to queues; past it MQTT's messages are dropped, and publishers that wait get an error.
 constexpr std::size_t kMaxInFlightBytes = 64u << 20;
 
 /// Trying again may succeed.
@@ -47,7 +47,13 @@ class Bridge : public Pinned<TopicBridge::base> {
             [this](const SetTopicFilters& filters) { return set_filters(filters); },
             [this](const DeliverMessages& delivery) { to_topics(delivery); },
             [this](const ConsumerCancelled& gone) { forget(gone.consumer); },
-            [this](const Deliver& delivery) { to_queues(delivery); },
+            [this](const Deliver& delivery) { to_queues(delivery.deliveries, {}); },
+            [this](const DeliverToQueues& request) {
+              Promise<DeliveredToQueues> promise(this);
+              const auto later = promise.later();
+              to_queues(request.deliveries, std::move(promise));
+              return later;
+            },
             [this](const RoutingDelayed& told) { routing_delayed(told); },
             [this](const MessagesStored& told) { stored_for_sessions(told); }};
   }
@@ -277,7 +283,22 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   // -- into AMQP ------------------------------------------------------------------------------------------------------
 
+  /// What a router has sent at once.
+  struct Arriving {
+    Promise<DeliveredToQueues> promise;
+    std::size_t missing = 1;
+    Errc error = Errc::none;
+
+    void finish_one(Errc outcome = Errc::none) {
+      if (outcome != Errc::none) error = outcome;
+      if (--missing == 0) promise.deliver({error});
+    }
+  };
+
   caf::result<TopicFiltersSet> set_filters(const SetTopicFilters& filters) {
+    // Each counts as a stored session: publishers ask routers for a receipt only while there is one.
+    services_.lasting_sessions->all += filters.add.size();
+    services_.lasting_sessions->all -= filters.remove.size();
     auto promise = std::make_shared<Promise<TopicFiltersSet>>(this);
     const auto later = promise->later();
     const auto& router = services_.routers[loop().index().value];
@@ -304,17 +325,19 @@ class Bridge : public Pinned<TopicBridge::base> {
     return later;
   }
 
-  void to_queues(const Deliver& delivery) {
+  void to_queues(const std::vector<Delivery>& deliveries, Promise<DeliveredToQueues> promise) {
     const auto vhost = services_.amqp.find(default_vhost);
     const auto exchange = vhost ? vhost->topology().find_exchange(bridge_exchange) : std::nullopt;
-    if (!exchange) return;
+    if (!exchange) return promise.deliver({});
+    const auto arriving = std::make_shared<Arriving>();
+    arriving->promise = std::move(promise);
     BatchBuilder batch;
     std::vector<QueuePlace> targets, next;
     bool persistent = false;
     const auto flush_queues = [&] {
-      if (!batch.empty()) publish(batch.finish(), targets, persistent);
+      if (!batch.empty()) publish(batch.finish(), targets, persistent, arriving);
     };
-    for (const Delivery& each : delivery.deliveries) {
+    for (const Delivery& each : deliveries) {
       const braid::Publication& publication = *each.publication;
       const auto key = to_routing_key(publication.topic.view());
       if (!key) continue;
@@ -341,11 +364,14 @@ class Bridge : public Pinned<TopicBridge::base> {
       encoder_.add_to_queue(batch, *key, publication);
     }
     flush_queues();
+    arriving->finish_one();
   }
 
-  void publish(Bytes batch, const std::vector<QueuePlace>& targets, bool persistent) {
+  void publish(Bytes batch, const std::vector<QueuePlace>& targets, bool persistent,
+               const std::shared_ptr<Arriving>& arriving) {
     if (in_flight_bytes_ > kMaxInFlightBytes) {
       log::warning("amqp", "queues do not keep up with MQTT: {} bytes of messages are dropped", batch.size());
+      arriving->error = Errc::storage_failed;
       return;
     }
     for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
@@ -354,15 +380,22 @@ class Bridge : public Pinned<TopicBridge::base> {
         if (place.loop == at) request.queues.push_back(place.queue);
       if (request.queues.empty()) continue;
       in_flight_bytes_ += batch.size();
+      ++arriving->missing;
       ask(
           this, services_.queues[at], std::move(request),
-          [this, bytes = batch.size()](const Published& published) {
+          [this, arriving, bytes = batch.size()](const Published& published) {
             in_flight_bytes_ -= bytes;
             if (published.error != QueueErrc::none)
               log::warning("amqp", "messages of MQTT did not reach their queues: error {}",
                            static_cast<int>(published.error));
+            // What no queue can ever take would be sent again for ever.
+            const bool is_over = published.error == QueueErrc::none || published.error == QueueErrc::invalid_batch;
+            arriving->finish_one(is_over ? Errc::none : Errc::storage_failed);
           },
-          [this, bytes = batch.size()](const caf::error&) { in_flight_bytes_ -= bytes; });
+          [this, arriving, bytes = batch.size()](const caf::error&) {
+            in_flight_bytes_ -= bytes;
+            arriving->finish_one(Errc::unknown_outcome);
+          });
     }
   }
 

@@ -6,7 +6,8 @@
 //
 // One actor on loop 0 carries both ways. Out of AMQP: a queue that the broker binds to amq.topic for itself, so that a
 // confirmed message reaches its topic whatever happens; it is acknowledged when the topic has it. Into AMQP: a
-// subscription with the filters of the exchange's bindings, as any MQTT client has one at QoS 1.
+// subscription with the filters of the exchange's bindings, as any MQTT client has one at QoS 1. Publishers wait for
+// it as for a stored session.
 //
 // Stream queues that were declared are carried to the topics of their names in the same way.
 #pragma once
@@ -15,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/routing/interface.hpp"
+#include "actors/routing/bound_queues.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/services.hpp"
 
@@ -27,7 +28,7 @@ inline constexpr std::string_view bridge_queue = "amq.topic.bridge";
 inline constexpr ConnectionNumber bridge_owner{UINT64_MAX};
 /// What messages out of AMQP bear as their publisher.
 inline std::uint64_t bridge_client() {
-  return client_number("amq.topic");
+  return kBoundQueuesClient;
 }
 
 /// Carries what comes into this queue.
@@ -42,7 +43,8 @@ struct SetTopicFilters {
 };
 struct TopicFiltersSet {};
 using TopicBridge = Interface<Takes<StartBridge>, Answers<SetTopicFilters, TopicFiltersSet>, Takes<DeliverMessages>,
-                              Takes<ConsumerCancelled>, Takes<Deliver>, Takes<RoutingDelayed>, Takes<MessagesStored>>;
+                              Takes<ConsumerCancelled>, Takes<Deliver>, Answers<DeliverToQueues, DeliveredToQueues>,
+                              Takes<RoutingDelayed>, Takes<MessagesStored>>;
 
 }  // namespace braid::amqp
 
