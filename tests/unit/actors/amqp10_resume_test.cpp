@@ -7,6 +7,7 @@
 
 #include "actors/amqp10/delivery_tag.hpp"
 #include "actors/amqp10/ledger.hpp"
+#include "actors/core/connected_client.hpp"
 #include "actors/node/node.hpp"
 #include "codecs/amqp10/frames.hpp"
 #include "model/receive_buffer.hpp"
@@ -349,6 +350,35 @@ TEST_CASE("an ordered stop waits for the rest of a disposition that is done in p
   }
   REQUIRE(it.receiver->hears(amqp10::Descriptor::close));
   CHECK(it.accepted() == 2 * kSeparate);
+}
+
+TEST_CASE("the rest of a disposition does not get the default outcome when the broker closes the connection") {
+  constexpr std::uint32_t kSeparate = 1000;
+  SeparateDeliveries it(kSeparate, true);
+  {
+    const TinyPortions tiny;
+    it.accept(0, 0);  // as above
+    it.world().run_for(100);
+    const auto bytes_taken = [&] {
+      return it.node().services(0).metrics.amqp_bytes_received + it.node().services(1).metrics.amqp_bytes_received;
+    };
+    const std::uint64_t before = bytes_taken();
+    const amqp10::State released{amqp10::Descriptor::released};
+    it.receiver->say(amqp10::Disposition{true, 0, 2 * kSeparate - 1, true, released});
+    REQUIRE(it.world().run_until([&] { return bytes_taken() > before; }, 10000));
+    for (std::size_t loop = 0; loop < it.node().loops(); ++loop) {
+      auto& services = it.node().services(loop);
+      it.world().on(services.loop, [&] {
+        for (const auto& [id, entry] : services.sessions.all())
+          if (entry.client) entry.client->kick("by an operator");
+      });
+    }
+  }
+  REQUIRE(it.receiver->hears(amqp10::Descriptor::close));
+  CHECK(it.accepted() == kSeparate);
+
+  it.receive(kSeparate, false);
+  CHECK(it.world().run_until([&] { return it.delivered() == 3 * kSeparate; }, 60000));
 }
 
 TEST_CASE("what a sender has had stored is remembered for five minutes, whatever the time of day does") {
