@@ -282,6 +282,8 @@ void Connection::fail(const Error& error) {
   write(0, Ending{Descriptor::close, &error});
   phase_ = Phase::closing;
   waits_ = 0;
+  // The client may have said another outcome of what waits here: all goes back, and nothing gets the default one.
+  if (!tasks_.empty()) runs_left_ = 0;
   tasks_.clear();
   // What is in front of the mistake counts.
   for (const auto& [channel, session] : sessions_) release(*session);
