@@ -76,6 +76,10 @@ TEST_CASE("a fetch gets over a gap at the end of a log, and waits behind it") {
       const auto gap = fetch(reader, request);
       REQUIRE(gap.high_watermark == 3);
       check_ends_with_marker(gap);
+      // Without an epoch a consumer would not ask, after a crash, whether those offsets have been given out again.
+      const auto marker = read_batch_header(gap.records->joined());
+      REQUIRE(marker);
+      CHECK(marker->partition_leader_epoch.value == list(reader, "t", -1).leader_epoch);
     }
   const auto waiting = reader.send(fetch_from("t", {{0, 3}}, 20000), 12);
   world.world().run_for(5000);
