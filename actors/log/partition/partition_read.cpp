@@ -18,8 +18,8 @@ namespace {
 /// A log may end without a record: in a gap of batches that were in memory before a start, or in a batch that has none.
 /// Its readers get a marker of no producer at the last offset. A batch without records would not do: kafkajs asks for
 /// that again and again without a pause, and librdkafka does not commit the offset behind it.
-void mark_bare_end(ReadResult& read, Offset end) {
-  LeaderEpoch epoch{-1};
+/// It bears the epoch of that batch, or else `epoch`.
+void mark_bare_end(ReadResult& read, Offset end, LeaderEpoch epoch) {
   if (!read.batches.empty()) {
     if (read.batches.back().size() != kBatchHeaderBytes) return;
     const auto last = read_batch_header(read.batches.back());
@@ -105,9 +105,11 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPro
         const bool has_moved = result.batches.empty() && is_cold(request.from);
         if (has_moved || (forgotten && forgotten != forgettings())) return read_or_park(request, promise);
         // That nothing fits says nothing of what is there; and a log that was cut meanwhile has no gap for that.
-        if (result.error == Errc::none && (request.at_least_one || !result.batches.empty()) &&
-            limit <= log_.state(placement_.id).end)
-          mark_bare_end(result, limit);
+        // A crash may give the offsets of a gap at the end out again, which only a reader with an epoch finds out. But
+        // batches behind the limit may be of earlier epochs, and a reader's must not fall.
+        if (const Offset end = log_.state(placement_.id).end;
+            result.error == Errc::none && (request.at_least_one || !result.batches.empty()) && limit <= end)
+          mark_bare_end(result, limit, limit == end ? epoch_ : LeaderEpoch{-1});
         auto reply = watermarks(result.error);
         if (forgotten) reply.aborted = find_aborted(result.batches);
         reply.batches = std::move(result.batches);
