@@ -30,6 +30,21 @@ class Subscriber : public Pinned<SubscriberActor::base> {
   std::shared_ptr<std::vector<std::shared_ptr<const braid::Publication>>> got_;
 };
 
+/// Who has published, and waits for a router's word.
+class AwaitingPublisher : public Pinned<Interface<Takes<MessagesStored>>::base> {
+ public:
+  AwaitingPublisher(caf::actor_config& config, Loop& at, std::shared_ptr<std::optional<Errc>> told)
+      : Pinned(config, at), told_(std::move(told)) {}
+
+ protected:
+  behavior_type make_behavior() override {
+    return {[this](const MessagesStored& stored) { *told_ = stored.error; }};
+  }
+
+ private:
+  std::shared_ptr<std::optional<Errc>> told_;
+};
+
 /// Live traffic, as an MQTT session sends it to the loops that are interested.
 void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload, std::uint64_t publisher = 7) {
   BatchBuilder batch;
@@ -110,6 +125,26 @@ TEST_CASE("a publisher is acknowledged when the queues that are bound to amq.top
     REQUIRE(world.unbind("q", "amq.topic", "meters.*") == "ok");
     CHECK_FALSE(world.services(0).waits_for_sessions());
   }
+}
+
+// As much as a compressed batch of Kafka may hold. Refused in part, it would be sent again and refused again.
+TEST_CASE("a batch of more than 64 MiB whose publisher waits reaches the queues that are bound to amq.topic") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  REQUIRE(world.bind("q", "amq.topic", "a.*") == "ok");
+  constexpr std::size_t kMessages = 180;
+  const std::string payload(400 << 10, 'x');
+  BatchBuilder batch;
+  for (std::size_t i = 0; i < kMessages; ++i)
+    REQUIRE(batch.add(world.machine.loop(0).wall_clock(), "a/b", payload, {}));
+  const auto told = std::make_shared<std::optional<Errc>>();
+  const auto publisher = spawn_on<AwaitingPublisher>(world.machine.loop(0), told);
+  PublishBatch message{nullptr, batch.finish(), Bytes::copy(std::string(kMessages, '\1')), 7};
+  message.stored = {1, publisher};
+  tell_from_outside(world.services(0).routers[0], std::move(message));
+  REQUIRE(world.wait([&] { return told->has_value(); }));
+  CHECK(**told == Errc::none);
+  CHECK(world.passive("q").messages == kMessages);
 }
 
 TEST_CASE("bindings that are restored bring MQTT's messages again after a power failure") {
