@@ -13,6 +13,7 @@
 #include "model/batch_builder.hpp"
 #include "model/murmur2.hpp"
 #include "runtime/log.hpp"
+#include "runtime/memory_budget.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid::amqp {
@@ -22,7 +23,8 @@ namespace {
 constexpr std::uint32_t kPrefetch = 4096;
 constexpr std::int64_t kBridgeRetryMs = 1000;
 constexpr std::size_t kBridgeBatchBytes = 1u << 20;
-/// What is on its way to queues; past it MQTT's messages are dropped, and publishers that wait get an error.
+/// What is on its way to queues; past it messages that no publisher waits for are dropped. The others are held back
+/// by their publishers' windows and the memory budget, as those for stored sessions are.
 constexpr std::size_t kMaxInFlightBytes = 64u << 20;
 
 /// Trying again may succeed.
@@ -35,7 +37,7 @@ bool passing(Errc error) {
 class Bridge : public Pinned<TopicBridge::base> {
  public:
   Bridge(caf::actor_config& config, Loop& loop, VhostServices& services)
-      : Pinned(config, loop), services_(services), client_(bridge_client()) {}
+      : Pinned(config, loop), services_(services), client_(bridge_client()), in_flight_(services.budget) {}
   const char* name() const override { return "amqp-topic-bridge"; }
 
  protected:
@@ -287,13 +289,16 @@ class Bridge : public Pinned<TopicBridge::base> {
   struct Arriving {
     Promise<DeliveredToQueues> promise;
     std::size_t missing = 1;
+    std::uint64_t bytes = 0;  ///< once, however many loops have queues for them
     Errc error = Errc::none;
-
-    void finish_one(Errc outcome = Errc::none) {
-      if (outcome != Errc::none) error = outcome;
-      if (--missing == 0) promise.deliver({error});
-    }
   };
+
+  void one_arrived(Arriving& arriving, Errc error = Errc::none) {
+    if (error != Errc::none) arriving.error = error;
+    if (--arriving.missing != 0) return;
+    in_flight_.set(in_flight_.bytes() - arriving.bytes);
+    arriving.promise.deliver({arriving.error});
+  }
 
   caf::result<TopicFiltersSet> set_filters(const SetTopicFilters& filters) {
     // Each counts as a stored session: publishers ask routers for a receipt only while there is one.
@@ -364,38 +369,34 @@ class Bridge : public Pinned<TopicBridge::base> {
       encoder_.add_to_queue(batch, *key, publication);
     }
     flush_queues();
-    arriving->finish_one();
+    one_arrived(*arriving);
   }
 
   void publish(Bytes batch, const std::vector<QueuePlace>& targets, bool persistent,
                const std::shared_ptr<Arriving>& arriving) {
-    if (in_flight_bytes_ > kMaxInFlightBytes) {
+    if (in_flight_.bytes() > kMaxInFlightBytes && !arriving->promise.pending()) {
       log::warning("amqp", "queues do not keep up with MQTT: {} bytes of messages are dropped", batch.size());
-      arriving->error = Errc::storage_failed;
       return;
     }
+    arriving->bytes += batch.size();
+    in_flight_.set(in_flight_.bytes() + batch.size());
     for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
       PublishToQueues request{batch, {}, 0, persistent};
       for (const QueuePlace& place : targets)
         if (place.loop == at) request.queues.push_back(place.queue);
       if (request.queues.empty()) continue;
-      in_flight_bytes_ += batch.size();
       ++arriving->missing;
       ask(
           this, services_.queues[at], std::move(request),
-          [this, arriving, bytes = batch.size()](const Published& published) {
-            in_flight_bytes_ -= bytes;
+          [this, arriving](const Published& published) {
             if (published.error != QueueErrc::none)
               log::warning("amqp", "messages of MQTT did not reach their queues: error {}",
                            static_cast<int>(published.error));
             // What no queue can ever take would be sent again for ever.
             const bool is_over = published.error == QueueErrc::none || published.error == QueueErrc::invalid_batch;
-            arriving->finish_one(is_over ? Errc::none : Errc::storage_failed);
+            one_arrived(*arriving, is_over ? Errc::none : Errc::storage_failed);
           },
-          [this, arriving, bytes = batch.size()](const caf::error&) {
-            in_flight_bytes_ -= bytes;
-            arriving->finish_one(Errc::unknown_outcome);
-          });
+          [this, arriving](const caf::error&) { one_arrived(*arriving, Errc::unknown_outcome); });
     }
   }
 
@@ -410,7 +411,7 @@ class Bridge : public Pinned<TopicBridge::base> {
   std::vector<std::shared_ptr<Unit>> unsettled_;  ///< meanwhile
   std::unordered_map<std::uint64_t, Storing> storing_;
   std::uint64_t next_token_ = 1;
-  std::size_t in_flight_bytes_ = 0;
+  BudgetShare in_flight_;  ///< to queues
 };
 
 }  // namespace
