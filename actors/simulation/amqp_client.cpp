@@ -122,6 +122,7 @@ class AmqpClient final : public Client {
   void take(const amqp::QueueDeclareOk&) {
     if (plan.publishes) return send(kChannel, amqp::ConfirmSelect{});
     if (plan.exchange.empty() || is_ready()) return send(kChannel, amqp::BasicQos{0, kPrefetch});
+    if (plan.is_bound_to_topics()) return take(amqp::ExchangeDeclareOk{});
     amqp::ExchangeDeclare declare;
     declare.exchange = plan.exchange;
     declare.type = "fanout";
@@ -132,6 +133,7 @@ class AmqpClient final : public Client {
     amqp::QueueBind bind;
     bind.queue = plan.address;
     bind.exchange = plan.exchange;
+    if (plan.is_bound_to_topics()) bind.routing_key = "#";
     send(kChannel, bind);
   }
   void take(const amqp::QueueBindOk&) { send(kChannel, amqp::BasicQos{0, kPrefetch}); }

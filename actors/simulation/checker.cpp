@@ -50,6 +50,7 @@ Checker::Reader& Checker::reader_of(const ClientPlan& client) {
 }
 
 bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) const {
+  if (reader.is_bound_to_topics() && writer.protocol != Protocol::amqp) return true;
   if (writer.protocol == Protocol::amqp || reader.protocol == Protocol::amqp)
     return writer.protocol == reader.protocol &&
            (writer.exchange.empty() ? writer.address == reader.address : writer.exchange == reader.exchange);
@@ -184,7 +185,9 @@ void Checker::see_received(const Event& event, Reader& reader) {
   }
   if (!reader.seen.insert(event.value).second) {
     if (is_promised_once(*message.writer, *reader.plan)) wrong("doubled", "for the second time");
-    if (is_queue && !event.is_again && !message.was_sent_again && !reader.may_lack_mark.contains(event.value))
+    // Wills and transactions are sent again by the broker.
+    const bool may_be_there_twice = message.was_sent_again || message.writer->will || message.writer->transactions;
+    if (is_queue && !event.is_again && !may_be_there_twice && !reader.may_lack_mark.contains(event.value))
       wrong("doubled", "again, and it is not marked so");
     return;
   }

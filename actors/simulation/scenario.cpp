@@ -215,6 +215,10 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
     if (plan.keys != 0) note_compacted(plan, node, scenario);
     if (plan.sharing != Sharing::consumer) check_group(plan, node, scenario);
     check_in_memory(plan, node, scenario);
+    if (plan.exchange == "amq.topic")
+      expect(!plan.publishes && scenario.in_memory.empty() &&
+                 std::ranges::all_of(scenario.clients, [](const ClientPlan& other) { return other.keys == 0; }),
+             node, "at amq.topic only subscribers, and beside them no keys and no topics in memory");
     if (!plan.dead_letters.empty())
       expect(!scenario.rejecter_of(plan.dead_letters), node, "no dead letters of '" + plan.dead_letters + "' itself");
   }

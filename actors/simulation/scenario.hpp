@@ -39,7 +39,7 @@ struct ClientPlan {
   bool will = false;           ///< its messages are the wills of its connections
   bool member = false;         ///< of its group, whose members share the partitions
   std::int64_t from_ms = 0;    ///< not 0: a subscriber that comes then, and whom no publisher waits for
-  std::string exchange{};      ///< a fanout, between its publishers and the queues of its subscribers
+  std::string exchange{};      ///< a fanout or amq.topic, between its publishers and its subscribers' queues
   std::int64_t keys = 0;       ///< not 0: so many are in use at a time, and its topic is compacted
   std::string dead_letters{};  ///< the queue for what the consumers of its own reject
   bool at_least_once = false;  ///< the strategy for these
@@ -48,6 +48,8 @@ struct ClientPlan {
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
   std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
+  /// An AMQP subscriber whose queue gets what all publishers of MQTT and Kafka send.
+  bool is_bound_to_topics() const { return !publishes && exchange == "amq.topic"; }
   /// Of an MQTT subscriber, without `$share/GROUP/`.
   std::string_view filter() const {
     const std::size_t group_end = address.starts_with("$share/") ? address.find('/', 7) + 1 : 0;

@@ -107,6 +107,14 @@ TEST_CASE("the checker of simulations knows who shares messages, and who gets th
 
   CHECK(rules_broken(bound, bound, {a, b, second_a, second_b}, other_bound) == "");
   CHECK(rules_broken(bound, bound, {a, b, second_a}, other_bound) == "lost");
+
+  ClientPlan to_topics = bound;
+  to_topics.exchange = "amq.topic";
+  CHECK(rules_broken(kafka, bound, {}) == "");
+  CHECK(rules_broken(kafka, to_topics, {a, b}) == "");
+  CHECK(rules_broken(kafka, to_topics, {a}) == "lost");
+  CHECK(rules_broken(qos2, to_topics, {a, a, b}) == "doubled");
+  CHECK(rules_broken(will, to_topics, {a, a, b}) == "");
 }
 
 TEST_CASE("the checker of simulations lets compaction take what is superseded, and no more", "[simulation]") {
