@@ -387,7 +387,7 @@ void Partition::stored(const MessagesStored& message) {
   if (message.error != Errc::none) {
     routed_from_ = std::max(routed_from_, Offset(at->second.answer.base_offset.value + 1));
     at->second.answer.error = Errc::unknown_outcome;
-    at->second.answer.reason = "not every MQTT session that it is for could store it";
+    at->second.answer.reason = "not every session or queue that it is for could store it";
     if (const OnceNames once = std::exchange(at->second.once, {}); !once.names.empty())
       services_.publish_names.know(names_here(once), services_.expiry_clock.now());
   }
