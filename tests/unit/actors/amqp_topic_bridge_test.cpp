@@ -46,14 +46,19 @@ class AwaitingPublisher : public Pinned<Interface<Takes<MessagesStored>>::base> 
 };
 
 /// Live traffic, as an MQTT session sends it to the loops that are interested.
-void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload, std::uint64_t publisher = 7) {
+void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload, std::uint64_t publisher,
+                  Timestamp time, std::span<const HeaderView> headers) {
   BatchBuilder batch;
-  const std::array<HeaderView, 2> headers{{{"colour", "blue"}, {"braid.content-type", "text/plain"}}};
-  REQUIRE(batch.add(world.machine.loop(1).wall_clock(), topic, payload, headers));
+  REQUIRE(batch.add(time, topic, payload, headers));
   const Bytes bytes = batch.finish();
   world.services(1).interest.loops(topic.substr(0, topic.find('/'))).each([&](std::size_t at) {
     tell_from_outside(world.services(1).routers[at], PublishBatch{nullptr, bytes, Bytes::literal("\1"), publisher});
   });
+}
+
+void publish_live(AmqpWorld& world, const std::string& topic, const std::string& payload, std::uint64_t publisher = 7) {
+  const std::array<HeaderView, 2> headers{{{"colour", "blue"}, {"braid.content-type", "text/plain"}}};
+  publish_live(world, topic, payload, publisher, world.machine.loop(1).wall_clock(), headers);
 }
 
 }  // namespace
@@ -81,6 +86,74 @@ TEST_CASE("what MQTT publishes reaches queues that are bound to amq.topic, once"
   CHECK(world.unbind("q", "amq.topic", "sensors.#") == "ok");
   world.world.run_for(100);
   CHECK(world.services(1).interest.loops("sensors").empty());
+}
+
+TEST_CASE("a headers exchange behind amq.topic sees the headers of what the other protocols publish") {
+  AmqpWorld world;
+  REQUIRE(world.exchange("colours", "headers") == "ok");
+  const auto bind = [&world](amqp::DefineBinding binding) {
+    return world.said(world.define<amqp::Defined>(std::move(binding)).refusal);
+  };
+  REQUIRE(bind({"/", true, "amq.topic", "colours", "a.*"}) == "ok");
+  for (const char* colour : {"blue", "red"}) {
+    REQUIRE(world.queue(colour) == "ok");
+    const Bytes arguments = world.table([colour](amqp::TableWriter& t) { t.put("colour", colour); });
+    REQUIRE(bind({"/", false, "colours", colour, "", arguments}) == "ok");
+  }
+  const auto blue = world.consume("blue"), red = world.consume("red");
+  publish_live(world, "a/b", "sky");
+  world.world.run_for(1000);
+  CHECK(blue->messages.size() == 1);
+  CHECK(red->messages.empty());
+}
+
+TEST_CASE("a queue's time to live counts from the arrival of a record, its own expiry from its time") {
+  AmqpWorld world;
+  REQUIRE(world.queue("q", [](amqp::TableWriter& t) { t.put("x-message-ttl", 10'000); }) == "ok");
+  REQUIRE(world.bind("q", "amq.topic", "a.*") == "ok");
+  const std::int64_t now = world.machine.loop(1).wall_clock().value, hour = 3'600'000;
+  const auto publish = [&world](const std::string& body, std::int64_t time, const char* expiration = nullptr) {
+    std::vector<HeaderView> headers;
+    if (expiration) headers.push_back({"braid.expiration", expiration});
+    publish_live(world, "a/b", body, 7, Timestamp(time), headers);
+  };
+  SECTION("an old one is delivered with its time") {
+    publish("over", now - hour, "60000");
+    publish("old", now - hour);
+    publish("a minute left", now - hour, "3660000");
+    world.world.run_for(1000);
+    const auto noted = world.consume("q");
+    world.world.run_for(1000);
+    REQUIRE(noted->messages.size() == 2);
+    CHECK(noted->messages[0]->body == "old");
+    CHECK(noted->messages[0]->properties.timestamp == static_cast<std::uint64_t>((now - hour) / 1000));
+    CHECK(noted->messages[0]->properties.headers.empty());
+    CHECK(noted->messages[1]->properties.expiration == "60000");
+  }
+  SECTION("one that is dated ahead does not stay") {
+    publish("ahead", now + hour);
+    world.world.run_for(20'000);
+    const auto noted = world.consume("q");
+    world.world.run_for(1000);
+    CHECK(noted->messages.empty());
+  }
+}
+
+TEST_CASE("the expiration of an AMQP message does not count from its timestamp for MQTT's subscribers") {
+  AmqpWorld world;
+  const auto got = std::make_shared<std::vector<std::shared_ptr<const braid::Publication>>>();
+  Subscribe subscribe;
+  subscribe.session = 77;
+  subscribe.client = 78;
+  subscribe.subscriber = spawn_on<Subscriber>(world.machine.loop(0), got);
+  subscribe.filters.emplace_back(Bytes::literal("news/+"), SubscribeOptions{});
+  world.call<Subscribed>(world.own(), world.services(0).routers[0], subscribe);
+  const Timestamp before = world.machine.loop(0).wall_clock();
+  const auto yesterday = static_cast<std::uint64_t>(before.value / 1000 - 86'400);
+  world.publish("amq.topic", "news.old", {.body = "x", .expiration = "60000", .timestamp = yesterday});
+  REQUIRE(world.wait([&] { return got->size() == 1; }));
+  CHECK(got->front()->expiry_interval_s.value_or(0) == 60);
+  CHECK(got->front()->published.value >= before.value);
 }
 
 TEST_CASE("a client that calls itself amq.topic reaches bound queues like any other") {

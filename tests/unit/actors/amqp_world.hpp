@@ -220,6 +220,7 @@ class AmqpWorld {
     std::string expiration = {};
     std::function<void(amqp::TableWriter&)> headers = {};
     int copies = 1;
+    std::uint64_t timestamp = 0;  ///< 0: none
   };
   /// As a session does it: routed on loop 0, a batch for each loop that has queues.
   void publish(const std::string& exchange, const std::string& key, const Message& message) {
@@ -231,6 +232,8 @@ class AmqpWorld {
     if (!headers.empty()) properties.set(amqp::PropertyFlag::headers);
     properties.expiration = message.expiration;
     if (!message.expiration.empty()) properties.set(amqp::PropertyFlag::expiration);
+    properties.timestamp = message.timestamp;
+    if (message.timestamp != 0) properties.set(amqp::PropertyFlag::timestamp);
     ByteWriter encoded;
     amqp::encode_properties(encoded, properties);
     auto& view = vhost();
