@@ -65,8 +65,8 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const R
   standard(PropertyFlag::content_type, header::content_type, properties.content_type);
   standard(PropertyFlag::reply_to, header::reply_to, properties.reply_to);
   standard(PropertyFlag::correlation_id, header::correlation_id, properties.correlation_id);
-  if (parse_expiration(properties.expiration))
-    standard(PropertyFlag::expiration, header::expiration, properties.expiration);
+  const bool expires = parse_expiration(properties.expiration).has_value();
+  if (expires) standard(PropertyFlag::expiration, header::expiration, properties.expiration);
   std::string own;
   MessageRecordEncoder::Publish as_it_came;
   as_it_came.exchange = message.exchange;
@@ -76,7 +76,8 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const R
   headers_.push_back({header::amqp, keep(std::move(own))});
   if (!message.envelope.empty()) headers_.push_back({header::amqp10, message.envelope});
   constexpr std::uint64_t latest_s = INT64_MAX / 1000;
-  if (properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s)
+  // A record's expiration counts from its time, and AMQP's from the arrival whatever the timestamp says.
+  if (!expires && properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s)
     arrived = Timestamp(static_cast<std::int64_t>(properties.timestamp) * 1000);
   return batch.add(arrived, key.text, message.body, headers_);
 }
