@@ -8,6 +8,7 @@
 #include "actors/registry/topic_schemas.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/topic_bridge/records.hpp"
+#include "actors/vhosts/foreign_properties.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/batch_builder.hpp"
@@ -342,16 +343,20 @@ class Bridge : public Pinned<TopicBridge::base> {
     const auto flush_queues = [&] {
       if (!batch.empty()) publish(batch.finish(), targets, persistent, arriving);
     };
+    const Timestamp now = loop().wall_clock();
     for (const Delivery& each : deliveries) {
       const braid::Publication& publication = *each.publication;
       const auto key = to_routing_key(publication.topic.view());
       if (!key) continue;
       next.clear();
-      const BasicProperties none;
+      const Timestamp arrived = time_in_queue(publication, now);
+      const auto headers = encoder_.headers_in_queue(publication, arrived);
+      ForeignProperties seen(arrived);
+      for (const HeaderView& one : headers) seen.add(one);
       const TopicRef stored = services_.routes.topic_for(publication.topic.view(), services_.directory);
       // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
       const bool is_reserved = key->starts_with('$');
-      for (const QueueNumber number : vhost->topology().route(*exchange, {*key, none, is_reserved}).queues) {
+      for (const QueueNumber number : vhost->topology().route(*exchange, {*key, seen.finish(), is_reserved}).queues) {
         const QueuePlace& place = vhost->place(number);
         // A stream has what its topic has: it would be there twice.
         const bool there =
@@ -366,7 +371,8 @@ class Bridge : public Pinned<TopicBridge::base> {
       if (!same || batch.bytes() > kBridgeBatchBytes) flush_queues();
       targets = next;
       persistent = publication.qos > 0;
-      encoder_.add_to_queue(batch, *key, publication);
+      // Without AMQP's own header it is read as one of amq.topic (MessageRecordReader).
+      batch.add(arrived, *key, publication.payload.view(), headers);
     }
     flush_queues();
     one_arrived(*arriving);

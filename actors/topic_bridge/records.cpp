@@ -3,7 +3,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "actors/core/record_headers.hpp"
+#include "actors/routing/mapping.hpp"
+#include "actors/vhosts/foreign_properties.hpp"
 #include "codecs/mqtt/properties.hpp"
 
 namespace braid::amqp {
@@ -82,8 +86,11 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const R
   return batch.add(arrived, key.text, message.body, headers_);
 }
 
-bool BridgeEncoder::add_to_queue(BatchBuilder& batch, std::string_view routing_key,
-                                 const braid::Publication& publication) {
+Timestamp time_in_queue(const braid::Publication& publication, Timestamp now) {
+  return mqtt::remaining_expiry_s(publication, now) == 0u ? std::min(publication.published, now) : now;
+}
+
+std::span<const HeaderView> BridgeEncoder::headers_in_queue(const braid::Publication& publication, Timestamp arrived) {
   headers_.clear();
   texts_.clear();
   mqtt::Properties properties;
@@ -91,17 +98,19 @@ bool BridgeEncoder::add_to_queue(BatchBuilder& batch, std::string_view routing_k
   std::size_t fields = 0;
   for (const auto& property : properties.all())
     if (property.id == mqtt::PropertyId::user_property) ++fields;
-  texts_.reserve(fields + 1);
+  texts_.reserve(fields + 2);
   for (const auto& property : properties.all()) {
     if (property.id == mqtt::PropertyId::user_property) add_header(property.name, property.text);
     if (property.id == mqtt::PropertyId::content_type) headers_.push_back({header::content_type, property.text});
     if (property.id == mqtt::PropertyId::response_topic) headers_.push_back({header::reply_to, property.text});
     if (property.id == mqtt::PropertyId::correlation_data) headers_.push_back({header::correlation_id, property.text});
   }
-  if (publication.expiry_interval_s)
-    headers_.push_back(
-        {header::expiration, keep(std::to_string(std::uint64_t{*publication.expiry_interval_s} * 1000))});
-  return batch.add(publication.published, routing_key, publication.payload.view(), headers_);
+  if (const auto left_s = mqtt::remaining_expiry_s(publication, arrived))
+    headers_.push_back({header::expiration, keep(std::to_string(std::uint64_t{*left_s} * 1000))});
+  // AMQP's timestamps are seconds.
+  if (publication.published.value / 1000 != arrived.value / 1000)
+    headers_.push_back({written_at_header, keep(std::to_string(publication.published.value))});
+  return headers_;
 }
 
 }  // namespace braid::amqp

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,14 +24,18 @@ struct RecordKey {
   bool is_name = true;  ///< an MQTT topic name, which AMQP readers get as the routing key that stands for it
 };
 
+/// The time of a publication's record in a queue, from which times to live count. What has expired on its way keeps its
+/// own: with no time to live from now on it would still pass to a consumer that waits.
+Timestamp time_in_queue(const braid::Publication& publication, Timestamp now);
+
 /// Adds records to batches; keeps its scratch memory from message to message.
 class BridgeEncoder {
  public:
   /// For a topic or for subscribers. Its properties are headers that everybody understands,
   /// and once more as they came for AMQP readers. False: the batch is full.
   bool add_to_topic(BatchBuilder& batch, Timestamp arrived, const RecordKey& key, const MessageRecord& message);
-  /// For a queue. A record without AMQP's own header is read as one of amq.topic (MessageRecordReader).
-  bool add_to_queue(BatchBuilder& batch, std::string_view routing_key, const braid::Publication& publication);
+  /// The headers that a publication has in a queue, good until the next call.
+  std::span<const HeaderView> headers_in_queue(const braid::Publication& publication, Timestamp arrived);
 
  private:
   std::string_view keep(std::string text);

@@ -5,10 +5,10 @@
 #include <charconv>
 
 #include "actors/core/record_headers.hpp"
+#include "actors/vhosts/foreign_properties.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "codecs/amqp10/amendment.hpp"
-#include "model/utf8.hpp"
 
 namespace braid::amqp {
 
@@ -19,13 +19,6 @@ constexpr std::uint8_t dead_lettered_bit = 1, in_topic_bit = 2, one_doubling = 4
 
 bool fits_short_string(std::string_view text) {
   return text.size() <= max_short_string_bytes;
-}
-
-void set_text(BasicProperties& properties, std::string_view BasicProperties::*field, PropertyFlag flag,
-              std::string_view text) {
-  if (properties.has(flag)) return;
-  properties.*field = text;
-  properties.set(flag);
 }
 
 /// Rewrites the headers of a property block: `edit(field, table)` copies a field, or does not.
@@ -115,51 +108,11 @@ void MessageRecordReader::amend(const Bytes& amendment, MessageRecord& message) 
 }
 
 void MessageRecordReader::convert(const RecordView& record, MessageRecord& message) {
-  BasicProperties properties;
-  TableWriter table;
-  const auto put = [&table](std::string_view name, const HeaderView& from) {
-    if (!fits_short_string(name)) return;
-    if (!from.value)
-      table.put(name, FieldValue());
-    else if (is_utf8(*from.value))
-      table.put(name, FieldValue::text(*from.value));
-    else
-      table.put(name, FieldValue::binary(*from.value));
-  };
+  ForeignProperties properties(record.timestamp);
   HeaderReader headers = record.headers;
-  HeaderView one;
-  while (headers.next(one)) {
-    const std::string_view value = one.value.value_or(std::string_view());
-    if (!one.key.starts_with(header::reserved_prefix)) {
-      put(one.key, one);
-    } else if (one.key == header::content_type && fits_short_string(value)) {
-      set_text(properties, &BasicProperties::content_type, PropertyFlag::content_type, value);
-    } else if (one.key == header::reply_to) {
-      if (fits_short_string(value))
-        set_text(properties, &BasicProperties::reply_to, PropertyFlag::reply_to, value);
-      else
-        put("x-reply-to", one);
-    } else if (one.key == header::correlation_id) {
-      if (fits_short_string(value) && is_utf8(value))
-        set_text(properties, &BasicProperties::correlation_id, PropertyFlag::correlation_id, value);
-      else
-        put("x-correlation-id", one);
-    } else if (one.key == header::expiration && parse_expiration(value)) {
-      set_text(properties, &BasicProperties::expiration, PropertyFlag::expiration, value);
-    } else if (one.key.starts_with(header::user_prefix)) {
-      put(one.key.substr(header::user_prefix.size()), one);
-    }
-  }
-  properties.headers = table.table();
-  if (!properties.headers.empty()) properties.set(PropertyFlag::headers);
-  properties.delivery_mode = persistent_delivery;
-  properties.set(PropertyFlag::delivery_mode);
-  if (record.timestamp.value >= 0) {
-    properties.timestamp = static_cast<std::uint64_t>(record.timestamp.value / 1000);
-    properties.set(PropertyFlag::timestamp);
-  }
+  for (HeaderView one; headers.next(one);) properties.add(one);
   converted_.truncate(0);
-  encode_properties(converted_, properties);
+  encode_properties(converted_, properties.finish());
   message.properties = converted_.view();
 }
 
