@@ -6,6 +6,7 @@ import struct
 import time
 
 import confluent_kafka.admin
+import paho.mqtt.client as paho
 
 import kafka_requests
 import kafka_telemetry
@@ -13,6 +14,8 @@ from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from secured import Mqtt
 from tls_case import PATIENCE_S
+
+SERVER_SHUTTING_DOWN = 0x8B
 
 
 class Places(ShardsCase):
@@ -50,6 +53,37 @@ class Places(ShardsCase):
         eventually(lambda: one.probe("/readyz") == 200)
         self.only_with_what_it_has(four, [*nodes, four])
         self.assertEqual(self.records(four, "kept"), values)
+
+    def stops_in_order(self, move):
+        """As at SIGTERM, for the data node's own clients and for those that come through another."""
+        one, two, three = nodes = self.formed()
+        heir = lambda node: Mqtt(node.ports["mqtt"], client_id="heir", version=paho.MQTTv311, lasting=True)
+        before = heir(one)
+        before.subscribe("gone/#")
+        before.close()
+        devices = [Mqtt(node.ports["mqtt"], will=f"gone/{node.id}") for node in (one, three)]
+        channel = amqp_channel(one)
+        channel.queue_declare("passing", durable=True, auto_delete=True)
+        channel.basic_consume("passing", lambda *_: None)
+        channel.queue_declare("lasting", durable=True)
+
+        move(*nodes)
+        successor = self.serving(two, three)
+        eventually(lambda: successor.probe("/readyz") == 200)
+        self.assertEqual([each["name"] for each in eventually(lambda: successor.get("/api/queues"))], ["lasting"])
+        behind = heir(successor)
+        self.assertEqual({behind.next()[0] for _ in devices}, {f"gone/{one.id}", f"gone/{three.id}"})
+        self.assertEqual([device.ends.get(timeout=PATIENCE_S) for device in devices], [SERVER_SHUTTING_DOWN] * 2)
+        self.whole(*nodes)
+
+    def test_a_data_node_that_is_drained_stops_in_order(self):
+        self.stops_in_order(lambda one, two, _: two.braid("node", "drain", one.id, "-y"))
+
+    def test_a_data_node_that_is_asked_for_a_transfer_stops_in_order(self):
+        self.stops_in_order(lambda one, two, _: one.braid("partition", "transfer", two.id, "-y"))
+
+    def test_a_data_node_stops_in_order_when_another_is_asked_for_a_transfer(self):
+        self.stops_in_order(lambda _, two, three: two.braid("partition", "transfer", three.id, "-y"))
 
     def test_replicas_go_into_all_racks_and_are_as_many_as_is_set(self):
         one, two, three = nodes = self.formed("node.rack=a")
