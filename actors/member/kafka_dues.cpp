@@ -23,6 +23,9 @@ void KafkaDues::follow_facts(NodeId data_node) {
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
   known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
+  known_.with_copies.clear();
+  for (const cluster::Borrower& each : known_.borrowers)
+    if (each.has_copies) known_.with_copies.insert(each.node);
 }
 
 void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {

@@ -33,6 +33,7 @@ class KafkaDues {
     std::vector<cluster::Borrower> borrowers;
     std::optional<cluster::Followers> of_loans;
     cluster::Guests guests_in_sync;
+    std::set<NodeId> with_copies;
   };
   const Known& known() const { return known_; }
   void follow_facts(NodeId data_node);

@@ -4,7 +4,6 @@
 // node that was quicker all end the same way, in one more round.
 #include "actors/member/member.hpp"
 
-#include "actors/door/follower.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
@@ -12,6 +11,7 @@
 #include "actors/member/deposed.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/errands.hpp"
+#include "actors/member/first_accounts.hpp"
 #include "actors/member/kafka_dues.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/succession.hpp"
@@ -86,9 +86,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (change.settings) login_.follow(shared_, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();
     if (options_.duty != Duty::waiting) return;
-    if (const auto read = follow_accounts(accounts_, change); !read) return end(read.error());
-    for (auto* wanted : {&options_.reset, &first_administrator_})
-      if (*wanted && (*wanted)->is_in(accounts_)) options_.made_administrator(*std::exchange(*wanted, std::nullopt));
+    if (const auto read = accounts_.follow(change, options_); !read) end(read.error());
   }
 
   void follow_facts() {
@@ -129,13 +127,22 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
       shown->in_sync.erase(options_.place.node);
     const KafkaDues::Known& known = dues_.known();
-    std::set<NodeId> with_copies;
-    for (const cluster::Borrower& each : known.borrowers)
-      if (each.has_copies) with_copies.insert(each.node);
-    return {status_,          options_.place.address, shown,       awaited(),
-            lacks_data,       known.brokers,          wishes_,     in_force_.cluster.replicas,
-            lacks_majority(), reached_at_ms_,         known.loans, state_.shards,
-            cannot_start(),   known.guests_in_sync,   with_copies, network_.certificate_figures()};
+    return {status_,
+            options_.place.address,
+            shown,
+            awaited(),
+            lacks_data,
+            known.brokers,
+            wishes_,
+            in_force_.cluster.replicas,
+            lacks_majority(),
+            reached_at_ms_,
+            known.loans,
+            state_.shards,
+            cannot_start(),
+            known.guests_in_sync,
+            known.with_copies,
+            network_.certificate_figures()};
   }
   bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
 
@@ -196,12 +203,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (Bytes command = takes ? share_settings(own_, shared_, status_.roster.version()) : Bytes(); !command.empty())
       return command;
     if (!has_authority_) return facts_.note(network_.drafted_authority());
-    if (options_.duty == Duty::waiting) {
-      if (options_.reset) return options_.reset->command(accounts_).value_or({});
-      if (!first_administrator_) first_administrator_ = Administrator::first(in_force_, accounts_);
-      if (first_administrator_ && !accounts_.has_administrator())
-        return first_administrator_->command(accounts_).value_or({});
-    }
+    if (const auto command = accounts_.owed_command(options_, in_force_)) return *command;
     if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
@@ -470,9 +472,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
   cluster::Wishes wishes_;
   bool has_authority_ = false;
-  security::Accounts accounts_;  ///< only while the node waits
+  FirstAccounts accounts_;
 
-  std::optional<Administrator> first_administrator_;  ///< the same in each round: any may be the one that counts
   std::vector<DamagedRange> suspects_;
   Succession succession_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
