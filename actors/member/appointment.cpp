@@ -135,6 +135,16 @@ bool is_only_voter_broken(const DataNode& noted, const std::optional<cluster::La
   return noted.copies.size() == 1 && lanes && lanes->without_copy > 0;
 }
 
+bool is_only_copy_gone(const cluster::Roster& roster, const DataNode& noted) {
+  return noted.copies.size() <= 1 && roster.find(noted.replica) && !roster.is_enrolled(noted.replica);
+}
+
+std::optional<DataNode> as_follower_knows(std::optional<DataNode> noted, NodeId own,
+                                          const std::optional<cluster::LaneStatus>& lanes) {
+  if (noted && (!lanes || lanes->without_copy > 0)) noted->in_sync.erase(own);
+  return noted;
+}
+
 std::set<NodeId> choose_keepers(const Situation& now) {
   // Nobody gets a copy of shards that may yet be founded once more, and nobody loses one for a leader that is gone.
   if (now.noted.copies.empty() || !now.catalog.roster.card_of(now.noted.replica.node)) return {};

@@ -43,6 +43,12 @@ cluster::DataNode passed_to(cluster::ReplicaId successor, cluster::DataNode note
 /// Of the data node's own `lanes`: it alone votes, and its journals have lost entries, so that nobody can be elected.
 bool is_only_voter_broken(const cluster::DataNode& noted, const std::optional<cluster::LaneStatus>& lanes);
 
+bool is_only_copy_gone(const cluster::Roster& roster, const cluster::DataNode& noted);
+
+/// The catalog hears a second late that a node has come back empty, and an operator may stop the next one by then.
+std::optional<cluster::DataNode> as_follower_knows(std::optional<cluster::DataNode> noted, NodeId own,
+                                                   const std::optional<cluster::LaneStatus>& lanes);
+
 /// Who is to keep the shards next. In the end: the data node, those that were wished, one in each further rack, those
 /// that have them, and drained ones only for want of others. On the way a node is added to all shards before one is
 /// taken from any, so that there are always enough that have all.

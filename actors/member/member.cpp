@@ -5,6 +5,7 @@
 #include "actors/member/member.hpp"
 
 #include "actors/log/partition/interface.hpp"
+#include "actors/member/absences.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
 #include "actors/member/common_login.hpp"
@@ -29,10 +30,6 @@ namespace {
 using cluster::Duty;
 
 constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs = 1000;
-/// Longer than an election takes.
-constexpr std::int64_t kNoMajorityAfterMs = 5000;
-/// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
-constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
 constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr int kRoundsToMakeWay = 10;
 
@@ -95,21 +92,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     dues_.follow_facts(data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
-    if (before && noted_ && before->replica != noted_->replica)
-      data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
+    if (before && noted_ && before->replica != noted_->replica) absences_.note_new_data_node(loop().now_ms());
     look_soon();
   }
 
   void watch(const cluster::ReplicaStatus& status) {
     look_soon();
-    for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, loop().now_ms());
-    for (const auto& [node, _] : status_.peers) reached_at_ms_[node] = loop().now_ms();
+    absences_.watch(status_, status, noted_, loop().now_ms());
     status_ = status;
-    if (status.leader) led_at_ms_ = loop().now_ms();
-    if (status.phase != cluster::Phase::member)
-      data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs;
-    else if (noted_ && status.peers.contains(noted_->replica.node))
-      data_node_missed_at_ms_ = loop().now_ms() + kMissedAfterMs;
     show_and_order();
     if (status.phase == cluster::Phase::stopped) end(status.sentence);
   }
@@ -120,12 +110,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   cluster::MemberStatus own_status() const {
-    const bool lacks_data = noted_ && noted_->copies.size() <= 1 && status_.roster.find(noted_->replica) &&
-                            !status_.roster.is_enrolled(noted_->replica);
-    // The catalog hears a second late that a node has come back empty, and an operator may stop the next one by then.
-    auto shown = noted_;
-    if (const auto own = lanes(); shown && options_.duty != Duty::data && (!own || own->without_copy > 0))
-      shown->in_sync.erase(options_.place.node);
+    const auto shown = options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
+    const bool lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
     const KafkaDues::Known& known = dues_.known();
     return {status_,
             options_.place.address,
@@ -136,7 +122,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             wishes_,
             in_force_.cluster.replicas,
             lacks_majority(),
-            reached_at_ms_,
+            absences_.reached_at_ms(),
             known.loans,
             state_.shards,
             cannot_start(),
@@ -144,7 +130,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
             known.with_copies,
             network_.certificate_figures()};
   }
-  bool lacks_majority() const { return !status_.leader && loop().now_ms() - led_at_ms_ > kNoMajorityAfterMs; }
+  bool lacks_majority() const { return !status_.leader && absences_.misses_leader(loop().now_ms()); }
 
   bool waits_for_disk() const {
     return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
@@ -222,7 +208,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   Situation situation() {
-    const bool misses = loop().now_ms() >= data_node_missed_at_ms_ && is_lease_over(*data_node());
+    const bool misses = absences_.misses_data_node(loop().now_ms()) && is_lease_over(*data_node());
     return {status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
             makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
             has_disk_failed_};
@@ -478,9 +464,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Succession succession_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
   bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
-  std::int64_t data_node_missed_at_ms_ = loop().now_ms() + kAwaitedAtStartMs, started_node_at_ms_ = 0;
-  std::int64_t led_at_ms_ = loop().now_ms(), starting_since_ms_ = 0;
-  std::map<NodeId, std::int64_t> reached_at_ms_;
+  std::int64_t started_node_at_ms_ = 0, starting_since_ms_ = 0;
+  Absences absences_{loop().now_ms()};
   std::weak_ptr<void> round_, starting_;
   ProblemLog problems_;
   std::function<void()> left_;

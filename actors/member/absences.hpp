@@ -1,0 +1,42 @@
+// Braid, Apache-2.0.
+//
+// For how long a member has been without the data node, the catalog's leader, and each other node. Pure.
+#pragma once
+
+#include "cluster/facts.hpp"
+#include "cluster/replica/options.hpp"
+
+namespace braid::member {
+
+class Absences {
+ public:
+  explicit Absences(std::int64_t now_ms) : data_node_missed_at_ms_(now_ms + kAwaitedAtStartMs), led_at_ms_(now_ms) {}
+
+  void note_new_data_node(std::int64_t now_ms) { data_node_missed_at_ms_ = now_ms + kMissedAfterMs; }
+  void watch(const cluster::ReplicaStatus& before, const cluster::ReplicaStatus& status,
+             const std::optional<cluster::DataNode>& noted, std::int64_t now_ms) {
+    for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, now_ms);
+    for (const auto& [node, _] : before.peers) reached_at_ms_[node] = now_ms;
+    if (status.leader) led_at_ms_ = now_ms;
+    if (status.phase != cluster::Phase::member)
+      data_node_missed_at_ms_ = now_ms + kAwaitedAtStartMs;
+    else if (noted && status.peers.contains(noted->replica.node))
+      data_node_missed_at_ms_ = now_ms + kMissedAfterMs;
+  }
+
+  bool misses_data_node(std::int64_t now_ms) const { return now_ms >= data_node_missed_at_ms_; }
+  bool misses_leader(std::int64_t now_ms) const { return now_ms - led_at_ms_ > kNoMajorityAfterMs; }
+  /// As in `MemberStatus`.
+  const std::map<NodeId, std::int64_t>& reached_at_ms() const { return reached_at_ms_; }
+
+ private:
+  /// Longer than an election takes.
+  static constexpr std::int64_t kNoMajorityAfterMs = 5000;
+  /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
+  static constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
+
+  std::int64_t data_node_missed_at_ms_, led_at_ms_;
+  std::map<NodeId, std::int64_t> reached_at_ms_;
+};
+
+}  // namespace braid::member
