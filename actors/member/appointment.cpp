@@ -22,7 +22,7 @@ std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges:
       able.push_back(card->replica);
   if (able.empty()) return std::nullopt;
   return std::ranges::min(able, {}, [&](ReplicaId it) {
-    return std::tuple(!is_welcome_to_lead(now, it.node), rank_in_wish(now, it.node),
+    return std::tuple(!is_welcome_to_lead(now, it.node), it.node != now.wished, rank_in_wish(now, it.node),
                       it.node == now.catalog.replica.node);
   });
 }
@@ -71,7 +71,8 @@ DataNode as_data_node(const Situation& now) {
   }
   const auto successor = find_successor(now, next.in_sync);
   if (!successor) return next;
-  const bool is_relieved = !is_welcome_to_lead(now, next.replica.node) && is_welcome_to_lead(now, successor->node);
+  const bool is_relieved = !now.stops_first && is_welcome_to_lead(now, successor->node) &&
+                           (successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node));
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();
   return now.makes_way || now.has_disk_failed || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }

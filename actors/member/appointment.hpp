@@ -24,6 +24,8 @@ struct Situation {
   std::size_t replicas = 3;
   std::optional<cluster::Followers> of_loans{};  ///< as their borrowers have said
   bool has_disk_failed = false;                  ///< it serves only until another can
+  std::optional<NodeId> wished{};                ///< as its successor, by an operator (relief.hpp)
+  bool stops_first = false;                      ///< before it makes way by plan: it has residents
 };
 
 bool is_in_reach(const Situation& now, NodeId node);

@@ -8,6 +8,7 @@
 #include "actors/member/appointment.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/join_token.hpp"
+#include "cluster/still_serves.hpp"
 #include "security/crypto.hpp"
 
 namespace braid::member {
@@ -115,11 +116,30 @@ void Errands::direct(cluster::Direction direction, Done reply) {
     const auto command = command_for(direction, own_status_(), facts_);
     if (!command) return reply({Errc::invalid_setting, command.error()});
     const auto answer = unless_overtaken([=, this] { direct(direction, reply); }, reply);
-    // A data node that passes the lead on starts anew at once: it would be gone before all have that in force.
-    if (options_.duty == cluster::Duty::data && direction.kind == cluster::Direction::Kind::lead)
-      return replica_->propose(*command, answer);
+    if (direction.kind == cluster::Direction::Kind::lead && does_data_node_serve())
+      return request_relief(direction, answer);
     change_fact(*command, answer);
   }));
+}
+
+bool Errands::does_data_node_serve() const {
+  const auto served = facts_.kafka();
+  return options_.duty == cluster::Duty::data || (served && cluster::still_serves(own_status_(), *served));
+}
+
+void Errands::request_relief(const cluster::Direction& direction, FactChanged answer) {
+  const auto nonce = static_cast<std::uint32_t>(member_.loop().random());
+  // The data node stops at once: it would be gone before all have that in force.
+  replica_->propose(Relief::request(direction.nodes.front(), nonce), std::move(answer));
+  const auto insist = [=, this, served = facts_.kafka(), asked = facts_.data_node()->replica](const ApplyResult& read) {
+    const auto noted = facts_.data_node();
+    const bool is_unheeded =
+        relief_.is_last_request(nonce) && facts_.kafka() == served && noted && noted->replica == asked;
+    if (read.error != Errc::none || !is_unheeded || asked.node == direction.nodes.front()) return;
+    if (const auto command = command_for(direction, own_status_(), facts_))
+      replica_->propose(*command, [](const ApplyResult&) {});
+  };
+  member_.loop().after(Relief::kRequestHoldsMs, member_.guard([=, this] { replica_->read(member_.guard(insist)); }));
 }
 
 Errands::FactChanged Errands::unless_overtaken(std::function<void()> again, Done reply) {

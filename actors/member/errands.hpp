@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/member/member.hpp"
+#include "actors/member/relief.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "runtime/pinned.hpp"
 
@@ -17,13 +18,15 @@ class Errands {
   /// It is a part of `member`, and so is all that it refers to.
   Errands(Pinned<caf::event_based_actor>& member, const MemberOptions& options,
           const std::shared_ptr<cluster::CatalogReplica>& replica, const cluster::ReplicaStatus& status,
-          const CatalogState& state, const cluster::Facts& facts, std::function<cluster::MemberStatus()> own_status)
+          const CatalogState& state, const cluster::Facts& facts, const Relief& relief,
+          std::function<cluster::MemberStatus()> own_status)
       : member_(member),
         options_(options),
         replica_(replica),
         status_(status),
         state_(state),
         facts_(facts),
+        relief_(relief),
         own_status_(std::move(own_status)) {}
 
   void follow_facts();
@@ -41,6 +44,8 @@ class Errands {
   bool can_do_without(NodeId node) const;
   void propose_removal(NodeId node, const Done& reply);
   void await_leaving(NodeId node, int rounds, const Done& reply);
+  bool does_data_node_serve() const;
+  void request_relief(const cluster::Direction& direction, FactChanged answer);
   /// `again` if another node has changed the fact first.
   FactChanged unless_overtaken(std::function<void()> again, Done reply);
   void change_fact(Bytes command, FactChanged answer);
@@ -51,6 +56,7 @@ class Errands {
   const cluster::ReplicaStatus& status_;
   const CatalogState& state_;
   const cluster::Facts& facts_;
+  const Relief& relief_;
   std::function<cluster::MemberStatus()> own_status_;
   std::optional<cluster::NodeDeparture> departure_;
   std::int64_t departure_given_up_at_ms_ = 0;  ///< who has noted it may have died

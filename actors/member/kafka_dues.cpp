@@ -31,6 +31,7 @@ void KafkaDues::follow_facts(NodeId data_node) {
 void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
   // The member may start a node anew while that is getting its residents, and hear of them afterwards.
   if (endpoints && endpoints->epoch.value != 0 && member_.options.duty != cluster::Duty::data) return;
+  if (!endpoints) is_stopping_ = false;  // that was the node before
   endpoints_ = std::move(endpoints);
 }
 

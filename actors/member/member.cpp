@@ -15,6 +15,7 @@
 #include "actors/member/first_accounts.hpp"
 #include "actors/member/kafka_dues.hpp"
 #include "actors/member/problem_log.hpp"
+#include "actors/member/relief.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
 #include "cluster/nodes/common_version.hpp"
@@ -79,6 +80,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     facts_.follow(change);
     tenure_.follow(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
+    relief_.follow(change, is_noted_for_data() && options_.duty != Duty::waiting, loop().now_ms());
     if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
     if (change.settings) login_.follow(shared_, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();
@@ -110,25 +112,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   cluster::MemberStatus own_status() const {
-    const auto shown = options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
+    const auto as_known =
+        options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
     const bool lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
     const KafkaDues::Known& known = dues_.known();
-    return {status_,
-            options_.place.address,
-            shown,
-            awaited(),
-            lacks_data,
-            known.brokers,
-            wishes_,
-            in_force_.cluster.replicas,
-            lacks_majority(),
-            absences_.reached_at_ms(),
-            known.loans,
-            state_.shards,
-            cannot_start(),
-            known.guests_in_sync,
-            known.with_copies,
-            network_.certificate_figures()};
+    const auto& reached_at_ms = absences_.reached_at_ms();
+    return {status_,          options_.place.address, as_known,          awaited(),
+            lacks_data,       known.brokers,          wishes_,           in_force_.cluster.replicas,
+            lacks_majority(), reached_at_ms,          known.loans,       state_.shards,
+            cannot_start(),   known.guests_in_sync,   known.with_copies, network_.certificate_figures()};
   }
   bool lacks_majority() const { return !status_.leader && absences_.misses_leader(loop().now_ms()); }
 
@@ -196,7 +188,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
       if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
     if (Bytes command = dues_.owed_endpoints(); !command.empty()) return command;
-    return dues_.owed_for_loans();
+    return relief_.has_stopped() ? Bytes() : dues_.owed_for_loans();
   }
 
   bool is_lease_over(NodeId node) const {
@@ -209,9 +201,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   Situation situation() {
     const bool misses = absences_.misses_data_node(loop().now_ms()) && is_lease_over(*data_node());
-    return {status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
-            makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
-            has_disk_failed_};
+    Situation now{status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
+                  makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
+                  has_disk_failed_};
+    now.wished = relief_.wished();
+    now.stops_first = now.serves && !relief_.has_stopped();
+    return now;
   }
 
   Bytes owed_appointment() {
@@ -237,12 +232,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::string ending() const {
     if (options_.duty == Duty::data && noted_ && !is_noted_for_data())
       return fmt::format("node {} leads the shards now", noted_->replica.node.value);
+    if (relief_.has_given_up()) return "no successor could be named";
     const auto told = options_.link->lanes();
     return told ? told->ending : "";
   }
   /// A start would gain nothing, and end the connections that the node keeps (actors/node/node_stranded.cpp).
   bool is_stranded() const {
-    return options_.duty == Duty::data && is_noted_for_data() && !options_.link->status()->reaches_majority();
+    return options_.duty == Duty::data && is_noted_for_data() && !relief_.has_begun() &&
+           !options_.link->status()->reaches_majority();
   }
   bool is_start_due() const {
     return options_.duty == Duty::waiting &&
@@ -265,18 +262,24 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
       looks_soon_ = false;
-      look_at_lease();
+      look_at_term();
       look();
     }));
   }
 
   /// Also while the node stops: its successor waits for its word.
-  void look_at_lease() {
+  void look_at_term() {
     if (!replica_ || !noted_ || status_.phase != cluster::Phase::member) return;
     const auto& served = dues_.known().served;
     const auto former = served ? std::optional(served->node) : std::nullopt;
     const bool is_unsure = tenure_.is_anothers_since(served ? served->epoch : LeaderEpoch{0});
-    replica_->tell_ended_lease(succession_.look(situation(), former, replica_->pulses(), loop().now_ms(), is_unsure));
+    const Situation now = situation();
+    replica_->tell_ended_lease(succession_.look(now, former, replica_->pulses(), loop().now_ms(), is_unsure));
+    const Relief::Step step = is_at_work() ? relief_.look(now, loop().now_ms()) : Relief::Step::none;
+    if (step == Relief::Step::name_successor) propose_successor();
+    if (step != Relief::Step::stop) return;
+    dues_.note_stopping();
+    options_.make_way();
   }
 
   void look() {
@@ -342,6 +345,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.duty = Duty::catalog;
     is_confirmed_ = has_new_epoch_ = false;
     starting_.reset();
+    relief_.note_new_start();
     order_lanes();  // so that residents do not wait for answers
     suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
     options_.link->release();
@@ -414,9 +418,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void name_successor() override {
-    if (options_.ended) return;
+    relief_.note_stopped(loop().now_ms());
+    if (options_.ended) return look_soon();
     makes_way_ = true;
-    look_at_lease();
+    look_at_term();
     propose_successor();
   }
   bool propose_successor() {
@@ -462,6 +467,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   std::vector<DamagedRange> suspects_;
   Succession succession_;
+  Relief relief_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
   bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
   std::int64_t started_node_at_ms_ = 0, starting_since_ms_ = 0;
@@ -470,7 +476,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   ProblemLog problems_;
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
-  Errands errands_{*this, options_, replica_, status_, state_, facts_, [this] { return own_status(); }};
+  Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
   KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_,
                                      [this] { return lanes(); }, [this] { return situation(); }}};
 };

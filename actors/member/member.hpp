@@ -25,6 +25,8 @@ struct MemberOptions {
   std::shared_ptr<cluster::MemberLink> link;
   std::optional<Administrator> reset;  ///< whom `braid user reset` has asked for
 
+  /// The data node is to stop in order; `hand_over` follows.
+  std::function<void()> make_way;
   /// The node that runs is to end, and one to start from this.
   std::function<void(Handover)> hand_over;
   /// The node at that link leads the shards that are at home, and is to be the data node. Its directories have

@@ -119,17 +119,10 @@ class Broker {
   int run() {
     bool in_time = true;
     do {
-      NodeThreads threads{process_, process_.make_loops(settings_.loops)};
-      running_ = &threads;
-      if (!start_node()) break;
-      while (!next_ && !is_stopping_) chores_.do_next();
-      if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
-      wait_for(process_, [&](auto stopped) {
-        run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
-      });
-      certificates_ = threads.node->certificates_in_use();
-      // An end that has come meanwhile is not to wait until the next node has read its journals.
-      while (!is_stopping_ && chores_.has_any()) chores_.do_next();
+      in_time = run_node();
+      // Behind one that has made way the member names a successor first. And an end that has come meanwhile is not to
+      // wait until the next node has read its journals.
+      while (!is_stopping_ && (!next_ || chores_.has_any())) chores_.do_next();
     } while (!is_stopping_);
     if (member_)
       wait_for(process_,
@@ -140,6 +133,25 @@ class Broker {
 
  private:
   enum class Stage : std::uint8_t { other, reading, signalled };
+
+  /// From its start to its end; whether that was in time.
+  bool run_node() {
+    NodeThreads threads{process_, process_.make_loops(settings_.loops)};
+    running_ = &threads;
+    makes_way_ = false;
+    bool in_time = true;
+    if (!start_node()) {
+      is_stopping_ = true;
+      return in_time;
+    }
+    while (!next_ && !makes_way_ && !is_stopping_) chores_.do_next();
+    if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
+    wait_for(process_, [&](auto stopped) {
+      run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
+    });
+    certificates_ = threads.node->certificates_in_use();
+    return in_time;
+  }
 
   bool fail(std::string_view what, const std::string& why) {
     log::error("broker", "cannot {}: {}", what, why);
@@ -289,7 +301,11 @@ class Broker {
     if (running_->signals) run_on()(0, [this] { running_->signals.reset(); });
     const auto reset = directory_->noted_reset(loop.disk());
     if (!reset) log::error("access", "{}", reset.error());
-    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}};
+    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}};
+    options.make_way = [this] {
+      log::info("broker", "another node is to lead the shards: this one stops in order, and starts anew");
+      chores_.add([this] { makes_way_ = true; });
+    };
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
     };
@@ -350,7 +366,7 @@ class Broker {
   std::optional<member::Handover> next_;
   NodeCertificates certificates_;  ///< for the next node
   std::atomic<Stage> stage_ = Stage::other;
-  bool is_stopping_ = false, has_failed_ = false;
+  bool makes_way_ = false, is_stopping_ = false, has_failed_ = false;
 };
 
 }  // namespace
