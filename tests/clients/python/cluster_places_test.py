@@ -153,6 +153,20 @@ class Places(ShardsCase):
         self.assertEqual(set(self.shards(four)), {one.id, three.id, four.id})
         self.assertEqual(self.records(self.serving(one, three, four), "along"), ["kept"])
 
+    def test_recover_says_when_a_node_lacks_the_messages(self):
+        one, two, three = self.formed()
+        four = self.joined(4)
+        self.are_on(four, one, two, three)
+        self.are_on(two, one, two, three)
+        for node in (four, two, three, one):  # so that none of those asked hears of another's end
+            node.kill()
+        warning = "node 4 lacks messages, queues, sessions and schemas, or has none at all; nodes 1, 2, 3 had them"
+        self.assertIn(warning, four.on_data("cluster", "recover").stderr)
+        done = four.on_data("cluster", "recover", "--force")
+        self.assertEqual((done.returncode, warning in done.stderr), (0, True), done.stderr)
+        for keeper in (one, two):
+            self.assertNotIn("lacks", keeper.on_data("cluster", "recover").stderr)
+
     def test_one_broker_three_journals_and_three_that_vote(self):
         voters = self.seeds("node.roles=meta", "node.loops=1")
         keepers = [self.node(number, self.seed_list, "node.roles=journal", "node.loops=1") for number in (4, 5, 6)]
