@@ -89,6 +89,7 @@ void cluster_join_token(Call& call) {
 void cluster_recover(Call& call) {
   const Settings settings = load_named_settings(call).settings;
   const std::string& path = settings.storage.path;
+  if (const auto lack = find_lack_of_messages(settings)) call.err << "braid: " << *lack << "\n";
   if (!call.has("force"))
     fail(
         "this makes " + path +
