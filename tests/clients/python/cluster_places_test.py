@@ -1,8 +1,11 @@
 # Braid, Apache-2.0.
 #
 # Where the shards are: racks, roles, drained nodes, and what Kafka's tools wish.
+import http.server
+import json
 import socket
 import struct
+import threading
 import time
 
 import confluent_kafka.admin
@@ -13,7 +16,7 @@ import kafka_telemetry
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from secured import Mqtt
-from tls_case import PATIENCE_S
+from tls_case import PATIENCE_S, run
 
 SERVER_SHUTTING_DOWN = 0x8B
 
@@ -152,6 +155,33 @@ class Places(ShardsCase):
         four.braid("partition", "move", four.id, three.id, one.id)
         self.assertEqual(set(self.shards(four)), {one.id, three.id, four.id})
         self.assertEqual(self.records(self.serving(one, three, four), "along"), ["kept"])
+
+    def test_a_move_outlasts_the_new_start_of_the_node_that_is_asked(self):
+        asked = []
+
+        class StartsAnew(http.server.BaseHTTPRequestHandler):
+            """Gives up the first request of each method."""
+
+            def answer(self):
+                self.rfile.read(int(self.headers["Content-Length"] or 0))
+                body = json.dumps({"nodes": [{"id": 4, "shards": "leader"}]}).encode()
+                self.send_response(200 if self.command in asked else 504)
+                asked.append(self.command)
+                self.send_header("Content-Length", str(len(body)))
+                self.send_header("Connection", "close")
+                self.end_headers()
+                self.wfile.write(body)
+
+            do_GET = do_PUT = answer
+
+            def log_message(self, *_):
+                pass
+
+        server = self.enterContext(http.server.HTTPServer((HOST, 0), StartsAnew))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        done = run(self.node(1).binary, "partition", "move", "4", "-y", "--broker", f"{HOST}:{server.server_port}")
+        self.assertEqual((done.returncode, asked), (0, ["PUT", "PUT", "GET", "GET"]), done.stderr)
 
     def test_recover_says_when_a_node_lacks_the_messages(self):
         one, two, three = self.formed()
