@@ -105,7 +105,7 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   auto result = http_->send(request);
   // A node that is told to give up the shards starts anew, and may do so before its answer is out. PUT may be repeated.
-  if (method == "PUT" && result.error() == httplib::Error::Read)
+  if (method == "PUT" && (result ? result->status == 504 : result.error() == httplib::Error::Read))
     while ((!result || result->status == 503) && std::chrono::steady_clock::now() < until) {
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
       result = http_->send(request);

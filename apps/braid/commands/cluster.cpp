@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // `braid cluster ...`, `braid node ...`, `braid partition ...` and `braid health`.
+#include <algorithm>
 #include <set>
 #include <thread>
 
@@ -25,9 +26,12 @@ Json await_state(Call& call, const std::string& path, const std::function<bool(c
                  const std::string& otherwise) {
   const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
   for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
-      if (Json state = call.ask("GET", path); is_wanted(state)) return state;
+      // The node that is asked starts anew when it gives up the shards: it says 504, then 503 or nothing.
+      const auto answer = call.admin().exchange("GET", path);
+      if (answer.status == 504) continue;
+      if (answer.status != 200) fail_refused(answer);
+      if (Json state = parse_json(answer.body).value_or({}); is_wanted(state)) return state;
     } catch (const Failure& failure) {
-      // The node that is asked starts anew when it gives up the shards.
       if (failure.exit_code != exit_code::unhealthy) throw;
     }
   fail(otherwise, exit_code::unhealthy);
