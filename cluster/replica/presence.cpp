@@ -62,7 +62,7 @@ void Presence::tick() {
   if (!lacks_witness()) return host_.tick(loop_.random());
   wait_for(
       "waiting for one of its seeds, since the cluster may have grown beyond what this data directory knows: start "
-      "this node without seeds if it is meant to go on alone");
+      "this node without seeds and join token if it is meant to go on alone");
 }
 
 /// A copy from the time when this node alone voted would elect itself, and so never meet anybody who knows better.
