@@ -106,6 +106,20 @@ listener {{port}} {HOST}
         far.publish("both/a", "last")
         self.assertEqual(near.until("last"), [])
 
+    def test_its_session_stays_when_no_more_of_clients_are_kept(self):
+        hq = self.mosquitto()
+        self.subscriber("site/#", "far", port=hq.port, lasting=True).close()
+        self.bridge_to(f"{HOST}:{hq.port}", {"mqtt.max_offline_sessions": 0})
+        self.state_is("1")
+        hq.stop()
+        self.state_is("0")
+        self.paho().publish("up/a", "kept")
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.state_is("1")
+        self.paho().publish("up/a", "last")
+        self.assertEqual(far.until("last"), ["kept"])
+
     def test_names_may_be_as_deep_as_the_setting_says(self):
         hq = self.new_broker("mqtt.max_topic_levels=200")
         hq.start()
