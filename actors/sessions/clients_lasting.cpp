@@ -121,7 +121,9 @@ void Registry::go_away(Entry& entry) {
   Lasting& session = *entry.second.session;
   session.is_away = true;
   rebind(session, SubscriberActor(), [] {});
-  if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !entry.second.waits()) {
+  // A bridge has nothing but its session to keep messages in, and there are only as many as the settings name.
+  const bool stays = entry.second.waits() || entry.first.starts_with(kBridgeClientPrefix);
+  if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !stays) {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                       "a session ends with its connection: mqtt.max_offline_sessions is reached");
     ++services_.metrics.mqtt_sessions_ended;
