@@ -9,5 +9,5 @@ clients:
   - {name: third, protocol: mqtt, subscribe: 'plant/#', node: 3, from: 6000ms}
 faults:
   - {at: 4s, do: transfer, node: 2}
-  - {at: 4220ms, do: cut, node: 2, for: 5s}
-  - {at: 5620ms, do: isolate, node: 2, for: 3600ms}
+  - {at: 4340ms, do: cut, node: 2, for: 5s}
+  - {at: 5740ms, do: isolate, node: 2, for: 3600ms}

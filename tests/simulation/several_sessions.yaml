@@ -7,4 +7,4 @@ clients:
   - {name: phone, protocol: mqtt, subscribe: 'plant/#', qos: 2}
   - {name: one, protocol: mqtt, subscribe: '$share/crew/plant/#', qos: 2}
   - {name: two, protocol: mqtt, subscribe: '$share/crew/plant/#', qos: 2}
-faults: [{at: 2s, do: kill, node: leader, for: 500ms}, {at: 3500ms, do: transfer, node: leader}]
+faults: [{at: 2s, do: kill, node: leader, for: 500ms}, {at: 3500ms, do: kill, node: leader, for: 500ms}]
