@@ -88,6 +88,27 @@ TEST_CASE("a message for very many queues, and the end of their virtual host, ho
   CHECK(many.ready() == 0);
 }
 
+TEST_CASE("a batch of large messages crosses amq.topic without holding up anybody") {
+  constexpr std::size_t messages = 1000;
+  AmqpWorld world;
+  REQUIRE(world.queue("q") == "ok");
+  REQUIRE(world.bind("q", "amq.topic", "a.*") == "ok");
+  BatchBuilder builder;  // as large as a small one may be once it is inflated
+  const std::string body(48 << 10, 'x');
+  for (std::size_t i = 0; i < messages; ++i) REQUIRE(builder.add(world.machine.loop(0).wall_clock(), "a/b", body, {}));
+  const PublishBatch batch{nullptr, builder.finish(), Bytes::copy(std::string(messages, '\1')), 7};
+  watch_turns(world.machine);
+  world.services(0).interest.loops("a").each(
+      [&](std::size_t at) { tell_from_outside(world.services(0).routers[at], batch); });
+  world.world.run_for(1000);
+  check_turns(world.machine);
+  std::uint64_t ready = 0;
+  for (const auto& host : world.services(0).queues)
+    for (const auto& queue : world.call<QueuesDescribed>(world.own(), host, DescribeQueues{}).queues)
+      ready += queue.ready;
+  CHECK(ready == messages);
+}
+
 TEST_CASE("a policy comes into force for very many queues without holding up anybody") {
   ManyQueues many;
   auto& world = many.world;
