@@ -235,7 +235,8 @@ class Router : public Pinned<RouterActor::base> {
   routing::EdgeTable slots_{0};         ///< by session: the halves of its number are a pair like any other
   std::vector<std::uint32_t> touched_;  ///< subscribers with pending deliveries
   std::size_t pending_ = 0;             ///< these, all together
-  bool is_flush_due_ = false;           ///< they are many, or those of one subscriber are
+  std::size_t pending_bytes_ = 0;       ///< of their messages, each once
+  bool is_flush_due_ = false;           ///< they are many or large, or those of one subscriber are many
   std::vector<StoringRef> storing_;     ///< of batches with some of these
   std::vector<Gathered> gathered_;
   std::shared_ptr<Storage> storage_;  ///< of the flush that is under way, once it has a request

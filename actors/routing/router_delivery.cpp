@@ -19,6 +19,8 @@ constexpr std::uint32_t kMostReserved = 256;
 /// Deliveries that are gathered before they are sent, though the batch has more. With many subscribers each gets few
 /// of them at a time, and each time costs a write; one that gets many has to encode them in one go.
 constexpr std::size_t kMostPending = 32768, kMostPendingEach = 1024;
+/// For stored sessions and for AMQP's queues messages are copied in one go, and an inflated batch may be very large.
+constexpr std::size_t kMostPendingBytes = 1u << 20;
 /// Of a record without publish flags: it came from another protocol.
 constexpr std::uint8_t kForeignFlags = 1;
 /// What a record and a message to a subscriber cost beside the deliveries.
@@ -193,9 +195,12 @@ bool Router::match(Routing& routing) {
     const bool shared = posting.subscriber() & routing::SharedGroups::group_bit;
     if (!shared && posting.no_local() && publisher != 0 && subscribers_[posting.subscriber()].client == publisher)
       continue;
-    if (!publication)
+    if (!publication) {
       publication =
           mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher, routing.name);
+      pending_bytes_ += publication->payload.size() + publication->properties.size();
+      if (pending_bytes_ > kMostPendingBytes) is_flush_due_ = true;
+    }
     if (shared) {
       matched_groups_.push_back(posting.subscriber() & ~routing::SharedGroups::group_bit);
       continue;
@@ -400,6 +405,7 @@ bool Router::flush() {
   is_flush_due_ = false;
   store_gathered(true);
   storing_.clear();
+  if (std::exchange(pending_bytes_, 0) > kMostPendingBytes) spend(steps_per_turn);
   return true;
 }
 
