@@ -206,6 +206,7 @@ class Places(ShardsCase):
         self.are_on(broker, leader, *set(keepers) - {leader})
         self.assertEqual([each["id"] for each in broker.braid("node", "list")["nodes"] if each["role"] != "learner"], [1, 2, 3])
         self.assertEqual([[node.listens(name) for name in ("mqtt", "kafka")] for node in (voters[0], leader)], [[False, False], [False, True]])
+        self.assertIn("let --broker name one with the role broker", voters[0].tries("quota", "list").stderr)
         channel = amqp_channel(broker)
         channel.queue_declare("work", durable=True)
         channel.basic_publish("", "work", "kept", PERSISTENT)
