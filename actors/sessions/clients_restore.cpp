@@ -301,6 +301,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
     if (!note.retained_to_come) return true;
     if (!session.retained) session.retained = std::make_unique<Fifo<RetainedCursor>>();
     // Those that the keeper finds in its log, which have the mark 0. What is retained from now on waits in the queue.
+    // Marks do not outlive the keeper, so what it got since the subscription comes as well: rather twice than never.
     session.retained->push_back({Bytes::copy(filter), {}, note.options.qos, note.options.subscription_identifier, 0});
     return true;
   });
