@@ -298,6 +298,26 @@ TEST_CASE("a message to a stream is in the topic of its name, over a power failu
   CHECK(world.route("amq.fanout", "any").empty());
 }
 
+TEST_CASE("a confirmed message does not expire on its way to a topic") {
+  AmqpWorld world;
+  REQUIRE(world.queue("meters", [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); }) == "ok");
+  const bool by_name = GENERATE(true, false), is_old = GENERATE(true, false);
+  CAPTURE(by_name, is_old);
+  if (is_old) {  // as earlier versions have declared these queues
+    const auto* place = world.vhost().find_queue(by_name ? "meters" : std::string(amqp::bridge_queue));
+    REQUIRE(place);
+    const auto host = world.services(0).queues[place->loop];
+    REQUIRE(world.call<QueueChanged>(world.own(), host, ChangeQueue{place->queue, {}}).error == QueueErrc::none);
+  }
+  world.world.run_for(1000);
+  if (is_old) world.restart();
+  constexpr int kMessages = 5000;  // more than the bridge takes at once
+  world.publish(by_name ? "" : "amq.topic", "meters", {.body = "x", .expiration = "0", .copies = kMessages});
+  world.world.run_for(3000);
+  const auto partition = world.services(0).directory.find("meters")->partitions.at(0).id;
+  CHECK(world.ask_partition<OffsetFound>(partition, FindOffset{}).offset.value == kMessages);
+}
+
 TEST_CASE("a stream that is declared while one of its name is being deleted has a topic") {
   const auto stream = [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); };
   AmqpWorld world;
