@@ -115,7 +115,6 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (found == sources_.end()) return;
     const StartBridge& source = found->second;
     const auto unit = std::make_shared<Unit>(Unit{delivery, source.loop});
-    const Timestamp now = loop().wall_clock();
     const TopicRef stream = source.stream.empty() ? nullptr : services_.directory.find(source.stream);
     if (!source.stream.empty() && !stream)
       BRAID_LOG_LIMITED(warning, "amqp", {{"topic", source.stream}},
@@ -129,33 +128,33 @@ class Bridge : public Pinned<TopicBridge::base> {
         reader_.read(record, message);
         const auto name = to_topic_name(message.routing_key);
         if (stream)
-          add_to_stream(groups, stream, name, message, now, unit);
+          add_to_stream(groups, stream, name, message, record.timestamp, unit);
         else if (source.stream.empty() && name && mqtt::is_open_to_clients(*name))
-          add_by_name(groups, *name, message, now, unit);
+          add_by_name(groups, *name, message, record.timestamp, unit);
       }
     }
     for (auto& group : groups) flush(group, unit);
     one_finished(unit);
   }
 
-  void add_by_name(std::vector<Group>& groups, const std::string& name, const MessageRecord& message, Timestamp now,
+  void add_by_name(std::vector<Group>& groups, const std::string& name, const MessageRecord& message, Timestamp arrived,
                    const std::shared_ptr<Unit>& unit) {
     const auto topic = services_.routes.topic_for(name, services_.directory);
     const LoopSet loops = topic ? LoopSet() : services_.interest.loops(mqtt::first_level(name));
-    if (topic || !loops.empty()) add(groups, {topic, loops, true}, {name, true}, message, now, unit);
+    if (topic || !loops.empty()) add(groups, {topic, loops, true}, {name, true}, message, arrived, unit);
   }
 
   /// The key is the name that the routing key stands for, if the topic stores that name; else it is the routing key.
   void add_to_stream(std::vector<Group>& groups, const TopicRef& topic, const std::optional<std::string>& name,
-                     const MessageRecord& message, Timestamp now, const std::shared_ptr<Unit>& unit) {
+                     const MessageRecord& message, Timestamp arrived, const std::shared_ptr<Unit>& unit) {
     const bool named =
         name && (services_.routes.belongs(*name, *topic) || services_.routes.belongs_within(*name, *topic));
     const RecordKey key{named ? std::string_view(*name) : message.routing_key, named};
-    add(groups, {topic, {}, false}, key, message, now, unit);
+    add(groups, {topic, {}, false}, key, message, arrived, unit);
   }
 
   void add(std::vector<Group>& groups, const Target& target, const RecordKey& key, const MessageRecord& message,
-           Timestamp now, const std::shared_ptr<Unit>& unit) {
+           Timestamp arrived, const std::shared_ptr<Unit>& unit) {
     const TopicRef& topic = target.topic;
     PartitionId partition;
     if (topic) {
@@ -171,12 +170,12 @@ class Bridge : public Pinned<TopicBridge::base> {
       group = groups.emplace(groups.end(), topic, partition, most);
     }
     if (group->builder.bytes() > kBridgeBatchBytes) flush(*group, unit);
-    if (!encoder_.add_to_topic(group->builder, now, key, message)) {
+    if (!encoder_.add_to_topic(group->builder, arrived, key, message)) {
       flush(*group, unit);
-      if (!encoder_.add_to_topic(group->builder, now, key, message)) {
+      if (!encoder_.add_to_topic(group->builder, arrived, key, message)) {
         // It was confirmed long ago, within amqp.max_message_bytes: the topic takes it beyond its own limit.
         Group alone(topic, partition, BatchBuilder::kMaxBatchBytes);
-        if (encoder_.add_to_topic(alone.builder, now, key, message))
+        if (encoder_.add_to_topic(alone.builder, arrived, key, message))
           return note_added(alone, target), flush(alone, unit);
         return log::warning("amqp", "a message of {} bytes is too large for any topic", message.body.size());
       }

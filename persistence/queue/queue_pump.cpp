@@ -8,6 +8,7 @@
 #include "persistence/queue/queue.hpp"
 
 #include "model/portion.hpp"
+#include "persistence/queue/carrier.hpp"
 
 namespace braid {
 namespace {
@@ -116,6 +117,7 @@ void Queue::watch_head(QueueOutput& out) {
 }
 
 std::int64_t Queue::expires(const MessageReader::Message& message) const {
+  if (settings_.message_ttl_ms == kNothingExpires) return MessageReader::kNever;
   std::int64_t left = message.expiration_ms;
   if (settings_.message_ttl_ms) left = std::min(left, *settings_.message_ttl_ms);
   if (left == MessageReader::kNever || message.arrived.value > MessageReader::kNever - left)

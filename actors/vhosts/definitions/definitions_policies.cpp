@@ -8,6 +8,7 @@
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "model/portion.hpp"
+#include "persistence/queue/carrier.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -170,7 +171,8 @@ std::optional<QueueSettings> DefinitionsKeeper::wanted_settings(const QueueDescr
   const auto name = parse_host_name(queue.name);
   const auto definition = QueueDefinition::decode(queue.definition);
   const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
-  if (!view || !definition || (name->queue == bridge_queue && name->vhost == default_vhost)) return std::nullopt;
+  if (!view || !definition) return std::nullopt;
+  if (name->queue == bridge_queue && name->vhost == default_vhost) return settings_of_carrier();
   const auto rules = check_queue(*definition, queue.name, false);
   const QueuePlace* place = view->find_queue(name->queue);
   if (!rules || !place) return std::nullopt;

@@ -9,6 +9,7 @@
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "model/portion.hpp"
+#include "persistence/queue/carrier.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -144,6 +145,7 @@ void DefinitionsKeeper::start_bridge() {
   if (services_.queues.empty()) return get_ready();
   DeclareQueue request;
   request.name = host_name(default_vhost, bridge_queue);
+  request.settings = settings_of_carrier();
   request.definition = QueueDefinition{true, false, false, {}}.encode();
   const auto host = static_cast<std::uint32_t>(queue_loop(services_, request.name));
   ask(

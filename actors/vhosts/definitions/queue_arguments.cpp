@@ -9,6 +9,7 @@
 
 #include "actors/vhosts/interval.hpp"
 #include "model/byte_io.hpp"
+#include "persistence/queue/carrier.hpp"
 
 namespace braid::amqp {
 
@@ -167,10 +168,10 @@ void set(const Table& table, std::string_view name, std::optional<T>& into) {
 }
 
 QueueSettings settings_of(const QueueDefinition& wanted, QueueType type) {
+  if (type == QueueType::stream) return settings_of_carrier();  // its arguments are its topic's
   const Table table = wanted.table();
   QueueSettings settings;
   settings.durable = wanted.durable;
-  if (type == QueueType::stream) return settings;  // its arguments are its topic's
   settings.auto_delete = wanted.auto_delete;
   settings.dead_letter = table.find("x-dead-letter-exchange").has_value();
   if (const auto single = table.find("x-single-active-consumer")) settings.single_active_consumer = single->as_bool();
