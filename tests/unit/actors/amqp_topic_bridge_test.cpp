@@ -318,6 +318,20 @@ TEST_CASE("a confirmed message does not expire on its way to a topic") {
   CHECK(world.ask_partition<OffsetFound>(partition, FindOffset{}).offset.value == kMessages);
 }
 
+// Retention would stop at it for good. Milliseconds where AMQP has seconds are a common mistake.
+TEST_CASE("a timestamp that is further ahead than its topic allows is not the time of a record") {
+  AmqpWorld world;
+  REQUIRE(world.queue("meters", [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); }) == "ok");
+  const auto now_ms = static_cast<std::uint64_t>(world.machine.loop(0).wall_clock().value);
+  const std::uint64_t soon_s = now_ms / 1000 + 600;
+  world.publish("", "meters", {.body = "milliseconds", .timestamp = now_ms});
+  world.publish("", "meters", {.body = "a clock that is fast", .timestamp = soon_s});
+  world.world.run_for(1000);
+  const auto partition = world.services(0).directory.find("meters")->partitions.at(0).id;
+  const FindOffset first_ahead{static_cast<std::int64_t>(soon_s) * 1000};
+  CHECK(world.ask_partition<OffsetFound>(partition, first_ahead).offset.value == 1);
+}
+
 TEST_CASE("a stream that is declared while one of its name is being deleted has a topic") {
   const auto stream = [](amqp::TableWriter& t) { t.put("x-queue-type", "stream"); };
   AmqpWorld world;
