@@ -47,8 +47,8 @@ void BridgeEncoder::add_header(std::string_view name, std::optional<std::string_
   headers_.push_back({name, value});
 }
 
-bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const RecordKey& key,
-                                 const MessageRecord& message) {
+bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, std::int64_t most_ahead_ms,
+                                 const RecordKey& key, const MessageRecord& message) {
   headers_.clear();
   texts_.clear();
   BasicProperties properties;
@@ -81,8 +81,10 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const R
   if (!message.envelope.empty()) headers_.push_back({header::amqp10, message.envelope});
   constexpr std::uint64_t latest_s = INT64_MAX / 1000;
   // A record's expiration counts from its time, and AMQP's from the arrival whatever the timestamp says.
-  if (!expires && properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s)
-    arrived = Timestamp(static_cast<std::int64_t>(properties.timestamp) * 1000);
+  if (!expires && properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s) {
+    const Timestamp written(static_cast<std::int64_t>(properties.timestamp) * 1000);
+    if (written.value - arrived.value <= most_ahead_ms) arrived = written;
+  }
   return batch.add(arrived, key.text, message.body, headers_);
 }
 

@@ -33,7 +33,9 @@ class BridgeEncoder {
  public:
   /// For a topic or for subscribers. Its properties are headers that everybody understands,
   /// and once more as they came for AMQP readers. False: the batch is full.
-  bool add_to_topic(BatchBuilder& batch, Timestamp arrived, const RecordKey& key, const MessageRecord& message);
+  /// Its timestamp is the record's time if it is at most `most_ahead_ms` later than its arrival.
+  bool add_to_topic(BatchBuilder& batch, Timestamp arrived, std::int64_t most_ahead_ms, const RecordKey& key,
+                    const MessageRecord& message);
   /// The headers that a publication has in a queue, good until the next call.
   std::span<const HeaderView> headers_in_queue(const braid::Publication& publication, Timestamp arrived);
 
