@@ -106,9 +106,10 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
   auto result = http_->send(request);
   // A node that is told to give up the shards starts anew, and may do so before its answer is out. PUT may be repeated.
   if (method == "PUT" && (result ? result->status == 504 : result.error() == httplib::Error::Read))
-    while ((!result || result->status == 503) && std::chrono::steady_clock::now() < until) {
+    while (std::chrono::steady_clock::now() < until) {
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
       result = http_->send(request);
+      if (result && result->status != 503) break;
     }
   if (method != "GET" && result.error() == httplib::Error::Read && !is_encrypted_)
     fail("the request was interrupted: " + address_ + " has not answered, and may have done what it was asked",
