@@ -200,6 +200,8 @@ class Outliving(ShardsCase):
         consumer.assign([TopicPartition("memory", 0, 0)])
         read = lambda count: [(each.offset(), each.value()) for each in consumer.consume(count, PATIENCE_S)]
         self.assertEqual(read(2), [(0, b"a"), (1, b"b")])
+        place = consumer.position([TopicPartition("memory", 0)])
+        self.assertIsNotNone(place[0].leader_epoch)
         yield
         self.assertEqual([self.records(nodes[1], name) for name in ("os", "memory")], [["a", "b"], []])
         self.fill(nodes[1], "memory", ["c"])
@@ -208,3 +210,8 @@ class Outliving(ShardsCase):
         self.only_with_what_it_has(heir, nodes)
         self.fill(heir, "memory", ["d"])
         self.assertEqual(self.kcat(heir, "-C", "-e", "-q", "-t", "memory", "-f", "%o %s"), "2000000 d")
+        # Who has last read two leaders ago is not told of a truncation either.
+        consumer = confluent_kafka.Consumer(kafka_settings([heir], group_id="g", auto_offset_reset="error"))
+        self.addCleanup(consumer.close)
+        consumer.assign(place)
+        self.assertEqual(read(1), [(2_000_000, b"d")])
