@@ -10,11 +10,10 @@ namespace {
 
 constexpr std::int64_t kReservedAtOnce = 1'000'000, kMostOffsetsOfBatch = 2'000'000'000;
 
-Errc fill_log(ShardLog& log, PartitionId partition, Offset end, Durability durability, LeaderEpoch epoch,
-              Timestamp now) {
+Errc fill_log(ShardLog& log, PartitionId partition, Offset end, Durability durability, Timestamp now) {
   for (Offset from; (from = log.state(partition).end) < end;) {
     const auto delta = static_cast<std::int32_t>(std::min(end.value - from.value, kMostOffsetsOfBatch) - 1);
-    const BatchHeader header{.base_offset = from, .partition_leader_epoch = epoch, .last_offset_delta = delta};
+    const BatchHeader header{.base_offset = from, .last_offset_delta = delta};
     const Errc taken = log.append({.partition = partition,
                                    .batch = batch_without_records(header),
                                    .base_offset = from,
@@ -33,12 +32,12 @@ Errc reserve_offsets(ShardLog& log, PartitionId partition, Offset last) {
   const PartitionId reservations = reservations_of(partition);
   if (last < log.state(reservations).end) return Errc::none;
   const Offset end((last.value / kReservedAtOnce + 1) * kReservedAtOnce);
-  const Errc taken = fill_log(log, reservations, end, Durability::sync, LeaderEpoch{-1}, Timestamp{-1});
+  const Errc taken = fill_log(log, reservations, end, Durability::sync, Timestamp{-1});
   return taken == Errc::none ? log.set_log_start(reservations, end, nullptr) : taken;
 }
 
-void pass_reserved_offsets(ShardLog& log, PartitionId partition, LeaderEpoch epoch, Timestamp now) {
-  fill_log(log, partition, log.state(reservations_of(partition)).end, Durability::memory, epoch, now);
+void pass_reserved_offsets(ShardLog& log, PartitionId partition, Timestamp now) {
+  fill_log(log, partition, log.state(reservations_of(partition)).end, Durability::memory, now);
 }
 
 }  // namespace braid

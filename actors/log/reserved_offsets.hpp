@@ -23,7 +23,8 @@ inline constexpr PartitionId owner_of_log(PartitionId log) {
 
 /// Before an append that ends at `last`, which the shard then answers behind the reservation's commit.
 Errc reserve_offsets(ShardLog& log, PartitionId partition, Offset last);
-/// Before residents begin. With the epoch of the leader before, its readers find that their log only goes on.
-void pass_reserved_offsets(ShardLog& log, PartitionId partition, LeaderEpoch epoch, Timestamp now);
+/// Before residents begin, by a batch without records. That has no epoch: it covers the offsets of any number of
+/// leaders, and the readers of each are to find that their log only goes on.
+void pass_reserved_offsets(ShardLog& log, PartitionId partition, Timestamp now);
 
 }  // namespace braid

@@ -209,10 +209,7 @@ void Node::tidy_logs(Services& services) {
       if (!services.find_shard(partition)) {
         if (services.is_replicated()) services.log_of(shard).drop(partition, nullptr);
       } else if (const PartitionId owner = owner_of_log(partition); owner != partition) {
-        const auto place = services.directory.find_partition(owner);
-        pass_reserved_offsets(services.log_of(shard), owner,
-                              services.leader_epoch(*place->topic->partition(place->index)),
-                              services.loop.wall_clock());
+        pass_reserved_offsets(services.log_of(shard), owner, services.loop.wall_clock());
       }
     }
   services.directory.for_each([&](const TopicRef& topic) {

@@ -3,7 +3,8 @@
 // Where one leader's records end and the next one's begin. Every batch says which epoch it was written in, and epochs
 // only grow along a log, so the place is found by bisection over the batches themselves: no table of epochs has to be
 // kept, written and recovered for a million partitions that nobody asks about. A search costs as many reads of one
-// batch as the number of offsets has bits.
+// batch as the number of offsets has bits. A batch without an epoch (reserved_offsets.hpp) counts as of the earliest:
+// an epoch before it may be found to end behind it, which is later than it did, never earlier.
 #pragma once
 
 #include <functional>

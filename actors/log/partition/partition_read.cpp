@@ -18,13 +18,13 @@ namespace {
 /// A log may end without a record: in a gap of batches that were in memory before a start, or in a batch that has none.
 /// Its readers get a marker of no producer at the last offset. A batch without records would not do: kafkajs asks for
 /// that again and again without a pause, and librdkafka does not commit the offset behind it.
-/// It bears the epoch of that batch, or else `epoch`.
+/// It bears the epoch of that batch if that has one, or else `epoch`.
 void mark_bare_end(ReadResult& read, Offset end, LeaderEpoch epoch) {
   if (!read.batches.empty()) {
     if (read.batches.back().size() != kBatchHeaderBytes) return;
     const auto last = read_batch_header(read.batches.back());
     if (!last || last->next_offset() != end) return;
-    epoch = last->partition_leader_epoch;
+    if (last->partition_leader_epoch.value >= 0) epoch = last->partition_leader_epoch;
     read.batches.pop_back();
     read.bytes -= kBatchHeaderBytes;
   }
