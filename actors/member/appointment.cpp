@@ -71,8 +71,10 @@ DataNode as_data_node(const Situation& now) {
   }
   const auto successor = find_successor(now, next.in_sync);
   if (!successor) return next;
-  const bool is_relieved = !now.stops_first && is_welcome_to_lead(now, successor->node) &&
-                           (successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node));
+  // Behind its stop any other serves sooner than it could itself.
+  const bool is_planned = successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node) ||
+                          (now.has_stopped && now.wished != next.replica.node);
+  const bool is_relieved = is_planned && !now.stops_first && is_welcome_to_lead(now, successor->node);
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();
   return now.makes_way || now.has_disk_failed || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }

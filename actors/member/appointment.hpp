@@ -26,6 +26,7 @@ struct Situation {
   bool has_disk_failed = false;                  ///< it serves only until another can
   std::optional<NodeId> wished{};                ///< as its successor, by an operator (relief.hpp)
   bool stops_first = false;                      ///< before it makes way by plan: it has residents
+  bool has_stopped = false;                      ///< for that. It makes way then though the plan has changed
 };
 
 bool is_in_reach(const Situation& now, NodeId node);

@@ -205,7 +205,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                   makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
                   has_disk_failed_};
     now.wished = relief_.wished();
-    now.stops_first = now.serves && !relief_.has_stopped();
+    now.has_stopped = relief_.has_stopped();
+    now.stops_first = now.serves && !now.has_stopped;
     return now;
   }
 

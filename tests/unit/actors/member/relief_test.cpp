@@ -28,7 +28,8 @@ struct Relieved {
             .serves = true,
             .wishes = wishes,
             .wished = relief.wished(),
-            .stops_first = !relief.has_stopped()};
+            .stops_first = !relief.has_stopped(),
+            .has_stopped = relief.has_stopped()};
   }
   Relief::Step look(std::int64_t now_ms) { return relief.look(now(), now_ms); }
   std::int32_t appointed() const { return next_appointment(now()).replica.node.value; }
@@ -59,6 +60,17 @@ TEST_CASE("a data node that is relieved names its successor behind its stop, or 
   CHECK_FALSE(node.relief.has_given_up());
   CHECK(node.look(over_ms + Relief::kNamingMs) == Relief::Step::none);
   CHECK(node.relief.has_given_up());
+}
+
+TEST_CASE("a data node that has stopped makes way though it is undrained, or the wished one has gone", "[member]") {
+  Relieved node;
+  const bool is_drained = GENERATE(true, false);
+  is_drained ? void(node.wishes.drained.insert(NodeId{1})) : node.hear_request_for_third(true);
+  REQUIRE(node.look(0) == Relief::Step::stop);
+  is_drained ? node.wishes.drained.clear() : void(node.catalog.peers.erase(NodeId{3}));
+  CHECK(node.appointed() == 1);
+  node.relief.note_stopped(300);
+  CHECK(node.appointed() == 2);
 }
 
 TEST_CASE("a data node does not stop for a request that it cannot follow, or that was another's", "[member]") {
