@@ -66,7 +66,7 @@ class MemberRequests {
   virtual void look_at_lanes() = 0;
   /// The node stops: it gives up its loans, and nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
-  /// Its replicas have stopped. Behind `hurry`, a data node passes the lead on; else this does nothing.
+  /// Its replicas have stopped. Behind `hurry`, or in a relief, a data node passes the lead on; else nothing.
   virtual void name_successor() = 0;
   virtual void leave(std::function<void()> left) = 0;
 
