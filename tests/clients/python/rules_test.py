@@ -45,6 +45,23 @@ class RulesTest(SecuredCase):
             self.assertEqual(ada.until("a/end"), ["a/open"])
             ada.close()
 
+    def test_nobody_shares_a_subscription_who_would_take_messages_and_not_get_them(self):
+        routes = "[{filter: 'plant/vault/#', topic: vault}, {filter: 'plant/+/heat', topic: heat}, {filter: 'yard/+', topic: heat}]"
+        self.admin("PATCH", "/api/v1/settings", {"settings": {"routes": routes}})
+        for name in ("plant", "vault", "heat", "yard"):
+            self.topic(name)
+        self.user("ada", "read mqtt:#")
+        self.rules("deny user:ada read topic:vault", "deny user:ada read topic:later")
+        for user, refused, granted in (
+                ("ada", ("plant/#", "plant/+/door", "later/#"), ("plant/hall/#", "live/#")),
+                (self.user("bob", "read topic:plant"), ("plant/hall/#",), ("plant/hall/door",)),
+                (self.user("cem", "read topic:heat"), ("yard/#",), ("yard/+",)),
+                (self.user("dan", "read topic:vault"), ("plant/#",), ("plant/vault/#",))):
+            client = self.paho(user)
+            with self.subTest(user):
+                self.assertEqual([client.subscribe("$share/g/" + each) for each in refused + granted],
+                                 [0x87] * len(refused) + [1] * len(granted))
+
     def test_no_detour_leads_into_a_topic(self):
         self.topic("pay")
         self.user("ada", "all queue:jobs*", "all exchange:jobs*", "write exchange:amq.default", "write topic:pay", "write mqtt:pay/%c/#")
