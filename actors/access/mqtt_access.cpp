@@ -5,12 +5,25 @@
 
 #include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
+#include "model/names.hpp"
 
 namespace braid::mqtt {
 
 namespace {
 bool is_for_any_topic(std::string_view filter) {
   return has_wildcard(first_level(filter));
+}
+
+/// The topics that keep names of the filter, or will once they are there.
+std::vector<std::string_view> topics_keeping(std::string_view filter, const std::vector<RouteSetting>& routes) {
+  std::vector<std::string_view> topics;
+  for (const RouteSetting& route : routes) {
+    const security::Overlap overlap = security::filter_overlap(route.filter, filter);
+    if (overlap != security::Overlap::none) topics.push_back(route.topic);
+    if (overlap == security::Overlap::all) return topics;
+  }
+  if (is_valid_topic_name(first_level(filter))) topics.push_back(first_level(filter));
+  return topics;
 }
 }  // namespace
 
@@ -87,11 +100,15 @@ bool Access::may_receive(std::string_view& name) {
 
 security::Decision Access::decide_filter(std::string_view filter, bool shared) const {
   const bool any_topic = is_for_any_topic(filter);
-  const TopicRef topic =
-      any_topic ? nullptr : services_.routes.topic_for(whole_mqtt_name(tenant(), filter), services_.directory);
+  const std::string whole = any_topic ? std::string() : whole_mqtt_name(tenant(), filter);
+  const TopicRef topic = any_topic ? nullptr : services_.routes.topic_for(whole, services_.directory);
   const security::Decision wholly = decide_names(Verb::read, filter, topic);
   if (shared && any_topic)
     if (const auto topics = rights().decide_all_topics(Verb::read); topics.is_forbidden()) return topics;
+  if (shared && !any_topic && wholly)
+    for (const std::string_view each : topics_keeping(whole, services_.settings.routes))
+      if (const auto said = name_within(tenant(), each))  // else no member of the tenant gets them
+        if (const auto kept = rights().decide_kept(Verb::read, filter, *said); !kept) return kept;
   if (wholly || shared || !has_wildcard(filter) || (wholly.rule && wholly.rule->kind == Kind::topic)) return wholly;
   const security::Decision partly = rights().decide_some(Verb::read, filter);
   if (partly || partly.is_forbidden()) return partly;
