@@ -269,6 +269,20 @@ class Transactions(PublishTest):
         channel.tx_commit()
         eventually(lambda: pump(self.connection) or returned, "the returned message")
 
+    def test_a_direct_reply_waits_for_the_commit(self):
+        asking, answering, heard = self.channel(self.connection), self.channel(self.connection), []
+        asking.basic_consume(Replies.NAME, lambda *message: heard.append(message[3]), auto_ack=True)
+        asking.basic_publish("", self.own, b"?", BasicProperties(reply_to=Replies.NAME))
+        self.until_counts(self.using, self.own, 1)
+        address = self.get(answering, self.own).properties.reply_to
+        answering.tx_select()
+        answering.basic_publish("", address, b"taken back")
+        answering.tx_rollback()
+        answering.basic_publish("", address, b"meant")
+        answering.tx_commit()
+        eventually(lambda: pump(self.connection) or b"meant" in heard, "the reply")
+        self.assertEqual(heard, [b"meant"])
+
     def test_a_channel_is_of_one_mode(self):
         self.channel_refuses(406, "channel is not transactional", lambda channel: channel.tx_commit())
         self.channel_refuses(406, "channel is not transactional", lambda channel: channel.tx_rollback())

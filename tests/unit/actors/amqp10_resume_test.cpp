@@ -73,11 +73,35 @@ class ResumingClient final : public StreamHandler {
     request.unsettled = unsettled;
     say(request);
   }
+  /// Behind one link: the broker numbers the session, the links and the transaction in one row.
+  static constexpr std::string_view kTransaction = "4";
+  void declare() {
+    amqp10::Attach request;
+    request.name = "coordinator";
+    request.handle = 1;
+    request.target = amqp10::Value::of(std::string_view("\0\x53\x30\x45", 4));
+    heard_.clear();
+    say(request);
+    REQUIRE(hears(amqp10::Descriptor::flow));
+    ask_coordinator(0, std::string_view("\0\x53\x77\0\x53\x31\x45", 7));
+    REQUIRE(hears(amqp10::Descriptor::disposition));
+  }
+  void discharge(bool fails) {
+    const std::string request("\0\x53\x77\0\x53\x32\xc0\5\2\xa0\1", 11);
+    heard_.clear();
+    ask_coordinator(1, request + std::string(kTransaction) + (fails ? '\x41' : '\x42'));
+  }
   bool hears(amqp10::Descriptor kind) {
     return world_.run_until([&] { return heard_.contains(kind); }, 5000);
   }
 
  private:
+  void ask_coordinator(std::uint32_t id, std::string_view request) {
+    amqp10::Transfer transfer;
+    transfer.handle = 1;
+    transfer.delivery_id = id;
+    say(transfer, request);
+  }
   void on_read(ReceiveBuffer& buffer) override {
     if (!has_header_ && buffer.size() < amqp10::amqp_header.size()) return;
     if (!std::exchange(has_header_, true)) buffer.skip(amqp10::amqp_header.size());
@@ -135,6 +159,12 @@ struct SeparateDeliveries : KafkaWorld {
   }
   void accept(std::uint32_t first, std::uint32_t last) {
     receiver->say(amqp10::Disposition{true, first, last, true, amqp10::State{amqp10::Descriptor::accepted}});
+  }
+  void accept_in_transaction(std::uint32_t last) {
+    receiver->declare();
+    const amqp10::State state{.outcome = amqp10::Descriptor::accepted, .transaction = ResumingClient::kTransaction};
+    receiver->say(amqp10::Disposition{true, 0, last, true, state});
+    world().run_for(1000);
   }
   std::uint64_t delivered() {
     return node().services(0).metrics.amqp_delivered + node().services(1).metrics.amqp_delivered;
@@ -350,6 +380,47 @@ TEST_CASE("an ordered stop waits for the rest of a disposition that is done in p
   }
   REQUIRE(it.receiver->hears(amqp10::Descriptor::close));
   CHECK(it.accepted() == 2 * kSeparate);
+}
+
+TEST_CASE("a transaction of AMQP 1.0 with very many separate deliveries ends without holding up anybody") {
+  constexpr std::uint32_t kSeparate = 120'000;
+  const bool fails = GENERATE(false, true);
+  CAPTURE(fails);
+  SeparateDeliveries it(kSeparate, false);
+  watch_turns(it.machine());
+  it.accept_in_transaction(2 * kSeparate - 1);
+  it.receiver->discharge(fails);
+  REQUIRE(it.receiver->hears(amqp10::Descriptor::disposition));
+  it.world().run_for(1000);
+  check_turns(it.machine());
+  CHECK(it.accepted() == (fails ? kSeparate : 2 * kSeparate));
+  it.receive(kSeparate, false);
+  CHECK(it.world().run_until([&] { return it.delivered() == 3 * kSeparate; }, 10000) == fails);
+}
+
+TEST_CASE("a commit of AMQP 1.0 that has begun is finished, though its client goes or the node stops") {
+  constexpr std::uint32_t kSeparate = 1000;
+  const bool is_lost = GENERATE(true, false);
+  CAPTURE(is_lost);
+  SeparateDeliveries it(kSeparate, false);
+  it.accept_in_transaction(2 * kSeparate - 1);
+  const TinyPortions tiny;
+  it.accept(0, 0);  // as above
+  it.world().run_for(100);
+  hang_disk(it.machine(), true);
+  it.receiver->discharge(false);
+  REQUIRE(it.world().run_until([&] { return it.accepted() > kSeparate; }, 10000));
+  if (is_lost) it.receiver.reset();
+  for (std::size_t loop = 0; loop < it.node().loops() && !is_lost; ++loop) {
+    auto& services = it.node().services(loop);
+    it.world().on(services.loop, [&] { services.sessions.end_all(); });
+  }
+  it.world().run_for(1000);
+  hang_disk(it.machine(), false);
+  if (!is_lost) CHECK(it.receiver->hears(amqp10::Descriptor::disposition));
+  it.world().run_for(10000);
+  CHECK(it.accepted() == 2 * kSeparate);
+  CHECK(it.node().services(0).metrics.amqp_channels + it.node().services(1).metrics.amqp_channels == 0);
 }
 
 TEST_CASE("the rest of a disposition does not get the default outcome when the broker closes the connection") {

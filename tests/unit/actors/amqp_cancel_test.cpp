@@ -2,7 +2,7 @@
 //
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
 // answered at once, and their reads take as long as the disk does. And the end of very many consumers,
-// deliveries or exclusive queues at once.
+// deliveries or exclusive queues at once, and commits that take a while.
 #include <map>
 #include <optional>
 
@@ -57,13 +57,15 @@ class CancellingClient final : public StreamHandler {
     amqp::encode_method(out, channel, method);
     world_.on(loop_, [&] { stream_->write(out.finish()); });
   }
-  /// To the queue "q".
-  void publish(std::size_t messages) {
+  /// To the queues "q", "qq" and so on in turn.
+  void publish(std::size_t messages, std::size_t queues = 1) {
     amqp::BasicPublish method;
-    method.routing_key = "q";
     FrameWriter out(1024);
-    for (std::size_t i = 0; i < messages; ++i)
+    for (std::size_t i = 0; i < messages; ++i) {
+      const std::string queue(1 + i % queues, 'q');
+      method.routing_key = queue;
       amqp::encode_content(out, 1, 131072, method, std::string_view("\0\0", 2), Bytes::literal("x"));
+    }
     world_.on(loop_, [&] { stream_->write(out.finish()); });
     world_.run_for(10);
   }
@@ -73,10 +75,10 @@ class CancellingClient final : public StreamHandler {
     world_.on(loop_, [&] { stream_->write(out.finish()); });
     world_.run_for(10);
   }
-  /// Declares the queue "q"; how many of its messages are ready.
-  std::size_t declare() {
+  /// How many of its messages are ready.
+  std::size_t declare(const std::string& queue = "q") {
     amqp::QueueDeclare method;
-    method.queue = "q";
+    method.queue = queue;
     method.durable = true;
     const std::size_t answers = heard_["queue.declare-ok"];
     say(method);
@@ -331,6 +333,46 @@ TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done
   }
   REQUIRE(client.hears("connection.close", 1));
   CHECK(CancellingClient(it.world(), it.clients).declare() == 0);
+}
+
+TEST_CASE("a commit that has begun is finished, though its client goes or the node stops") {
+  const bool is_lost = GENERATE(true, false);
+  CAPTURE(is_lost);
+  CancelWorld it;
+  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
+  client->hold_separate(1);
+  client->say(amqp::TxSelect{});
+  client->say(amqp::BasicAck{{2}});
+  client->publish(1);
+  hang_disk(it.machine(), true);
+  client->say(amqp::TxCommit{});
+  REQUIRE_FALSE(client->hears("tx.commit-ok", 1));
+  if (is_lost) client.reset();
+  for (std::size_t loop = 0; loop < it.node().loops() && !is_lost; ++loop) {
+    auto& services = it.node().services(loop);
+    it.world().on(services.loop, [&] { services.sessions.end_all(); });
+  }
+  it.world().run_for(100);
+  hang_disk(it.machine(), false);
+  if (!is_lost) CHECK((client->hears("tx.commit-ok", 1) && client->hears("connection.close", 1)));
+  it.world().run_for(3000);
+  CHECK(it.node().services(0).metrics.amqp_connections + it.node().services(1).metrics.amqp_connections == 0);
+  CHECK(CancellingClient(it.world(), it.clients).declare() == 1);
+}
+
+TEST_CASE("a commit of very many messages for many queues in turn holds up nobody") {
+  constexpr std::size_t kQueues = 20, kEach = 500;
+  CancelWorld it;
+  CancellingClient client(it.world(), it.clients);
+  for (std::size_t i = 1; i <= kQueues; ++i) client.declare(std::string(i, 'q'));
+  client.say(amqp::TxSelect{});
+  client.publish(kQueues * kEach, kQueues);
+  REQUIRE(client.declare() == 0);
+  watch_turns(it.machine());
+  client.say(amqp::TxCommit{});
+  REQUIRE(client.hears("tx.commit-ok", 1));
+  check_turns(it.machine());
+  for (std::size_t i = 1; i <= kQueues; ++i) CHECK(client.declare(std::string(i, 'q')) == kEach);
 }
 
 TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back") {
