@@ -79,6 +79,7 @@ struct Transaction {
   std::vector<Bytes> returns;  ///< encoded, for the commit
   std::uint64_t returned_bytes = 0;
   bool is_doomed = false;  ///< a hook has failed with one of its messages
+  bool is_committing = false;
 
   std::uint64_t memory_bytes() const {
     return batches.bytes() + returned_bytes + settlements.size() * sizeof settlements.front();

@@ -170,8 +170,10 @@ void Session::finish_turn() {
   if (phase_ == Phase::ended || !has_stream()) return;
   if (leave_due_) leave();
   send_what_waits();
-  if (!rooms_due_.empty()) grant_room();
   if (!replies_.empty()) send_replies();
+  if (is_lost_) return is_committing() ? void() : end();
+  if (draining_ && is_open()) drain();
+  if (!rooms_due_.empty()) grant_room();
   write_confirms();
   if (!is_between_portions()) flush();
   if (phase_ == Phase::ended) return;
@@ -181,7 +183,7 @@ void Session::finish_turn() {
 }
 
 void Session::flush() {
-  if (!out_ || !has_stream()) return;
+  if (!out_ || !has_stream() || is_lost_) return;
   auto chunks = out_->finish();
   out_.reset();
   last_sent_ms_ = loop().now_ms();
@@ -222,6 +224,8 @@ void Session::drained() {
 void Session::closed(CloseReason reason) {
   if (phase_ != Phase::ended)
     log::debug("amqp", {{"peer", peer_}, {"client", client_name_}}, "connection ended: {}", reason.text());
+  is_lost_ = is_open() && is_committing();
+  if (is_lost_) return;
   phase_ = Phase::ended;
   quit();
 }

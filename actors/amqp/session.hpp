@@ -386,6 +386,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(Channel& channel, const TxSelect& method);
   void handle(Channel& channel, const TxCommit& method);
   void handle(Channel& channel, const TxRollback& method);
+  void commit_publishes(Channel& channel);
+  bool is_committing() const;
   /// `loops`: whose hosts have been sent some so far.
   void commit_settlements(Channel& channel, std::vector<std::uint32_t> loops);
   void roll_back_settlements(Channel& channel);
@@ -412,6 +414,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Phase phase_ = Phase::header;
   bool deaf_ = false;  ///< what comes cannot be understood any more
   bool draining_ = false;
+  bool is_lost_ = false;    ///< the client has gone; it stays until its commits are whole
   bool leave_due_ = false;  ///< connection.close came while channels had work in front of it
   unsigned depth_ = 0;
   Decoder decoder_;

@@ -250,7 +250,7 @@ void Session::drain() {
   }
   if (!is_open()) return end();
   // What was begun is finished first: publishes that wait for the disk hold the end back, and so does half a commit.
-  if (!flights_.empty() || settling_ > 0) return;
+  if (!flights_.empty() || settling_ > 0 || is_committing()) return;
   write_confirms();
   fail_connection(ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
 }

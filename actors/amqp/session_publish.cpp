@@ -298,9 +298,7 @@ void Session::publishes_arrived() {
     return true;
   });
   for (const Waiting& waiting : ready) answered(waiting.channel, waiting.serial, waiting.work);
-  if (!flights_.empty()) return;
-  if (phase_ == Phase::leaving) return go_on_leaving();
-  if (draining_) drain();
+  go_on_leaving();
 }
 
 // -- confirms ---------------------------------------------------------------------------------------------------------

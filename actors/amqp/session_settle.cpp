@@ -56,7 +56,6 @@ void Session::settle_in_next_turn(Channel& channel, std::function<void(Channel&)
     turn([&] {
       --settling_;
       answered(number, serial, rest);
-      if (draining_) drain();
     });
   }));
 }

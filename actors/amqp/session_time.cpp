@@ -70,7 +70,7 @@ Idling Session::idling() const {
 }
 
 bool Session::strand() {
-  if (phase_ != Phase::running) return false;
+  if (phase_ != Phase::running || is_lost_) return false;
   enter([&] {
     flush();
     leave_idle(services_, stream(), access_.give_up_admission(), idling());

@@ -3,7 +3,7 @@
 // Transactions of a channel (1.9): publishes and acknowledgements wait for tx.commit. A commit sends the publishes,
 // waits until they are as durable as their queues promise, then sends the acknowledgements and waits until these are
 // durable as well. As in RabbitMQ it is not atomic over several queues when the broker crashes in between; messages
-// are then delivered again, never lost.
+// are then delivered again, never lost. It is finished when its client goes meanwhile, and before an ordered stop.
 #include <algorithm>
 #include <memory>
 
@@ -27,13 +27,22 @@ void Session::handle(Channel& channel, const TxCommit&) {
   transaction.returned_bytes = 0;
   send_publishes();  // what others of the connection have published goes first
   channel.commit_failed = transaction.is_doomed;
-  // Times to live and delays begin now.
-  const Timestamp now = loop().wall_clock();
-  for (SealedBatch& sealed : transaction.batches.take()) {
-    sealed.set_arrival(now);
+  transaction.is_committing = true;
+  commit_publishes(channel);
+}
+
+bool Session::is_committing() const {
+  return std::any_of(channels_.begin(), channels_.end(), [](const auto& each) {
+    return each.second->transaction && each.second->transaction->is_committing;
+  });
+}
+
+/// Times to live and delays begin now.
+void Session::commit_publishes(Channel& channel) {
+  for (SealedBatch& sealed : channel.transaction->batches.take_portion(loop().wall_clock()))
     send_batch(std::move(sealed));
-  }
   after_publishes(channel, [this](Channel& there) {
+    if (!there.transaction->batches.empty()) return commit_publishes(there);
     if (std::exchange(there.commit_failed, false))
       return fail(there, ReplyCode::precondition_failed, "partial tx completion", TxCommit::info.id);
     commit_settlements(there, {});
@@ -55,6 +64,7 @@ void Session::commit_settlements(Channel& channel, std::vector<std::uint32_t> lo
 
 void Session::sync_settlements(Channel& channel, std::vector<std::uint32_t> loops, bool complete) {
   if (loops.empty()) {
+    channel.transaction->is_committing = false;
     if (!complete) return fail(channel, ReplyCode::precondition_failed, "partial tx completion", TxCommit::info.id);
     return write(channel.number, TxCommitOk{});
   }

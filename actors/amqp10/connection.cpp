@@ -93,19 +93,22 @@ void Connection::on_exit() {
 void Connection::free_elsewhere() {
   std::size_t runs = 0;
   for (const auto& [channel, session] : sessions_) runs += session->unsettled.runs() + session->taken_back.runs();
-  if (runs <= amqp::runs_in_turn) return;
+  for (const auto& [name, each] : transactions_) runs += each.retirements.size();
+  if (runs <= amqp::runs_in_turn && !commit_) return;
   auto all = std::make_shared<std::vector<amqp::Unacknowledged>>();
   for (const auto& [channel, session] : sessions_) {
     all->push_back(std::exchange(session->unsettled, {}));
     all->push_back(std::exchange(session->taken_back, {}));
   }
-  loop().offload([gone = std::move(all)]() mutable { gone.reset(); }, [] {});
+  auto more = std::make_shared<std::pair<decltype(transactions_), decltype(commit_)>>(std::exchange(transactions_, {}),
+                                                                                      std::move(commit_));
+  loop().offload([gone = std::move(all), more = std::move(more)]() mutable { gone.reset(), more.reset(); }, [] {});
 }
 
 void Connection::closed(CloseReason reason) {
   if (phase_ != Phase::ended)
     log::debug("amqp", {{"peer", peer_}, {"client", container_}}, "connection ended: {}", reason.text());
-  is_lost_ = is_open() && has_ledgers_ && flights_ > 0;
+  is_lost_ = is_open() && (commit_ || (has_ledgers_ && flights_ > 0));
   if (is_lost_) return;
   phase_ = Phase::ended;
   quit();
@@ -231,8 +234,8 @@ void Connection::send_what_waits() {
 void Connection::finish_turn() {
   runs_left_ = portion(amqp::runs_in_turn);
   if (phase_ == Phase::ended || !has_stream()) return;
-  if (is_lost_) return flights_ == 0 || !is_open() ? end() : void();
   send_what_waits();  // a drain has to find what came before it
+  if (is_lost_) return (flights_ == 0 && !commit_) || !is_open() ? end() : void();
   // Serving one may touch others.
   for (std::size_t i = 0; i < due_.size(); ++i) {
     Link* link = find(due_[i]);
@@ -307,9 +310,8 @@ void Connection::put_back_pressure() {
   const LimitSettings& limits = services_.settings.limits;
   budget_.set(in_flight_bytes_);
   std::uint64_t kept = kept_bytes_ + sessions_.size() * (sizeof(Session) + kEntryBytes) + scratch_.capacity();
-  for (const auto& [name, each] : transactions_)
-    kept += sizeof each + each.batches.bytes() + each.retirements.capacity() * sizeof(Transaction::Retirement) +
-            each.retired * sizeof(Offset) + each.amended_bytes + each.acquired.capacity() * sizeof(amqp::Held);
+  for (const auto& [name, each] : transactions_) kept += each.memory_bytes();
+  if (commit_) kept += commit_->transaction.memory_bytes();
   kept_.set(this, kept, [this] {
     turn([this] {
       fail({condition::resource_limit_exceeded, "the node is short of memory, and this connection keeps most of it"});

@@ -295,13 +295,18 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   /// Its link ends, and the client has not said one.
   void settle_by_default(const amqp::Held& held);
   void settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment = {});
-  void sync_settlements(const std::vector<Transaction::Retirement>& retirements, std::function<void(bool)> then);
+  void sync_settlements(const std::vector<std::uint32_t>& hosts, std::function<void(bool)> then);
   void confirm_settlements();
   void check_timeouts(Session& session);
   void coordinate(Link& link, const Arrival& arrival, const Message& request);
-  void commit(Link& link, const Arrival& arrival, Transaction transaction);
-  void roll_back(Transaction& transaction);
-  void give_back_acquired(const amqp::Held& acquired);
+  void commit_publishes();
+  void commit_outcomes();
+  /// Null: it went well.
+  void finish_commit(const Error* error);
+  /// In portions.
+  void roll_back(Transaction transaction);
+  /// False: the turn has no runs left for the rest.
+  bool give_back_acquired(const amqp::Held& acquired);
   /// For a frame that is dropped: the transaction that it names lacks it.
   void doom_transaction_of(const Frame& frame);
   void confirm(const Transaction::Retirement& retirement);
@@ -334,7 +339,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   unsigned depth_ = 0, waits_ = 0;
   bool is_paused_ = false, is_draining_ = false, is_counted_ = false, has_said_open_ = false;
   bool has_published_ = false, has_consumed_ = false, has_timeouts_ = false, has_ledgers_ = false;
-  bool is_lost_ = false;  ///< the client has gone; it stays until its ledgers know what was stored
+  bool is_lost_ = false;  ///< the client has gone; it stays until its commit is whole, and its ledgers know it all
   std::optional<FrameWriter> out_;
   Timer timer_, postponed_timer_, browse_timer_, ledger_timer_;
   std::int64_t last_received_ms_ = 0, last_sent_ms_ = 0;
@@ -379,6 +384,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second
   std::size_t confirmations_ = 0;                     ///< earlier turns whose outcomes wait for the disk
   std::map<std::string, Transaction, std::less<>> transactions_;
+  std::unique_ptr<Commit> commit_;
   bool commit_failed_ = false;
 };
 

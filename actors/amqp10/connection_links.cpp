@@ -174,7 +174,7 @@ void Connection::release(Link& link) {
   if (kind == Link::Kind::coordinator)
     for (auto at = transactions_.begin(); at != transactions_.end();) {
       const bool is_its = at->second.coordinator == link.number;
-      if (is_its) roll_back(at->second);
+      if (is_its) roll_back(std::move(at->second));
       at = is_its ? transactions_.erase(at) : std::next(at);
     }
   link.in.unfinished.reset();

@@ -261,9 +261,9 @@ void Connection::drain() {
   is_draining_ = true;
   if (!is_open()) return end();
   // What was read is answered first: publishes that wait for the disk hold the end back, and so does half a
-  // disposition.
+  // disposition or commit.
   send_what_waits();
-  if (flights_ == 0 && tasks_.empty()) fail({condition::connection_forced, "the broker shuts down"});
+  if (flights_ == 0 && tasks_.empty() && !commit_) fail({condition::connection_forced, "the broker shuts down"});
 }
 
 void Connection::give_no_answer(std::string why) {

@@ -4,7 +4,8 @@
 //
 // A receiver that settles second is answered when its outcome is on the disk: what the broker has settled does not come
 // again. A commit sends the publishes, waits until they are as durable as their queues promise, and then does the same
-// with the outcomes. It is not atomic over a crash in between: messages are then delivered again, never lost.
+// with the outcomes. It is not atomic over a crash in between: messages are then delivered again, never lost. It is
+// finished when its client goes meanwhile, and before an ordered stop.
 #include <fmt/format.h>
 
 #include "actors/amqp10/connection.hpp"
@@ -18,6 +19,21 @@ namespace {
 constexpr std::size_t kMostTransactions = 2048;
 /// A request for the sync of outcomes, here and at the hosts.
 constexpr std::uint64_t kSyncBytes = 1024;
+
+void note_host(std::vector<std::uint32_t>& hosts, const amqp::Held& held) {
+  if (held.loop != amqp::stream_loop && std::find(hosts.begin(), hosts.end(), held.loop) == hosts.end())
+    hosts.push_back(held.loop);
+}
+
+/// Takes them from the front for `each`, while there are `runs_left`; true when that was all.
+template <class Each>
+bool take_retirements(std::deque<Transaction::Retirement>& from, std::size_t& runs_left, Each each) {
+  for (; !from.empty() && runs_left > 0; from.pop_front()) {
+    --runs_left;
+    each(from.front());
+  }
+  return from.empty();
+}
 }  // namespace
 
 Settlement settlement_of(const State& state) {
@@ -81,7 +97,7 @@ bool Connection::settle_between(Session& session, const Disposition& disposition
     if (transaction && !disposition.settled && link.in.settles_second)
       write(session.channel, Disposition{false, static_cast<std::uint32_t>(held.first_tag),
                                          static_cast<std::uint32_t>(held.last_tag()), false, state});
-    (transaction ? transaction->retirements : unconfirmed_).push_back(retirement);
+    transaction ? transaction->retirements.push_back(retirement) : unconfirmed_.push_back(retirement);
   });
 }
 
@@ -101,14 +117,9 @@ void Connection::settle(const amqp::Held& held, Settlement settlement, const Byt
   send(access_.queue_host(held.loop), Settle{id(), {range}, amendment});
 }
 
-/// `then(bool)`: whether these are on the disk.
-void Connection::sync_settlements(const std::vector<Transaction::Retirement>& retirements,
-                                  std::function<void(bool)> then) {
+/// `then(bool)`: whether the outcomes that these hosts have been sent are on the disk.
+void Connection::sync_settlements(const std::vector<std::uint32_t>& hosts, std::function<void(bool)> then) {
   send_what_waits();
-  std::vector<std::uint32_t> hosts;
-  for (const Transaction::Retirement& each : retirements)
-    if (each.held.loop != amqp::stream_loop && std::find(hosts.begin(), hosts.end(), each.held.loop) == hosts.end())
-      hosts.push_back(each.held.loop);
   if (hosts.empty()) return then(true);
   const auto all = std::make_shared<Inbound::Parts>(Inbound::Parts{hosts.size()});
   for (const std::uint32_t host : hosts)
@@ -124,7 +135,9 @@ void Connection::confirm_settlements() {
   const std::uint64_t bytes = kSyncBytes + retirements->capacity() * sizeof(Transaction::Retirement);
   in_flight_bytes_ += bytes;
   ++confirmations_;
-  sync_settlements(*retirements, [this, retirements, bytes](bool are_stored) {
+  std::vector<std::uint32_t> hosts;
+  for (const Transaction::Retirement& each : *retirements) note_host(hosts, each.held);
+  sync_settlements(hosts, [this, retirements, bytes](bool are_stored) {
     in_flight_bytes_ -= bytes;
     --confirmations_;
     if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
@@ -183,68 +196,94 @@ void Connection::coordinate(Link& link, const Arrival& arrival, const Message& r
   if (found == transactions_.end())
     return reject(link, arrival, {condition::unknown_transaction, "no such transaction"});
   Transaction transaction = std::move(transactions_.extract(found).mapped());
-  if (!fails && !transaction.is_doomed && transaction.partial == 0)
-    return commit(link, arrival, std::move(transaction));
-  roll_back(transaction);
-  if (fails) return answer(link, arrival, {Descriptor::accepted});
-  reject(
-      link, arrival,
-      {condition::transaction_rollback, "a message of the transaction was rejected, is not whole, or has gone back"});
+  if (!fails && !transaction.is_doomed && transaction.partial == 0) {
+    send_what_waits();  // what was published outside of it goes first
+    commit_failed_ = false;
+    commit_.reset(new Commit{link, arrival, std::move(transaction)});
+    return commit_publishes();
+  }
+  roll_back(std::move(transaction));
+  after_portions([this, &link, arrival, fails] {
+    if (fails) return answer(link, arrival, {Descriptor::accepted});
+    reject(
+        link, arrival,
+        {condition::transaction_rollback, "a message of the transaction was rejected, is not whole, or has gone back"});
+  });
 }
 
-void Connection::commit(Link& link, const Arrival& arrival, Transaction transaction) {
-  send_what_waits();  // what was published outside of it goes first
-  commit_failed_ = false;
-  for (amqp::SealedBatch& sealed : transaction.batches.take()) {
-    sealed.set_arrival(loop().wall_clock());
+void Connection::commit_publishes() {
+  for (amqp::SealedBatch& sealed : commit_->transaction.batches.take_portion(loop().wall_clock()))
     send_batch(std::move(sealed));
-  }
-  const auto rest = std::make_shared<Transaction>(std::move(transaction));
-  after_publishes([this, &link, arrival, rest] {
-    if (commit_failed_) {
-      roll_back(*rest);
-      return reject(link, arrival,
-                    {condition::resource_limit_exceeded,
-                     "a queue did not take a message; others may be stored, and no outcome is applied"});
-    }
-    for (const Transaction::Retirement& each : rest->retirements) settle(each.held, each.settlement, each.amendment);
+  after_publishes([this] {
+    if (!commit_->transaction.batches.empty()) return commit_publishes();
+    if (!commit_failed_) return commit_outcomes();
+    static const Error refused{condition::resource_limit_exceeded,
+                               "a queue did not take a message; others may be stored, and no outcome is applied"};
+    roll_back(std::exchange(commit_->transaction, {}));
+    after_portions([this] { finish_commit(&refused); });
+  });
+}
+
+void Connection::commit_outcomes() {
+  in_portions([this] {
+    return take_retirements(commit_->transaction.retirements, runs_left_, [this](const Transaction::Retirement& each) {
+      settle(each.held, each.settlement, each.amendment);
+      note_host(commit_->hosts, each.held);
+      if (!each.disposition.settled) commit_->unconfirmed.push_back(each);
+    });
+  });
+  after_portions([this] {
     ++waits_;
-    sync_settlements(rest->retirements, [this, &link, arrival, rest](bool are_stored) {
+    sync_settlements(commit_->hosts, [this](bool are_stored) {
       --waits_;
       if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
-      for (const Transaction::Retirement& each : rest->retirements) confirm(each);
-      answer(link, arrival, {Descriptor::accepted});
+      in_portions([this] {
+        return take_retirements(commit_->unconfirmed, runs_left_,
+                                [this](const Transaction::Retirement& each) { confirm(each); });
+      });
+      after_portions([this] { finish_commit(nullptr); });
     });
   });
 }
 
+void Connection::finish_commit(const Error* error) {
+  const std::unique_ptr<Commit> over = std::move(commit_);
+  error ? reject(over->coordinator, over->discharge, *error)
+        : answer(over->coordinator, over->discharge, {Descriptor::accepted});
+  if (is_draining_) drain();
+}
+
 /// What the client has not settled is still its own (4.4.2); the rest has failed once more.
-void Connection::roll_back(Transaction& transaction) {
-  for (const Transaction::Retirement& each : transaction.retirements) {
+void Connection::roll_back(Transaction transaction) {
+  const auto undo = [this](const Transaction::Retirement& each) {
     Link* link = find(each.held.consumer);
-    if (each.disposition.settled || !link || link->kind == Link::Kind::nothing) {
-      settle(each.held, Settlement::requeue);
-      continue;
-    }
+    if (each.disposition.settled || !link || link->kind == Link::Kind::nothing)
+      return settle(each.held, Settlement::requeue);
     link->session.unsettled.put_back(each.held);
     link->out.unsettled += each.held.count;
     touch(*link);
-  }
-  for (const amqp::Held& each : transaction.acquired) give_back_acquired(each);
+  };
+  in_portions([this, undo, rest = std::make_shared<Transaction>(std::move(transaction))] {
+    if (!take_retirements(rest->retirements, runs_left_, undo)) return false;
+    for (; !rest->acquired.empty(); rest->acquired.pop_front())
+      if (!give_back_acquired(rest->acquired.front())) return false;
+    return true;
+  });
 }
 
 /// The acquisition is undone (4.4.3), and the receiver is told that the deliveries are no more.
-void Connection::give_back_acquired(const amqp::Held& acquired) {
+bool Connection::give_back_acquired(const amqp::Held& acquired) {
   Link* link = find(acquired.consumer);
-  if (!link || link->kind == Link::Kind::nothing) return;
-  link->session.unsettled.take_between(acquired.first_tag, acquired.last_tag(), [&](const amqp::Held& held) {
+  if (!link || link->kind == Link::Kind::nothing) return true;
+  link->out.scan.has_returns |= link->out.reads == Outbound::Reads::selection;
+  touch(*link);
+  const auto give_back = [&](const amqp::Held& held) {
     link->out.unsettled -= held.count;
     settle(held, Settlement::requeue);
     confirm(
         {link->session.channel, link->session.serial, held, Settlement::requeue, {.state = {Descriptor::released}}});
-  });
-  link->out.scan.has_returns |= link->out.reads == Outbound::Reads::selection;
-  touch(*link);
+  };
+  return link->session.unsettled.take_between(acquired.first_tag, acquired.last_tag(), runs_left_, give_back);
 }
 
 void Connection::doom_transaction_of(const Frame& frame) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <list>
 #include <map>
 #include <memory>
@@ -187,12 +188,26 @@ struct Transaction {
   };
   LinkNumber coordinator = 0;
   amqp::PublishBatches batches;
-  std::vector<Retirement> retirements;
-  std::vector<amqp::Held> acquired;  ///< that were sent unsettled
-  std::uint64_t retired = 0;         ///< messages
+  std::deque<Retirement> retirements;  ///< not vectors: there may be a million, which these would move at once
+  std::deque<amqp::Held> acquired;     ///< that were sent unsettled
+  std::uint64_t retired = 0;           ///< messages
   std::uint64_t amended_bytes = 0;
   std::uint64_t partial = 0;  ///< deliveries that are not whole; one that ends with its link never is
   bool is_doomed = false;     ///< a message of it was refused, or an outcome came too late
+
+  std::uint64_t memory_bytes() const {
+    return sizeof *this + batches.bytes() + retirements.size() * sizeof(Retirement) + retired * sizeof(Offset) +
+           amended_bytes + acquired.size() * sizeof(amqp::Held);
+  }
+};
+
+/// The one that is under way; no frame is taken meanwhile.
+struct Commit {
+  Link& coordinator;
+  Arrival discharge;
+  Transaction transaction;                               ///< what is left of it
+  std::vector<std::uint32_t> hosts = {};                 ///< that have been sent outcomes
+  std::deque<Transaction::Retirement> unconfirmed = {};  ///< of those, what the client has not settled
 };
 
 }  // namespace braid::amqp10

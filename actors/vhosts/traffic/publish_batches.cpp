@@ -4,11 +4,15 @@
 #include <algorithm>
 #include <cassert>
 
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid::amqp {
 
 namespace {
+
+/// CAF looks through all open requests for each new one and each answer; and a new time needs a new checksum.
+constexpr std::size_t kRequestsInPortion = 256, kBytesInPortion = 4u << 20;
 
 bool overlap(const std::vector<std::uint32_t>& a, const std::vector<std::uint32_t>& b) {
   for (auto x = a.begin(), y = b.begin(); x != a.end() && y != b.end();) {
@@ -18,14 +22,14 @@ bool overlap(const std::vector<std::uint32_t>& a, const std::vector<std::uint32_
   return false;
 }
 
-}  // namespace
-
-void SealedBatch::set_arrival(Timestamp now) {
+void set_arrival(Bytes& batch, Timestamp now) {
   auto header = read_batch_header(batch);
   assert(header && header->base_timestamp == header->max_timestamp);
   header->base_timestamp = header->max_timestamp = now;
   write_batch_header(batch.stamp(), *header);
 }
+
+}  // namespace
 
 bool PublishBatches::add(const VhostView& vhost, std::span<const QueueNumber> queues, const Message& message,
                          Timestamp arrived, const Receipt* receipt) {
@@ -140,6 +144,22 @@ std::vector<SealedBatch> PublishBatches::take() {
   return std::exchange(sealed_, {});
 }
 
+std::vector<SealedBatch> PublishBatches::take_portion(Timestamp now) {
+  for (Open& open : open_) seal(open);
+  open_.clear();
+  std::vector<SealedBatch> some;
+  std::size_t requests = 0, bytes = 0;
+  while (taken_ < sealed_.size() && requests < portion(kRequestsInPortion) && bytes < kBytesInPortion) {
+    SealedBatch& sealed = some.emplace_back(std::move(sealed_[taken_++]));
+    set_arrival(sealed.batch, now);
+    requests += sealed.targets.size();
+    bytes += sealed.batch.size();
+  }
+  sealed_bytes_ -= bytes;
+  if (taken_ == sealed_.size()) clear();
+  return some;
+}
+
 std::uint64_t PublishBatches::bytes() const {
   std::uint64_t bytes = sealed_bytes_;
   for (const Open& open : open_) bytes += open.builder.bytes();
@@ -148,7 +168,8 @@ std::uint64_t PublishBatches::bytes() const {
 
 void PublishBatches::clear() {
   open_.clear();
-  sealed_.clear();
+  sealed_ = std::vector<SealedBatch>();
+  taken_ = 0;
   sealed_bytes_ = 0;
 }
 

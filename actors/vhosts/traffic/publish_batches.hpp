@@ -43,9 +43,6 @@ struct SealedBatch {
   std::vector<Receipt> receipts;
   std::int64_t delay_ms = 0;  ///< not 0: it waits at an exchange, and `targets` is one that says nothing
   std::string delayed_at = {};
-
-  /// All messages of a batch that was gathered in a transaction arrive together. Nobody else has it yet.
-  void set_arrival(Timestamp now);
 };
 
 class PublishBatches {
@@ -65,6 +62,9 @@ class PublishBatches {
                    const Receipt* receipt);
   /// Closes all and gives them away.
   std::vector<SealedBatch> take();
+  /// For the commit of a transaction, which may have a batch for each message: the first of them, as many as a turn
+  /// can send and an actor can wait for. They arrive `now`. Nothing is added until all are taken.
+  std::vector<SealedBatch> take_portion(Timestamp now);
   bool empty() const { return open_.empty() && sealed_.empty(); }
   /// Encoded so far.
   std::uint64_t bytes() const;
@@ -95,6 +95,7 @@ class PublishBatches {
   MessageRecordEncoder encoder_;
   std::vector<Open> open_;
   std::vector<SealedBatch> sealed_;
+  std::size_t taken_ = 0;  ///< of these, in portions
   std::uint64_t sealed_bytes_ = 0;
 };
 
