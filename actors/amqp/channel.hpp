@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "actors/amqp/completion_window.hpp"
+#include "actors/amqp/direct_reply.hpp"
 #include "actors/hooks/fate.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"
@@ -78,11 +79,13 @@ struct Transaction {
   std::uint64_t settled = 0;   ///< of these, deliveries to consumers: until the commit they take up the prefetch
   std::vector<Bytes> returns;  ///< encoded, for the commit
   std::uint64_t returned_bytes = 0;
+  std::deque<DirectReply> replies;
+  std::uint64_t reply_bytes = 0;
   bool is_doomed = false;  ///< a hook has failed with one of its messages
   bool is_committing = false;
 
   std::uint64_t memory_bytes() const {
-    return batches.bytes() + returned_bytes + settlements.size() * sizeof settlements.front();
+    return batches.bytes() + returned_bytes + reply_bytes + settlements.size() * sizeof settlements.front();
   }
 };
 

@@ -399,6 +399,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string reply_address(const Channel& channel) const;
   /// The publish goes to a session, not through a queue. False: it does not look like that.
   bool publish_reply(Channel& channel, const ContentHeader& header);
+  void add_reply(DirectReply reply);
   void send_replies();
   void take_replies(const DirectReplies& message);
   void write_reply(Channel& channel, const DirectReply& reply);

@@ -66,12 +66,21 @@ bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
     channel.publish.mandatory ? return_and_confirm(channel, header.encoded) : confirm_at_once(channel);
     return true;
   }
-  const auto same = [&](const auto& each) { return each.first == address->session; };
-  auto to = std::find_if(replies_.begin(), replies_.end(), same);
-  if (to == replies_.end()) to = replies_.insert(replies_.end(), {address->session, {}});
-  to->second.replies.push_back(std::move(reply));
+  if (Transaction* transaction = channel.transaction.get()) {
+    transaction->reply_bytes += memory_of(reply.routing_key) + memory_of(reply.properties) + memory_of(reply.body);
+    transaction->replies.push_back(std::move(reply));
+    return true;
+  }
+  add_reply(std::move(reply));
   confirm_at_once(channel);
   return true;
+}
+
+void Session::add_reply(DirectReply reply) {
+  const auto same = [&](const auto& each) { return each.first == reply.to.session; };
+  auto to = std::find_if(replies_.begin(), replies_.end(), same);
+  if (to == replies_.end()) to = replies_.insert(replies_.end(), {reply.to.session, {}});
+  to->second.replies.push_back(std::move(reply));
 }
 
 void Session::send_replies() {

@@ -55,9 +55,11 @@ void Session::commit_settlements(Channel& channel, std::vector<std::uint32_t> lo
     if (held.loop == stream_loop) return;
     if (std::find(loops.begin(), loops.end(), held.loop) == loops.end()) loops.push_back(held.loop);
   };
-  if (!take_outcomes(channel.transaction->settlements, each))
+  std::deque<DirectReply>& replies = channel.transaction->replies;
+  for (; !replies.empty() && runs_left_ > 0; --runs_left_, replies.pop_front()) add_reply(std::move(replies.front()));
+  if (!replies.empty() || !take_outcomes(channel.transaction->settlements, each))
     return settle_in_next_turn(channel, [this, loops](Channel& there) { commit_settlements(there, loops); });
-  channel.transaction->settled = 0;
+  channel.transaction->settled = channel.transaction->reply_bytes = 0;
   deliver_parked(channel);
   sync_settlements(channel, std::move(loops), true);
 }
@@ -83,7 +85,8 @@ void Session::handle(Channel& channel, const TxRollback&) {
   transaction.batches.clear();
   transaction.is_doomed = false;
   transaction.returns.clear();
-  transaction.returned_bytes = 0;
+  transaction.replies.clear();
+  transaction.returned_bytes = transaction.reply_bytes = 0;
   roll_back_settlements(channel);
 }
 
