@@ -222,6 +222,18 @@ class AnyNode(ShardsCase):
         self.assertIsNone(self.tries_to_connect(alone))
         self.assertGreater(time.monotonic() - began, 2)
 
+        # Passed on later, the CONNECT of one who has given up would take over the connection that it has made since.
+        def is_let_go_at_once():
+            with socket.create_connection((HOST, alone.ports["mqtt"]), PATIENCE_S) as impatient:
+                began = time.monotonic()
+                impatient.sendall(CONNECT)
+                impatient.shutdown(socket.SHUT_WR)
+                with contextlib.suppress(ConnectionError):
+                    impatient.recv(1)
+                return time.monotonic() - began < 2
+
+        self.assertTrue(any(is_let_go_at_once() for _ in range(3)), "a machine may stall, but not each time")
+
     def test_so_does_a_request_to_the_admin_port(self):
         def declares(node):
             port = http.client.HTTPConnection(HOST, node.ports["http"], PATIENCE_S)
