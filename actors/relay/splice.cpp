@@ -47,6 +47,7 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
 
   /// The beginning of a packet goes on at once, and stays here too: the understudy may get the rest.
   void received(ReceiveBuffer& buffer) override {
+    if (!strand_) return buffer.size() > splice_low_mark ? stream().pause_reading() : void();
     if (buffer.size() > passed_bytes_) strand_->write(buffer.shared().slice(passed_bytes_));
     const auto [bytes, wanted_bytes] = understudy_ ? understudy_->follow(buffer.readable(), briefings_.briefing())
                                                    : Understudy::Followed{buffer.size()};
@@ -108,6 +109,7 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   }
 
   void look(std::int64_t until_ms) {
+    stream().pause_reading();
     if (relay_.services().has_residents) {
       auto own = take_over(stream());
       own->resume_reading();
@@ -120,6 +122,9 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
                     understudy_ != nullptr);
     if (strand && *strand) return join(std::move(*strand));
     if (strand && loop().now_ms() < until_ms) {
+      // To see it give up: passed on later, its CONNECT would take over the connection that it has made since. Clients
+      // of an extension's protocol may say all and go without an answer.
+      if (understudy_) stream().resume_reading();
       next_look_ = after(look_again_ms, [=, this] { look(until_ms); });
       return;
     }
