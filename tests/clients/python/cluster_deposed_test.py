@@ -184,25 +184,33 @@ class Deposed(ShardsCase):
             eventually(lambda: "http on" in one.text().partition("starts again from its journals")[2], one.text)
         self.assertNotIn("finish sessions", one.text())
 
-    def test_one_that_makes_way_refuses_no_durable_subscription_of_amqp_10(self):
-        one, two, _ = self.formed("cluster.spread_leaders=false")
-        durable = composite("source", "/exchanges/amq.topic/news", 2)
-        wire, errors = self.enterContext(contextlib.closing(Wire((HOST, one.ports["amqp"]), opening()))), []
-
-        def subscribe_until_the_end():
-            with contextlib.suppress(ConnectionError):
-                while True:
-                    wire.send(frame("attach", "news", 0, True, None, None, durable, composite("target")), frame("detach", 0, True))
-                    while (answer := wire.next()).name != "detach":
-                        if answer.name in ("close", "gone"):
-                            return
-                    errors.append(answer.fields[2])
-
-        subscribing = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(subscribe_until_the_end)
-        eventually(lambda: errors)
-        eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
-        subscribing.result(PATIENCE_S)
-        self.assertEqual({str(each.value) for each in errors if each is not None}, set())
+    def test_it_refuses_no_publish_and_no_durable_subscription_of_amqp_10_that_it_had_begun(self):
+        """A client tries again what was not answered, and not what was refused. The others may yet answer the first step of
+        each, so each has a second: a stored session, and the definition behind its read index."""
+        one, *others = self.formed("cluster.spread_leaders=false")
+        one.braid("topic", "create", "kept")
+        subscriber = self.mqtt3(one, b"stored", flags=b"\0")
+        subscriber.sendall(packet(0x82, b"\0\1\0\4kept\1"))
+        self.assertEqual(receive(subscriber, 5), b"\x90\3\0\1\1")
+        device = self.enterContext(socket.create_connection((HOST, one.ports["mqtt"]), PATIENCE_S))
+        device.sendall(packet(0x10, b"\0\4MQTT\5\2\0\0\0\0\6device"))
+        receive(device, receive(device, 2)[1])
+        wire = self.enterContext(contextlib.closing(Wire((HOST, one.ports["amqp"]), opening())))
+        wire.up_to("begin")
+        for node in others:
+            node.freeze()
+        wire.send(frame("attach", "news", 0, True, None, None, composite("source", "/exchanges/amq.topic/news", 2), composite("target")))
+        device.sendall(packet(0x32, b"\0\4kept\0\1\0") + packet(0xC0, b""))
+        self.assertEqual(receive(device, 2), b"\xd0\0")  # so it has read them
+        one.freeze()
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+        self.serving(*others)
+        one.process.send_signal(signal.SIGCONT)
+        with self.subTest("MQTT"), contextlib.suppress(ConnectionError):
+            self.assertNotIn(b"\0\1\x80", receive(device, 5))
+        with self.subTest("AMQP"), contextlib.suppress(ConnectionError):
+            self.assertIn(wire.next().name, ("close", "gone"))
 
     def test_a_record_is_not_refused_for_a_schema_that_only_the_successor_has(self):
         one, *others = self.formed("cluster.spread_leaders=false")
