@@ -144,6 +144,15 @@ faults: [{at: 8s, do: crash, node: leader}]
         self.assertGreater(len(set(of("committed", "orders", "generation"))), 1)
         self.assertLessEqual({0, 1_000_000}, set(of("acknowledged", "ticks", "offset")))
 
+    def test_each_term_of_a_data_node_is_one_event_also_when_it_follows_itself(self):
+        """By that the checker knows that what was in memory has gone."""
+        def leaders(nodes, fault):
+            events = self.events(f"{CLIENTS}faults: [{{at: 4s, do: {fault}, node: 1, for: 100ms}}]", f"--nodes={nodes}")
+            return [event["node"] for event in events if event["event"] == "leads"]
+
+        self.assertEqual((leaders(1, "kill"), leaders(1, "pause")), ([1, 1], [1]))
+        self.assertIn(leaders(3, "transfer"), ([1, 2], [1, 3]))
+
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
         self.assertEqual(first, again)
