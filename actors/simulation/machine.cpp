@@ -151,6 +151,13 @@ std::shared_ptr<const cluster::MemberStatus> Machine::status() const {
   return link && !is_stopping_ ? link->status() : nullptr;
 }
 
+/// A node serves once at most: for another term it starts anew.
+std::optional<std::int64_t> Machine::term() const {
+  const auto own = status();
+  const bool serves = own && own->data && own->data->replica == own->replica.replica && own->awaited.empty();
+  return serves ? std::optional(node_starts_) : std::nullopt;
+}
+
 // -- the broker's thread ----------------------------------------------------------------------------------------------
 
 void Machine::run_thread() {
@@ -212,6 +219,11 @@ std::unique_ptr<Signals> Machine::watch(Loop& loop, std::function<void(int)> fir
   signal_ = [&loop, first = std::move(first)] { loop.post([first] { first(SIGTERM); }); };
   deliver_signal();
   return nullptr;
+}
+
+void Machine::node_listens(std::shared_ptr<cluster::MemberLink> link) {
+  link_ = link;
+  ++node_starts_;
 }
 
 void Machine::deliver_signal() {

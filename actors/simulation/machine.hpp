@@ -42,6 +42,8 @@ class Machine final : Process {
   bool is_running() const { return thread_.joinable(); }
   /// As its member sees things; null unless its node listens.
   std::shared_ptr<const cluster::MemberStatus> status() const;
+  /// While it serves as the data node: a number that is another with each time that it does.
+  std::optional<std::int64_t> term() const;
 
  private:
   std::unique_ptr<Loops> make_loops(std::uint16_t count) override;
@@ -52,7 +54,7 @@ class Machine final : Process {
   Result<std::shared_ptr<void>, std::string> lock(const std::string&) override { return std::shared_ptr<void>(); }
   Result<std::unique_ptr<member::MemberNetwork>, std::string> open_member_network(Loop& loop) override;
   std::unique_ptr<Signals> watch(Loop& loop, std::function<void(int)> first) override;
-  void node_listens(std::shared_ptr<cluster::MemberLink> link) override { link_ = link; }
+  void node_listens(std::shared_ptr<cluster::MemberLink> link) override;
   void notify(const std::string& state) override { is_signalled_ &= !state.starts_with("STOPPING"); }
   void keep_secrets() override {}
   void abandon(const std::string& actor) override;
@@ -81,6 +83,7 @@ class Machine final : Process {
   std::optional<std::int64_t> faults_when_well_;  ///< how many there had been, if all was well at the signal
   std::function<void()> signal_;
   std::weak_ptr<cluster::MemberLink> link_;
+  std::int64_t node_starts_ = 0;  ///< also within one process
 };
 
 }  // namespace braid::simulation

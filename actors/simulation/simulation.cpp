@@ -77,10 +77,17 @@ class Run {
     stage_.run_for(kLookMs);
     stage_.may_publish =
         std::ranges::all_of(clients_, [](const auto& it) { return it->is_ready() || it->plan.from_ms != 0; });
-    if (const Machine* leader = cluster_.leader(); leader && std::exchange(leader_, leader) != leader)
-      stage_.record({.kind = Event::Kind::leads, .node = leader->id});
+    if (const Machine* leader = cluster_.leader()) note_leader(*leader);
     if (cluster_.problem().empty()) faults_.note_whole();
     most_led_by_guests_ = std::max(most_led_by_guests_, cluster_.shards_led_by_guests());
+  }
+
+  /// One that follows itself is not appointed again, so that shows only when it serves.
+  void note_leader(const Machine& leader) {
+    const auto term = leader.term();
+    const bool is_new = std::exchange(leader_, &leader) != &leader || (term && term_ && term != term_);
+    if (is_new || term) term_ = term;
+    if (is_new) stage_.record({.kind = Event::Kind::leads, .node = leader.id});
   }
 
   std::string still_awaited() {
@@ -136,6 +143,7 @@ class Run {
   Faults faults_{stage_, cluster_, operator_};
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
+  std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed
   std::int64_t recovery_ms_ = -1, most_led_by_guests_ = 0;
 };
 
