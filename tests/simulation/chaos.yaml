@@ -23,6 +23,7 @@ clients:
     - {name: clerk1, protocol: kafka, subscribe: orders, group: clerks, member: true}
     - {name: clerk2, protocol: kafka, subscribe: orders, group: clerks, member: true}
     - {name: ticker, protocol: mqtt, subscribe: 'orders/#', qos: 1}
+    - {name: tap, protocol: amqp, subscribe: tap, exchange: amq.topic, away: 3s}
   - - {name: bank, protocol: kafka, publish: ledger, transactions: true, every: 400ms, burst: 4}
     - {name: audit, protocol: kafka, subscribe: ledger}
     - {name: wall, protocol: mqtt, subscribe: 'ledger/#', qos: 1}
@@ -40,6 +41,7 @@ clients:
     - {name: alarm, protocol: mqtt, publish: gate/alarm, will: true, every: 1500ms}
     - {name: porter, protocol: mqtt, subscribe: 'gate/+', qos: 1}
     - {name: guest, protocol: mqtt, subscribe: gate/door, retain: true}
+    - {name: diary, protocol: amqp, subscribe: diary, exchange: amq.topic}
   - - {name: boss, protocol: amqp, publish: jobs, every: 200ms, burst: 2, size: [100, 20000]}
     - {name: worker, protocol: amqp, subscribe: jobs}
     - {name: crier, protocol: amqp, publish: all, exchange: news, every: 500ms}

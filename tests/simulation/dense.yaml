@@ -1,4 +1,5 @@
 # As chaos.yaml, with ten times the messages in less time: for what happens only between two commits.
+# Other teams than there have a queue at amq.topic: a publisher that waits for it too may hide what else is late.
 nodes: [3, 3, 3, 5]
 shards: [32, 16, 8, 8, 4, 4, 2, 2, 1]
 duration: 7s
@@ -28,6 +29,7 @@ clients:
   - - {name: bank, protocol: kafka, publish: ledger, transactions: true, every: 40ms, burst: 4}
     - {name: audit, protocol: kafka, subscribe: ledger}
     - {name: wall, protocol: mqtt, subscribe: 'ledger/#', qos: 1}
+    - {name: tap, protocol: amqp, subscribe: tap, exchange: amq.topic, away: 3s}
   # Stored in a topic and in a session; in sessions alone; and as what is retained.
   - - {name: pump, protocol: mqtt, publish: plant/pump, qos: 2, every: 25ms, burst: 2}
     - {name: panel, protocol: mqtt, subscribe: 'plant/#', qos: 2}
@@ -38,6 +40,7 @@ clients:
     - {name: matron, protocol: mqtt, subscribe: $exclusive/house/bell, qos: 1}
     - {name: nurse1, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2}
     - {name: nurse2, protocol: mqtt, subscribe: '$share/nurses/house/bell', qos: 2, away: 3s}
+    - {name: diary, protocol: amqp, subscribe: diary, exchange: amq.topic}
   - - {name: door, protocol: mqtt, publish: gate/door, qos: 1, retain: true, every: 30ms}
     - {name: alarm, protocol: mqtt, publish: gate/alarm, will: true, every: 150ms}
     - {name: porter, protocol: mqtt, subscribe: 'gate/+', qos: 1}
