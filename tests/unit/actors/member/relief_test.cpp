@@ -33,11 +33,11 @@ struct Relieved {
   }
   Relief::Step look(std::int64_t now_ms) { return relief.look(now(), now_ms); }
   std::int32_t appointed() const { return next_appointment(now()).replica.node.value; }
-  void hear_request_for_third(bool is_data_node) {
+  void hear_request_for_third(bool has_started) {
     CatalogChange change;
     change.facts.push_back(
         {Bytes::copy(std::string_view("relief")), Bytes::copy(std::string_view(R"({"node":3,"nonce":9})"))});
-    relief.follow(change, is_data_node, 0);
+    relief.follow(change, has_started ? std::optional(noted.replica) : std::nullopt, 0);
   }
 };
 
@@ -91,9 +91,25 @@ TEST_CASE("a data node does not stop for a request that it cannot follow, or tha
   }
   SECTION("it has made way for it before") {
     node.hear_request_for_third(true);
-    node.relief.follow(CatalogChange{}, false, 0);
+    node.relief.follow(CatalogChange{}, cluster::ReplicaId{NodeId{3}, 100}, 0);
   }
   CHECK(node.look(Relief::kRequestHoldsMs) == Relief::Step::none);
+}
+
+TEST_CASE("a data node that fails before it has followed a request is succeeded by the wished one", "[member]") {
+  Relieved node;
+  node.catalog.leader = node.catalog.replica = cluster::ReplicaId{NodeId{3}, 100};
+  const auto successor = [&] {
+    Situation now = node.now();
+    now.misses_data_node = true;
+    return next_appointment(now).replica.node.value;
+  };
+  REQUIRE(successor() == 2);
+  node.hear_request_for_third(true);
+  CHECK(node.look(Relief::kRequestHoldsMs - 1) == Relief::Step::none);
+  CHECK(successor() == 3);
+  CHECK(node.look(Relief::kRequestHoldsMs) == Relief::Step::none);
+  CHECK(successor() == 2);
 }
 
 }  // namespace braid::member
