@@ -80,7 +80,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     facts_.follow(change);
     tenure_.follow(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
-    relief_.follow(change, is_noted_for_data() && options_.duty != Duty::waiting, loop().now_ms());
+    const bool heeds_requests = noted_ && options_.duty != Duty::waiting;
+    relief_.follow(change, heeds_requests ? std::optional(noted_->replica) : std::nullopt, loop().now_ms());
     if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
     if (change.settings) login_.follow(shared_, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();

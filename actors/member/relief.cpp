@@ -33,25 +33,24 @@ Bytes Relief::request(NodeId successor, std::uint32_t nonce) {
       AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(kReliefFact), Bytes::copy(to_json(value))}}, {}});
 }
 
-void Relief::follow(const CatalogChange& change, bool is_data_node, std::int64_t now_ms) {
-  if (!is_data_node) wished_.reset();
+void Relief::follow(const CatalogChange& change, std::optional<cluster::ReplicaId> data_node, std::int64_t now_ms) {
+  if (std::exchange(data_node_, data_node) != data_node) wished_.reset();
   for (const DefinitionChange& fact : change.facts) {
     if (fact.key.view() != kReliefFact) continue;
     const Json said = parse_json(fact.value.view()).value_or({});
     const auto node = number_of_request(said, "node"), nonce = number_of_request(said, "nonce");
-    if (std::exchange(last_nonce_, nonce) == nonce || !node || !is_data_node) continue;
+    if (std::exchange(last_nonce_, nonce) == nonce || !node || !data_node) continue;
     wished_ = NodeId{static_cast<std::int32_t>(*node)};
     wish_ends_at_ms_ = now_ms + kRequestHoldsMs;
   }
 }
 
 Relief::Step Relief::look(const Situation& now, std::int64_t now_ms) {
-  if (now.noted.replica != now.catalog.replica) return Step::none;
+  if (now.noted.replica != now.catalog.replica || (phase_ == Phase::none && !is_stop_due(now))) {
+    if (now_ms >= wish_ends_at_ms_) wished_.reset();
+    return Step::none;
+  }
   if (phase_ == Phase::none) {
-    if (!is_stop_due(now)) {
-      if (now_ms >= wish_ends_at_ms_) wished_.reset();
-      return Step::none;
-    }
     phase_ = Phase::stopping;
     phase_ends_at_ms_ = now_ms + kStopMs;
     return Step::stop;

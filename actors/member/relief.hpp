@@ -5,7 +5,8 @@
 // succession.hpp, as behind a failure.
 //
 // That it is drained, or none of the wished replicas, the data node sees in the catalog. A transfer is a request there,
-// which only the data node of that moment takes up, and only for a while: so nobody has to clear it away.
+// which holds only for the data node of that moment, and only for a while: so nobody has to clear it away. All nodes
+// note it, since the catalog's leader names the successor if that one fails first.
 //
 // Pure.
 #pragma once
@@ -23,7 +24,8 @@ class Relief {
 
   /// The command. It replaces any other request.
   static Bytes request(NodeId successor, std::uint32_t nonce);
-  void follow(const CatalogChange& change, bool is_data_node, std::int64_t now_ms);
+  /// No `data_node` while this node waits for its first start: what it reads then may be of long ago.
+  void follow(const CatalogChange& change, std::optional<cluster::ReplicaId> data_node, std::int64_t now_ms);
   bool is_last_request(std::uint32_t nonce) const { return last_nonce_ == nonce; }
 
   enum class Step : std::uint8_t { none, stop, name_successor };
@@ -44,6 +46,7 @@ class Relief {
   Phase phase_ = Phase::none;
   std::int64_t phase_ends_at_ms_ = 0, next_try_at_ms_ = 0, wish_ends_at_ms_ = 0;
   std::optional<NodeId> wished_;
+  std::optional<cluster::ReplicaId> data_node_;
   std::optional<std::int64_t> last_nonce_;
 };
 
