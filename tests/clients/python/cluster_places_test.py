@@ -156,17 +156,14 @@ class Places(ShardsCase):
         self.assertEqual(set(self.shards(four)), {one.id, three.id, four.id})
         self.assertEqual(self.records(self.serving(one, three, four), "along"), ["kept"])
 
-    def test_a_move_outlasts_the_new_start_of_the_node_that_is_asked(self):
-        asked = []
-
-        class StartsAnew(http.server.BaseHTTPRequestHandler):
-            """Gives up the first request of each method."""
-
+    def against(self, respond, *words):
+        """Runs a command against an admin port that answers with the status and the body of `respond(method, path)`."""
+        class Port(http.server.BaseHTTPRequestHandler):
             def answer(self):
                 self.rfile.read(int(self.headers["Content-Length"] or 0))
-                body = json.dumps({"nodes": [{"id": 4, "shards": "leader"}]}).encode()
-                self.send_response(200 if self.command in asked else 504)
-                asked.append(self.command)
+                status, said = respond(self.command, self.path)
+                body = json.dumps(said).encode()
+                self.send_response(status)
                 self.send_header("Content-Length", str(len(body)))
                 self.send_header("Connection", "close")
                 self.end_headers()
@@ -177,11 +174,44 @@ class Places(ShardsCase):
             def log_message(self, *_):
                 pass
 
-        server = self.enterContext(http.server.HTTPServer((HOST, 0), StartsAnew))
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        server = self.enterContext(http.server.HTTPServer((HOST, 0), Port))
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         self.addCleanup(server.shutdown)
-        done = run(self.node(1).binary, "partition", "move", "4", "-y", "--broker", f"{HOST}:{server.server_port}")
+        return run(self.node(1).binary, *words, "-y", "--timeout", "10s", "--broker", f"{HOST}:{server.server_port}")
+
+    def test_a_move_outlasts_the_new_start_of_the_node_that_is_asked(self):
+        asked = []
+
+        def gives_up_the_first_of_each(method, _):
+            asked.append(method)
+            return 200 if asked.count(method) > 1 else 504, {"nodes": [{"id": 4, "shards": "leader"}]}
+
+        done = self.against(gives_up_the_first_of_each, "partition", "move", "4")
         self.assertEqual((done.returncode, asked), (0, ["PUT", "PUT", "GET", "GET"]), done.stderr)
+
+    def test_a_command_waits_only_for_what_may_still_come(self):
+        def cluster(state="healthy", leader=1, drain="no", wished=(), ids=(1, 2, 3)):
+            nodes = [{"id": each, "shards": "leader" if each == leader else "in sync", "drain": drain if each == 3 else "no"} for each in ids]
+            return {"state": state, "asked": 3, "wished": wished, "nodes": nodes}
+
+        drain, move, transfer = ("node", "drain", "3"), ("partition", "move", "1", "2", "4"), ("partition", "transfer", "2")
+        for words, code, *states in (
+                (drain, 1, cluster(drain="under way"), cluster()),
+                (drain, 4, cluster(drain="under way"), cluster(ids=(1, 2))),
+                (drain, 0, cluster("waiting", ids=()), cluster("no majority"), cluster(drain="done")),
+                (move, 1, cluster(wished=(1, 2, 4)), cluster("degraded")),
+                (move, 1, cluster(wished=(1, 3, 4))),
+                (move, 0, cluster("waiting"), cluster(wished=(2, 1, 4)), cluster(ids=(1, 2, 4))),
+                (transfer, 1, cluster(), cluster(leader=3)),
+                (transfer, 0, cluster("waiting", leader=3), cluster(), cluster(leader=2, drain="done"))):
+            def respond(method, path):
+                if path != "/api/v1/cluster":
+                    return 503 if path == "/readyz" else 200, {}
+                return 200, states.pop(0) if len(states) > 1 else states[0]
+
+            with self.subTest(words=words, code=code):
+                done = self.against(respond, *words)
+                self.assertEqual((done.returncode, len(states)), (code, 1), done.stderr)
 
     def test_recover_says_when_a_node_lacks_the_messages(self):
         one, two, three = self.formed()
