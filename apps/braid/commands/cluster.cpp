@@ -21,13 +21,12 @@ std::string path_of_node(const Call& call) {
   return "/api/v1/nodes/" + call.operands[0];
 }
 
-/// The answer of `path` once it is as wanted. `otherwise` says what is not so at `--timeout`.
-Json await_state(Call& call, const std::string& path, const std::function<bool(const Json&)>& is_wanted,
-                 const std::string& otherwise) {
+/// The cluster's status once it is as wanted. `otherwise` says what is not so at `--timeout`.
+Json await_cluster(Call& call, const std::function<bool(const Json&)>& is_wanted, const std::string& otherwise) {
   const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
   for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
       // The node that is asked starts anew when it gives up the shards: it says 504, then 503 or nothing.
-      const auto answer = call.admin().exchange("GET", path);
+      const auto answer = call.admin().exchange("GET", "/api/v1/cluster");
       if (answer.status == 504) continue;
       if (answer.status != 200) fail_refused(answer);
       if (Json state = parse_json(answer.body).value_or({}); is_wanted(state)) return state;
@@ -35,6 +34,19 @@ Json await_state(Call& call, const std::string& path, const std::function<bool(c
       if (failure.exit_code != exit_code::unhealthy) throw;
     }
   fail(otherwise, exit_code::unhealthy);
+}
+
+/// Only such a status shows that a request was overruled. A node that has just been started, or has no majority, may
+/// tell of the time before it.
+bool is_up_to_date(const Json& cluster) {
+  return cluster.text("state") == "healthy" || cluster.text("state") == "degraded";
+}
+
+/// Null when there is none.
+Json node_in_cluster(const Json& cluster, std::int64_t id) {
+  for (const Json& node : cluster.items("nodes"))
+    if (number_of(node, "id") == id) return node;
+  return {};
 }
 
 std::int64_t node_named(const std::string& word) {
@@ -118,15 +130,21 @@ void node_status(Call& call) {
 }
 
 void node_drain(Call& call) {
+  const std::int64_t id = node_named(call.operands[0]);
   const std::string path = path_of_node(call), node = "node " + call.operands[0];
   call.confirm("Send the clients of " + node + " to the others?");
   const Json begun = call.ask("PUT", path + "/drain");
   if (call.has("no-wait")) return call.say(begun, node + " is being drained");
-  const auto is_drained = [](const Json& state) { return state.text("drain") == "done"; };
-  call.say(await_state(
-               call, path, is_drained,
-               node + " is still being drained; `braid node status " + call.operands[0] + "` says what it waits for"),
-           node + " is drained");
+  const auto is_drained = [&](const Json& cluster) {
+    const std::string drain = node_in_cluster(cluster, id).text("drain");
+    if (is_up_to_date(cluster) && drain.empty()) fail(node + " was removed meanwhile", exit_code::not_found);
+    if (is_up_to_date(cluster) && drain == "no") fail(node + " was undrained meanwhile");
+    return drain == "done";
+  };
+  const Json cluster = await_cluster(
+      call, is_drained,
+      node + " is still being drained; `braid node status " + call.operands[0] + "` says what it waits for");
+  call.say(node_in_cluster(cluster, id), node + " is drained");
 }
 
 void node_undrain(Call& call) {
@@ -152,11 +170,13 @@ void partition_move(Call& call) {
   const Json begun = call.ask("PUT", "/api/v1/cluster/replicas", Json::Object{{"nodes", nodes}});
   if (call.has("no-wait")) return call.say(begun, "all partitions are being moved to " + these);
   const auto are_there = [&](const Json& cluster) {
-    return nodes_whose_shards(cluster, {"leader", "in sync"}) == wanted &&
-           nodes_whose_shards(cluster, {"behind"}).empty();
+    if (nodes_whose_shards(cluster, {"leader", "in sync"}) == wanted && nodes_whose_shards(cluster, {"behind"}).empty())
+      return true;
+    if (is_up_to_date(cluster) && !std::ranges::is_permutation(cluster.items("wished"), nodes))
+      fail("the move was taken back or replaced meanwhile, or one of its nodes was drained or removed");
+    return false;
   };
-  call.say(await_state(call, "/api/v1/cluster", are_there,
-                       "they are still being moved; `braid cluster status` shows how far"),
+  call.say(await_cluster(call, are_there, "they are still being moved; `braid cluster status` shows how far"),
            "all partitions are on " + these);
 }
 
@@ -166,11 +186,21 @@ void partition_transfer(Call& call) {
   call.confirm("Make " + node + " the data node? Clients have to connect again.");
   const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
   if (call.has("no-wait")) return call.say(begun, node + " is appointed");
+  // The request holds for the data node of its moment, and for eight seconds (actors/member/relief.hpp).
+  const std::int64_t forgotten_at_us = monotonic_us() + 15'000'000;
+  std::optional<std::int64_t> former;
   const auto leads = [&](const Json& cluster) {
-    return nodes_whose_shards(cluster, {"leader"}) == std::set{id} &&
-           call.admin().exchange("GET", "/readyz").status == 200;
+    const auto leaders = nodes_whose_shards(cluster, {"leader"});
+    if (leaders.empty() || !is_up_to_date(cluster)) return false;
+    const std::int64_t leader = *leaders.begin();
+    if (!former) former = leader;
+    if (leader != id && (leader != *former || monotonic_us() >= forgotten_at_us))
+      fail("node " + std::to_string(leader) + " is the data node: another request or a failure has come between");
+    // A drained node is never ready.
+    return leader == id && (node_in_cluster(cluster, number_of(cluster, "asked")).text("drain") != "no" ||
+                            call.admin().exchange("GET", "/readyz").status == 200);
   };
-  call.say(await_state(call, "/api/v1/cluster", leads, node + " does not lead yet; `braid cluster status` says why"),
+  call.say(await_cluster(call, leads, node + " does not lead yet; `braid cluster status` says why"),
            node + " is the data node");
 }
 
