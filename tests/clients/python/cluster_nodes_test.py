@@ -41,6 +41,7 @@ class Forming(ClusterCase):
                 for node in early:
                     node.says(f"waiting for {last.address}:")
                     eventually(lambda: last.address in node.tries("node", "status").stdout)
+                    self.assertEqual(node.tries("node", "status", last.id).returncode, 3, "it cannot know that there is none")
                     self.assertEqual((node.probe("/livez"), node.probe("/readyz")), (200, 503))
                     for change in (["topic", "create", "early"], ["node", "remove", 1], ["cluster", "join-token"]):
                         self.assertIn("does not serve yet", node.tries(*change).stderr)

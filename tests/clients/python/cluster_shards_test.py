@@ -445,6 +445,7 @@ class Copies(ShardsCase):
         two.braid("node", "remove", 1, "--force")
         self.assertEqual([len(each) for each in drained(amqp_channel(self.serving(two)), "work")], [70 << 20])
         eventually(lambda: "lost" in two.tries("health").stderr)
+        self.assertRegex(two.tries("cluster", "status").stdout, "\nproblem of node 2 .* are lost")
         one.ends_with("was removed from the cluster")
 
     def test_damage_is_repaired_from_another_replica(self):
