@@ -119,10 +119,11 @@ AdminError NodeAdmin::data_is_elsewhere() const {
 Json NodeAdmin::describe_cluster() {
   const NodeId own{services_.settings.node_id};
   const auto status = services_.member->status();
-  std::vector<std::string> problems;
+  Json::Array problems, own_problems;
   probe(Probe::healthy, [&](const HealthReport& report) {
     for (const HealthCheck& check : report.checks)
-      if (check.name == "cluster") problems = check.problems;
+      for (const std::string& problem : check.problems)
+        (check.name == "cluster" ? problems : own_problems).emplace_back(problem);
   });
   const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
   const cluster::Traits traits = cluster::traits_of(services_.settings);
@@ -142,7 +143,8 @@ Json NodeAdmin::describe_cluster() {
                       {"version", std::int32_t{status ? status->replica.roster.version() : traits.version}},
                       {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
                       {"wished", std::move(wished)},
-                      {"problems", Json::Array(problems.begin(), problems.end())}};
+                      {"problems", problems},
+                      {"own_problems", std::move(own_problems)}};
 }
 
 void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {

@@ -86,6 +86,8 @@ void cluster_status(Call& call) {
              (answer.items("to_upgrade").empty() ? "" : "; still to upgrade: " + text_of(answer, "to_upgrade"))});
     if (!answer.items("wished").empty()) rows.push_back({"moved to", text_of(answer, "wished")});
     for (const Json& problem : answer.items("problems")) rows.push_back({"problem", text_of(problem)});
+    for (const Json& problem : answer.items("own_problems"))
+      rows.push_back({"problem of node " + text_of(answer, "asked"), text_of(problem)});
     print_table(call.out, rows);
     print_section(call.out, answer.items("nodes"), node_columns);
   });
