@@ -289,6 +289,18 @@ TEST_CASE("what a node waits for does not hide what is wrong with its catalog", 
   CHECK(status.problems().size() == 1);
 }
 
+TEST_CASE("it is a problem when only drained nodes are left for clients", "[member]") {
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  status.wishes.drained = nodes_of({1, 2});
+  CHECK(status.problems().empty());
+  status.replica.roster.rows.pop_back();
+  REQUIRE(status.problems().size() == 1);
+  CHECK_THAT(status.problems().front(), Catch::Contains("braid node undrain"));
+  for (auto& row : status.replica.roster.rows) row.card.traits.is_broker = false;
+  CHECK(status.problems().empty());
+}
+
 TEST_CASE("no client is sent to a data node that says that it does not serve", "[member]") {
   braid::test::KafkaWorld world;
   auto& client = world.client();
