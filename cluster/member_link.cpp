@@ -60,6 +60,11 @@ std::vector<std::string> MemberStatus::problems() const {
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
                     "`braid node remove {0} --force`",
                     data_node()->value));
+  // The last other one may have been removed.
+  const auto is_drained = [this](NodeId node) { return wishes.drained.contains(node); };
+  if (const auto doors = replica.roster.with_role(&Traits::is_broker);
+      !doors.empty() && std::ranges::all_of(doors, is_drained))
+    all.emplace_back("all nodes that would take clients of MQTT and AMQP are drained: `braid node undrain` one");
   // Keepers that have given up the role stay while there would be fewer than three.
   const auto is_enrolled = [this](NodeId node) { return replica.roster.card_of(node) != nullptr; };
   const bool has_three = data && std::ranges::count_if(data->copies, is_enrolled) >= 3;
