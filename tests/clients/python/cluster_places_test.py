@@ -198,6 +198,7 @@ class Places(ShardsCase):
         for words, code, *states in (
                 (drain, 1, cluster(drain="under way"), cluster()),
                 (drain, 4, cluster(drain="under way"), cluster(ids=(1, 2))),
+                (drain, 4, {**cluster(), "nodes": [{"id": 3, "role": "leaving", "drain": "no"}]}),
                 (drain, 0, cluster("waiting", ids=()), cluster("no majority"), cluster(drain="done")),
                 (move, 1, cluster(wished=(1, 2, 4)), cluster("degraded")),
                 (move, 1, cluster(wished=(1, 3, 4))),
