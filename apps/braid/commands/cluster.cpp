@@ -42,10 +42,10 @@ bool is_up_to_date(const Json& cluster) {
   return cluster.text("state") == "healthy" || cluster.text("state") == "degraded";
 }
 
-/// Null when there is none.
+/// Null when there is none, or it was removed and is leaving.
 Json node_in_cluster(const Json& cluster, std::int64_t id) {
   for (const Json& node : cluster.items("nodes"))
-    if (number_of(node, "id") == id) return node;
+    if (number_of(node, "id") == id && node.text("role") != "leaving") return node;
   return {};
 }
 
