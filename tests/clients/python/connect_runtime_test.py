@@ -224,6 +224,24 @@ class Sinks(RuntimeCase):
         self.assertLess(self.http("POST", "/api/v1/topics/in/messages", {"value": "d"})[0], 300)
         eventually(lambda: "d" in self.target.values(), lambda: self.status("out"))
 
+    def test_so_is_one_that_has_grown_past_the_position_since(self):
+        self.start()
+        self.topic("in", durability="memory")
+        self.produce("in", ["a", "b"])
+        self.drained(self.apply(self.target.sink()))
+        for since in ("cde", "fg"):  # past it, and up to the last record that it has read
+            self.braid("connect", "pause", "out")
+            self.broker.restart(by_force=True)
+            self.await_connect()
+            self.publish("in", since)
+            self.braid("connect", "resume", "out")
+            eventually(lambda: since[-1] in self.target.values())
+            self.wait_for("out", lambda it: it["messages"] > 0 and it["lag"] == 0)
+        self.braid("connect", "restart", "out")  # which finds nothing amiss
+        self.publish("in", ["h"])
+        self.drained("out")
+        self.assertEqual("".join(self.target.values()), "abcdefgh")
+
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
     def test_no_handler_is_long_with_many_partitions_and_records(self):
         self.start()
