@@ -18,6 +18,10 @@ std::string place_of_ends(const Input& input) {
   return "ends/" + place_of(Ground::kind_of(input), input);
 }
 
+std::string place_of_landmark(const Input& input) {
+  return "landmark/" + place_of(Ground::kind_of(input), input);
+}
+
 }  // namespace
 
 Turn NodeShare::take_turn(const std::string& connector) {
@@ -75,6 +79,23 @@ void Ground::put_offset(ext::Transaction& transaction, std::string_view kind, co
                         std::int64_t offset) const {
   transaction.put(key(place_of(kind, input)),
                   offset < 0 ? std::nullopt : std::optional(input.topic.id + ' ' + std::to_string(offset)));
+}
+
+std::optional<Ground::Landmark> Ground::landmark(const Input& input, std::int64_t position) const {
+  std::istringstream text(stored(place_of_landmark(input)).value_or(""));
+  std::string topic;
+  std::int64_t its_position = 0;
+  Landmark it;
+  text >> topic >> its_position >> it.offset >> it.time_ms;
+  return text && topic == input.topic.id && its_position == position ? std::optional(it) : std::nullopt;
+}
+
+void Ground::put_landmark(ext::Transaction& transaction, const Input& input, std::int64_t position,
+                          const std::optional<Landmark>& it) const {
+  transaction.put(key(place_of_landmark(input)),
+                  it ? std::optional(input.topic.id + ' ' + std::to_string(position) + ' ' +
+                                     std::to_string(it->offset) + ' ' + std::to_string(it->time_ms))
+                     : std::nullopt);
 }
 
 std::set<std::int64_t> Ground::ends(const Input& input) const {

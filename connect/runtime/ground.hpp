@@ -68,6 +68,14 @@ class Ground {
   /// A topic that was made again under its name has none.
   std::optional<std::int64_t> offset(std::string_view kind, const Input& input) const;
   void put_offset(ext::Transaction& transaction, std::string_view kind, const Input& input, std::int64_t offset) const;
+  /// The last record before a position. Where its offset has another time now, the log has lost its end since.
+  struct Landmark {
+    std::int64_t offset = 0, time_ms = 0;
+  };
+  /// None if the position was moved without it: by a reset, or by a node of an earlier version.
+  std::optional<Landmark> landmark(const Input& input, std::int64_t position) const;
+  void put_landmark(ext::Transaction& transaction, const Input& input, std::int64_t position,
+                    const std::optional<Landmark>& landmark) const;
   /// Of batches that have been on their way to a target that `replaces`, and may still arrive there.
   std::set<std::int64_t> ends(const Input& input) const;
   void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;

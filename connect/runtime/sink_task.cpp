@@ -6,6 +6,9 @@
 //
 // Where a batch replaces one that began there, the shorter batch of a former data node would take records away if it
 // arrived late. So there its end is committed before it is written, and is an end for whoever comes after.
+//
+// A topic that is not synced may lose its end, and give those offsets to other records. So a lane first fetches the
+// landmark of its position.
 #include <algorithm>
 #include <list>
 
@@ -32,7 +35,9 @@ struct Lane {
   };
   Input input;
   std::int64_t read_to;
-  std::set<std::int64_t> ends = {};  ///< that lie ahead, and that no batch goes beyond
+  std::set<std::int64_t> ends = {};               ///< that lie ahead, and that no batch goes beyond
+  std::optional<Ground::Landmark> landmark = {};  ///< the last record that was in a batch
+  bool doubts_position = landmark.has_value();
   std::deque<Part> parts = {};
   std::size_t count = 0, bytes = 0;  ///< in these
   std::uint64_t fetch = 0;           ///< that is under way
@@ -57,8 +62,8 @@ class SinkTask final : public RunningTask {
       if (lanes_.insert(before.extract(key)).inserted) continue;
       const std::int64_t position = ground_.offset(Ground::kind_of(each), each).value_or(0);
       const std::set<std::int64_t> ends = ground_.ends(each);
-      ask_for_more(lanes_[key] =
-                       std::make_shared<Lane>(Lane{each, position, {ends.upper_bound(position), ends.end()}}));
+      ask_for_more(lanes_[key] = std::make_shared<Lane>(Lane{
+                       each, position, {ends.upper_bound(position), ends.end()}, ground_.landmark(each, position)}));
     }
     for (const auto& [key, lane] : before) drop_lane(lane);
     // A batch of nothing opens the driver: what is wrong is known before there is a message.
@@ -123,8 +128,11 @@ class SinkTask final : public RunningTask {
       hungry_.pop_front();
       lane->is_hungry = false;
       if (lane->is_gone) continue;
-      lane->fetch = ground_.broker.fetch(lane->input.topic.name, lane->input.partition, lane->read_to, bytes,
-                                         alive([this, lane](const auto& fetched) { have_fetched(lane, fetched); }));
+      if (std::exchange(lane->doubts_position, false))
+        fetch_landmark(lane);
+      else
+        lane->fetch = ground_.broker.fetch(lane->input.topic.name, lane->input.partition, lane->read_to, bytes,
+                                           alive([this, lane](const auto& fetched) { have_fetched(lane, fetched); }));
     }
   }
 
@@ -136,6 +144,29 @@ class SinkTask final : public RunningTask {
     if (held_bytes() < 2 * room_bytes()) keep(lane, fetched);
     ask_for_more(lane);
     ground_.stirred();
+    advance();
+  }
+
+  void fetch_landmark(const LaneRef& lane) {
+    const auto have_end = [this, lane](const ext::Status&, std::int64_t end) {
+      if (lane->is_gone) return;
+      // There a fetch would wait for a record, whereas that of the position is told that it lies beyond.
+      if (end == lane->landmark->offset) return ask_for_more(lane), advance();
+      lane->fetch = ground_.broker.fetch(lane->input.topic.name, lane->input.partition, lane->landmark->offset, 1,
+                                         alive([this, lane](const auto& fetched) { check_position(lane, *fetched); }));
+    };
+    ground_.broker.find_offset(lane->input.topic.name, lane->input.partition, ext::Broker::kLatest, alive(have_end));
+  }
+
+  /// A landmark that cannot be read, or that retention or compaction has taken, says nothing against it.
+  void check_position(const LaneRef& lane, const ext::Fetched& fetched) {
+    lane->fetch = 0;
+    const auto [offset, time_ms] = *lane->landmark;
+    const bool is_another = !fetched.records.empty() && fetched.records.front().offset == offset &&
+                            fetched.records.front().time_ms != time_ms;
+    if (fetched.status && (is_another || fetched.next <= offset))
+      keep(lane, std::make_shared<ext::Fetched>(ext::Fetched{{}, {}, fetched.first, fetched.first}));
+    ask_for_more(lane);
     advance();
   }
 
@@ -153,8 +184,7 @@ class SinkTask final : public RunningTask {
   void report_jump(const Lane& lane, const ext::Fetched& fetched) {
     if (lane.input.is_replay) return;  // dead letters are discarded on purpose
     const std::string& topic = lane.input.topic.name;
-    if (fetched.next < lane.read_to)
-      ground_.say("its position lies behind the end of " + topic + ", which it reads from the beginning", true);
+    if (fetched.next < lane.read_to) ground_.say(topic + " has lost its end, and is read from the beginning", true);
     if (const std::int64_t gone = fetched.first - lane.read_to; gone > 0) {
       *ground_.missed += gone;
       ground_.say(std::to_string(gone) + " offsets of " + topic + " were deleted before it read them", true);
@@ -163,6 +193,7 @@ class SinkTask final : public RunningTask {
 
   void keep(const LaneRef& lane, const std::shared_ptr<const ext::Fetched>& fetched) {
     report_jump(*lane, *fetched);
+    if (fetched->next < lane->read_to) lane->landmark.reset();
     std::span<const ext::Record> records = fetched->records;
     while (!records.empty() && records.back().offset >= lane->input.until) records = records.first(records.size() - 1);
     if (lane->parts.empty()) filled_.push_back(lane);
@@ -206,6 +237,8 @@ class SinkTask final : public RunningTask {
       for (; taken < part.records.size() && takes(part.records[taken]); ++taken, ++count)
         batch->bytes += payload_bytes(part.records[taken]);
       batch->slices.push_back({part.fetched, part.records.first(taken)});
+      if (taken != 0)
+        lane->landmark = Ground::Landmark{part.records[taken - 1].offset, part.records[taken - 1].time_ms};
       part.records = part.records.subspan(taken);
       batch->next =
           part.records.empty() ? std::min(part.fetched->next, lane->input.until) : part.records.front().offset;
@@ -325,8 +358,9 @@ class SinkTask final : public RunningTask {
     for (std::size_t i = 0; i < whole || letters != 0; ++i) {
       const SinkBatch& batch = *written_[i].batch;
       for (const DeadLetter& each : take_letters(batch, letters)) append_dead_letter(transaction, each);
-      if (i < whole && !written_[i].lane->is_gone)
-        ground_.put_offset(transaction, Ground::kind_of(batch.input), batch.input, batch.next);
+      if (i >= whole || written_[i].lane->is_gone) continue;
+      ground_.put_offset(transaction, Ground::kind_of(batch.input), batch.input, batch.next);
+      ground_.put_landmark(transaction, batch.input, batch.next, written_[i].lane->landmark);
     }
   }
 
