@@ -104,6 +104,15 @@ class Sinks(RuntimeCase):
         self.drained("out")
         self.assertIn("dead-omitted", dict(self.records("connect-dead-out", 1)[0].headers()))
 
+    def test_dead_letters_of_another_connector_are_not_discarded(self):
+        self.start()
+        self.topic("in")
+        self.produce("in", ["poison"])
+        for name in ("out", "other"):
+            self.drained(self.apply(self.target.sink(name, dead_letters="shared")))
+        self.assertIn("those of other too", self.tries("connect", "discard", "out", "--yes").stderr)
+        self.assertEqual(len(self.braid("connect", "letters", "other")), 2)
+
     def test_pause_reset_and_resume_outlive_a_restart(self):
         self.start()
         self.topic("in")
