@@ -151,15 +151,19 @@ void connect_logs(Call& call) {
   }
 }
 
+std::string topic_of_dead_letters(Call& call) {
+  return ask_connect(call, "GET", connector_path(call)).text("dead_letter_topic");
+}
+
 /// Empty when it has never had one.
-std::string path_of_dead_letters(Call& call) {
-  const std::string path =
-      "/api/v1/topics/" + escape_path(ask_connect(call, "GET", connector_path(call)).text("dead_letter_topic"));
+std::string path_of_dead_letters(Call& call, const std::string& topic) {
+  const std::string path = "/api/v1/topics/" + escape_path(topic);
   return call.admin().exchange("GET", path).status == 404 ? "" : path;
 }
 
 void connect_letters(Call& call) {
-  const std::string path = path_of_dead_letters(call), limit = std::to_string(call.number("count", 100, 1, 1000));
+  const std::string path = path_of_dead_letters(call, topic_of_dead_letters(call)),
+                    limit = std::to_string(call.number("count", 100, 1, 1000));
   const Json page = path.empty() ? Json() : call.ask("GET", path + "/messages?from=start&limit=" + limit);
   Json::Array letters;
   for (const Json& each : page.items("messages")) {
@@ -176,7 +180,12 @@ void connect_letters(Call& call) {
 }
 
 void connect_discard(Call& call) {
-  const std::string path = path_of_dead_letters(call);
+  const std::string topic = topic_of_dead_letters(call), path = path_of_dead_letters(call, topic);
+  const Json all = ask_connect(call, "GET", "connectors");
+  for (const Json& each : all.items("connectors"))
+    if (!path.empty() && each.text("dead_letter_topic") == topic && each.text("name") != call.operands[0])
+      fail(topic + " has those of " + each.text("name") + " too; `braid topic trim " + topic +
+           " --before end` deletes all");
   call.confirm("Delete all in the topic of the dead letters of " + call.operands[0] + "?");
   const Json answer = path.empty() ? Json::Object{} : call.ask("POST", path + "/trim", Json::Object{{"before", "end"}});
   call.say(answer, "the dead letters of " + call.operands[0] + " are deleted");
