@@ -10,6 +10,7 @@ import time
 import uuid
 
 import confluent_kafka
+import pika
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
 from authority import Authority
@@ -107,6 +108,19 @@ class Kafka(PeerCase):
         self.assertEqual(places(there), places(here))
         self.connector("kafka-source", self.port, topics="site7.orders")
         self.assertCountEqual(map(whole, self.records("hq.site7.orders", 33)), map(whole, here))
+
+    def test_a_time_that_the_topic_would_refuse_becomes_that_of_the_arrival(self):
+        far, began_ms = self.far_topic(**{"message.timestamp.after.max.ms": str(2**63 - 1)}), int(time.time() * 1000)
+        for number, ahead_ms in enumerate((10**12, -7_200_000, -60_000)):
+            self.far_sender(far, timestamp=began_ms + ahead_ms)([number])
+        self.topic("back", **{"message.timestamp.before.max.ms": "3600000"})
+        self.connector("kafka-source", self.port, topics=far, **{"to.topic": "back"})
+        late, early, kept = (each.timestamp()[1] for each in self.records("back", 3))
+        self.assertTrue(began_ms <= late <= early <= time.time() * 1000, (began_ms, late, early))
+        self.assertEqual(kept, began_ms - 60_000)
+        with pika.BlockingConnection(pika.ConnectionParameters(HOST, self.broker.ports["amqp"])) as connection:  # the same way in
+            connection.channel().basic_publish("amq.topic", "back", "x", pika.BasicProperties(timestamp=5))
+        self.assertGreaterEqual(self.records("back", 4)[3].timestamp()[1], began_ms)
 
     def test_what_the_topic_refuses_is_a_dead_letter_and_a_missing_topic_is_waited_for(self):
         far = unique("late")
