@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/extensions/shard.hpp"
 
+#include "actors/log/partition/batch_check.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
 #include "model/internal_topics.hpp"
@@ -105,7 +106,7 @@ class ShardState::Draft final : public ext::Transaction {
 
   void add(const TopicRef& topic, std::int32_t partition, std::optional<std::string_view> key,
            std::optional<std::string_view> value, std::span<const HeaderView> headers, std::int64_t time_ms = -1) {
-    const Timestamp now = time_ms < 0 ? shard_.it_.loop().wall_clock() : Timestamp(time_ms);
+    const Timestamp now = time_for_topic(topic->settings, Timestamp(time_ms), shard_.it_.loop().wall_clock());
     if (!topic->settings.schemas.any() || topic->internal)
       return add_to_batch(topic, partition, key, value, headers, now);
     Unchecked& waiting = unchecked.try_emplace(topic->name, Unchecked{topic}).first->second;

@@ -169,15 +169,14 @@ class Bridge : public Pinned<TopicBridge::base> {
           topic ? static_cast<std::size_t>(topic->settings.max_message_bytes) : BatchBuilder::kMaxBatchBytes;
       group = groups.emplace(groups.end(), topic, partition, most);
     }
-    // Retention would wait for such a time. Kafka's producers are refused for it, but this has been confirmed.
-    const std::int64_t most_ahead_ms = topic ? topic->settings.timestamp_after_max_ms : INT64_MAX;
+    const TopicSettings* const settings = topic ? &topic->settings : nullptr;
     if (group->builder.bytes() > kBridgeBatchBytes) flush(*group, unit);
-    if (!encoder_.add_to_topic(group->builder, arrived, most_ahead_ms, key, message)) {
+    if (!encoder_.add_to_topic(group->builder, arrived, settings, key, message)) {
       flush(*group, unit);
-      if (!encoder_.add_to_topic(group->builder, arrived, most_ahead_ms, key, message)) {
+      if (!encoder_.add_to_topic(group->builder, arrived, settings, key, message)) {
         // It was confirmed long ago, within amqp.max_message_bytes: the topic takes it beyond its own limit.
         Group alone(topic, partition, BatchBuilder::kMaxBatchBytes);
-        if (encoder_.add_to_topic(alone.builder, arrived, most_ahead_ms, key, message))
+        if (encoder_.add_to_topic(alone.builder, arrived, settings, key, message))
           return note_added(alone, target), flush(alone, unit);
         return log::warning("amqp", "a message of {} bytes is too large for any topic", message.body.size());
       }

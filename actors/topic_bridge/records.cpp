@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "actors/core/record_headers.hpp"
+#include "actors/log/partition/batch_check.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/vhosts/foreign_properties.hpp"
 #include "codecs/mqtt/properties.hpp"
@@ -47,7 +48,7 @@ void BridgeEncoder::add_header(std::string_view name, std::optional<std::string_
   headers_.push_back({name, value});
 }
 
-bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, std::int64_t most_ahead_ms,
+bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, const TopicSettings* topic,
                                  const RecordKey& key, const MessageRecord& message) {
   headers_.clear();
   texts_.clear();
@@ -83,7 +84,7 @@ bool BridgeEncoder::add_to_topic(BatchBuilder& batch, Timestamp arrived, std::in
   // A record's expiration counts from its time, and AMQP's from the arrival whatever the timestamp says.
   if (!expires && properties.has(PropertyFlag::timestamp) && properties.timestamp <= latest_s) {
     const Timestamp written(static_cast<std::int64_t>(properties.timestamp) * 1000);
-    if (written.value - arrived.value <= most_ahead_ms) arrived = written;
+    arrived = topic ? time_for_topic(*topic, written, arrived) : written;
   }
   return batch.add(arrived, key.text, message.body, headers_);
 }

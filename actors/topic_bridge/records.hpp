@@ -13,6 +13,7 @@
 
 #include "actors/routing/interface.hpp"
 #include "actors/vhosts/message_record.hpp"
+#include "config/topic_settings.hpp"
 #include "model/batch_builder.hpp"
 #include "model/record_format.hpp"
 
@@ -33,8 +34,8 @@ class BridgeEncoder {
  public:
   /// For a topic or for subscribers. Its properties are headers that everybody understands,
   /// and once more as they came for AMQP readers. False: the batch is full.
-  /// Its timestamp is the record's time if it is at most `most_ahead_ms` later than its arrival.
-  bool add_to_topic(BatchBuilder& batch, Timestamp arrived, std::int64_t most_ahead_ms, const RecordKey& key,
+  /// Its timestamp is the record's time if the topic takes it, or there is no topic.
+  bool add_to_topic(BatchBuilder& batch, Timestamp arrived, const TopicSettings* topic, const RecordKey& key,
                     const MessageRecord& message);
   /// The headers that a publication has in a queue, good until the next call.
   std::span<const HeaderView> headers_in_queue(const braid::Publication& publication, Timestamp arrived);

@@ -21,13 +21,10 @@ constexpr std::int64_t kForever = std::numeric_limits<std::int64_t>::max();
 struct TimeWindow {
   std::int64_t earliest, latest;
 
-  TimeWindow(const BatchRules& rules)
-      : earliest(rules.topic.timestamp_before_max_ms > rules.now.value
-                     ? 0
-                     : rules.now.value - rules.topic.timestamp_before_max_ms),
-        latest(rules.topic.timestamp_after_max_ms > kForever - rules.now.value
-                   ? kForever
-                   : rules.now.value + rules.topic.timestamp_after_max_ms) {}
+  TimeWindow(const TopicSettings& topic, Timestamp now)
+      : earliest(topic.timestamp_before_max_ms > now.value ? 0 : now.value - topic.timestamp_before_max_ms),
+        latest(topic.timestamp_after_max_ms > kForever - now.value ? kForever
+                                                                   : now.value + topic.timestamp_after_max_ms) {}
 
   /// A record without a time is always taken.
   bool holds(Timestamp at) const { return at.value < 0 || (at.value >= earliest && at.value <= latest); }
@@ -61,7 +58,7 @@ CheckedBatch check_times(const Bytes& batch, CheckedBatch checked, const RecordT
     return refused(Errc::invalid_timestamp, "only the broker may mark a batch with log append time");
   if (rules.topic.timestamp_type == TimestampType::log_append_time) return checked;
   if (times.known && times.latest != checked.header.max_timestamp) checked.max_timestamp = times.latest;
-  const TimeWindow window(rules);
+  const TimeWindow window(rules.topic, rules.now);
   const bool within = times.known ? window.holds(times.earliest) && window.holds(times.latest)
                                   : window.holds(checked.header.max_timestamp);
   if (!within) return time_faults(batch, window);
@@ -69,6 +66,10 @@ CheckedBatch check_times(const Bytes& batch, CheckedBatch checked, const RecordT
 }
 
 }  // namespace
+
+Timestamp time_for_topic(const TopicSettings& topic, Timestamp said, Timestamp now) {
+  return said.value >= 0 && TimeWindow(topic, now).holds(said) ? said : now;
+}
 
 CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules) {
   CheckedBatch checked;

@@ -33,4 +33,8 @@ struct CheckedBatch {
 
 CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules);
 
+/// For a record of a trusted batch, which nobody is left to refuse: the time that came with it if the topic takes that,
+/// else `now`. Retention by age would wait for one that is far ahead, and take one that is far behind at once.
+Timestamp time_for_topic(const TopicSettings& topic, Timestamp said, Timestamp now);
+
 }  // namespace braid
