@@ -81,3 +81,123 @@ TEST_CASE("a consumer is cancelled only when the end of its queue is stored, as 
   hang_disk(world.machine, false);
   CHECK(world.wait([&] { return consumer->cancelled.size() == 1; }));
 }
+
+namespace {
+
+/// The queue "q", whose dead letters go to "dead" by a policy: that is known only as long as the queue is.
+struct LastLettersWorld : AmqpWorld {
+  /// Of a batch each, more than a queue has on their way at once.
+  static constexpr std::uint32_t letters = 100;
+
+  void declare(const amqp::DefineQueue& request) {
+    REQUIRE(queue("dead") == "ok");
+    REQUIRE(bind("dead", "amq.fanout", "") == "ok");
+    const Bytes rules = table([](amqp::TableWriter& t) { t.put("dead-letter-exchange", "amq.fanout"); });
+    const amqp::DefinePolicy policy{"/", "p", "^q$", amqp::PolicyTarget::all, 0, rules};
+    REQUIRE_FALSE(define<amqp::Defined>(policy).refusal);
+    REQUIRE_FALSE(define<amqp::QueueDefined>(request).refusal);
+    place = *vhost().find_queue("q");
+  }
+  /// With a disk that hangs, so that the letters are on their way for as long as the test wants.
+  void reject_all() {
+    for (std::uint32_t i = 0; i < letters; ++i) publish("", "q", {.body = "letter"});
+    StartConsuming consume;
+    consume.queue = place.queue;
+    consume.session = consumer;
+    consume.consumer = 1;
+    REQUIRE(call<ConsumeStarted>(own(), host(), consume).error == QueueErrc::none);
+    REQUIRE(wait([this] { return noted->messages.size() == letters; }));
+    hang_disk(machine, true);
+    tell_from_outside(host(), Settle{consumer.id(), {{place.queue, 1, Offset(0), letters, 0, Settlement::reject}}});
+    world.run_for(50);
+  }
+  template <class Reply, class Request>
+  std::shared_ptr<std::optional<Reply>> define_later(const Request& request) {
+    const auto reply = std::make_shared<std::optional<Reply>>();
+    auto* actor = static_cast<AmqpTestSession*>(caf::actor_cast<caf::abstract_actor*>(own()));
+    machine.loop(0).post([=, this] {
+      actor->enter([&] {
+        ask(
+            actor, services(0).amqp_definitions, Request(request), [reply](const Reply& got) { *reply = got; },
+            [](const caf::error&) {});
+      });
+    });
+    world.run_for(50);
+    return reply;
+  }
+  QueueHost host() { return services(0).queues[place.loop]; }
+  bool is_at_host() { return !call<QueuesDescribed>(own(), host(), DescribeQueues{{place.queue}}).queues.empty(); }
+
+  const std::shared_ptr<AmqpNoted> noted = std::make_shared<AmqpNoted>();
+  const QueueConsumer consumer = session(noted);
+  amqp::QueuePlace place;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(LastLettersWorld, "a queue that ends lets its dead letters leave first") {
+  auto request = queue_request("q", {});
+  SECTION("with its last consumer") {
+    request.auto_delete = true;
+    declare(request);
+    reject_all();
+    end_session(consumer);
+  }
+  SECTION("with its connection") {
+    request.exclusive = true;
+    request.session = consumer;
+    declare(request);
+    reject_all();
+    end_session(consumer);
+  }
+  SECTION("unused") {
+    request.arguments = table([](amqp::TableWriter& t) { t.put("x-expires", 20'000); });
+    declare(request);
+    reject_all();
+    end_session(consumer);
+    world.run_for(20'100);
+  }
+  SECTION("deleted") {
+    declare(request);
+    reject_all();
+    define_later<amqp::QueueDropped>(amqp::DropQueue{"/", "q"});
+  }
+  hang_disk(machine, false);
+  world.run_for(1000);
+  CHECK_FALSE(is_at_host());
+  CHECK(passive("dead").messages == letters);
+}
+
+TEST_CASE_METHOD(LastLettersWorld, "who declares a queue that waits for its last dead letters gets a new one") {
+  auto request = queue_request("q", {});
+  request.auto_delete = true;
+  declare(request);
+  reject_all();
+  end_session(consumer);
+  const auto declared = define_later<amqp::QueueDefined>(request);
+  hang_disk(machine, false);
+  REQUIRE(wait([&] { return declared->has_value(); }));
+  CHECK_FALSE((*declared)->refusal);
+  world.run_for(1000);
+  REQUIRE(vhost().find_queue("q"));
+  CHECK(vhost().find_queue("q")->queue != place.queue);
+  CHECK(passive("dead").messages == letters);
+}
+
+TEST_CASE_METHOD(LastLettersWorld, "dead letters that do not get away keep their queue only for a while") {
+  auto request = queue_request("q", {});
+  request.auto_delete = true;
+  declare(request);
+  reject_all();
+  SECTION("it has ended by itself") {
+    end_session(consumer);
+    CHECK(is_at_host());
+    world.run_for(5000);
+  }
+  SECTION("not at all for who waits for no answer, as when its virtual host goes") {
+    tell_from_outside(host(), DeleteQueue{place.queue});
+    world.run_for(50);
+  }
+  CHECK_FALSE(is_at_host());
+  hang_disk(machine, false);
+}
