@@ -21,8 +21,6 @@ constexpr std::int64_t kRestMs = 2000;
 constexpr std::uint64_t kLeastCachedBytes = 16u << 20, kMostCachedBytes = 64u << 20;
 /// Of a million queues those that are looked after in a turn.
 constexpr std::size_t kQueuesPerLook = 200;
-/// To delete a queue (RequestGate).
-constexpr std::size_t kStepsPerEnd = 20;
 
 }  // namespace
 
@@ -42,6 +40,7 @@ QueueHost spawn_queue_host(QueueServices& services) {
 void QueueHostActor::on_exit() {
   sessions_.clear();
   listeners_ = {};
+  endings_.clear();
   gate_.clear();
   Pinned::on_exit();
 }
@@ -144,6 +143,11 @@ QueueDescription QueueHostActor::describe(const Row& row) const {
 void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared> promise) {
   if (const auto known = by_name_.find(request.name); known != by_name_.end()) {
     Row& row = *known->second;
+    if (endings_.contains(row.id))  // who was told that it is there would lose it a moment later
+      return behind_letters(row.id,
+                            [this, request, held = std::make_shared<Promise<QueueDeclared>>(std::move(promise))] {
+                              declare(request, std::move(*held));
+                            });
     used(row);
     if (!row.creating.empty()) return row.creating.push_back(std::move(promise));
     return promise.deliver(declared(row, false));
@@ -213,6 +217,14 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
 }
 
 void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> promise) {
+  // Who waits for no answer counts on the next SyncSettlements: its virtual host has gone, and all its exchanges.
+  if (!promise.pending()) return remove_now(request, std::move(promise));
+  behind_letters(request.queue, [this, request, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))] {
+    remove_now(request, std::move(*held));
+  });
+}
+
+void QueueHostActor::remove_now(const DeleteQueue& request, Promise<QueueEmptied> promise) {
   Row* row = find(request.queue);
   if (!row)
     return when_ends_are_stored([held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))](QueueErrc error) {
@@ -371,88 +383,9 @@ void QueueHostActor::delete_if_unused(QueueId queue) {
     used(*row);
   row->used_ms = std::max(row->used_ms, clients_came_ms_.value_or(loop().now_ms()));
   if (loop().now_ms() - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
-  erase(*row, [](Errc) {});
-}
-
-// -- the end ----------------------------------------------------------------------------------------------------------
-
-void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
-  gate_.spend(kStepsPerEnd);
-  const QueueId id = row.id;
-  Shard& shard = *row.shard;
-  Tombstone tombstone{{id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
-  const bool stored = row.is_stored();
-  if (row.active) {
-    tombstone.consumers = std::make_shared<std::set<ConsumerKey>>(std::move(row.active->consumers));
-    for (const ConsumerKey& key : row.active->queue.all_known()) forget(id, key);
-    loaded_bytes_ -= row.active->loaded_bytes;
-    active_.erase(id);
-    for (const std::uint64_t token : row.active->gets) {
-      MessageGot gone;
-      gone.error = QueueErrc::unknown_queue;
-      if (auto get = gets_.extract(token)) get.mapped().promise.deliver(std::move(gone));
-    }
-  }
-  if (row.exclusive_to != 0)
-    if (const auto session = sessions_.find(row.exclusive_to); session != sessions_.end())
-      session->second.exclusive.erase(id);
-  for (auto& promise : row.creating) {
-    QueueDeclared gone;
-    gone.error = QueueErrc::storage_failed;
-    promise.deliver(std::move(gone));
-  }
-  unstored_bytes_ -= row.unstored_bytes;
-  count_amendments(row, 0);
-  defined_.set(defined_.bytes() - row.defined_bytes());
-  if (!is_session_queue(id)) by_name_.erase(row.queue.name);
-  shard.rows.erase(id);
-  rows_.erase(id);
-  if (!stored) {
-    finish_end(tombstone);
-    return erased(Errc::none);
-  }
-  ++unstored_tombstones_;
-  put_tombstone(tombstone, std::move(erased));
-}
-
-/// With its definition all that the state says of the queue is void.
-void QueueHostActor::put_tombstone(Tombstone tombstone, std::function<void(Errc)> finished) {
-  put(shards_.at(shard_of(tombstone.of.queue)), {{encode_key({'D', tombstone.of.queue}), std::nullopt}},
-      [this, tombstone, finished = std::move(finished)](Errc error) {
-        if (error != Errc::none) return failed_tombstones_.push_back(tombstone), finished(error);
-        --unstored_tombstones_;
-        finish_end(tombstone);
-        finished(error);
-      });
-}
-
-void QueueHostActor::when_ends_are_stored(std::function<void(QueueErrc)> stored) {
-  if (unstored_tombstones_ == 0) return stored(QueueErrc::none);
-  when_synced([stored](Errc error) { stored(error == Errc::none ? QueueErrc::none : QueueErrc::unknown_outcome); });
-}
-
-/// The logs go, and what the owner keeps for the queue, only when it cannot come back. Should the power fail between,
-/// they go at the next start.
-void QueueHostActor::finish_end(const Tombstone& tombstone) {
-  tell_owner(tombstone.of);
-  // Not before the owner: a client may answer this by declaring all again.
-  if (tombstone.consumers) cancel_consumers(tombstone.of.queue, tombstone.consumers);
-  drop_logs(shards_.at(shard_of(tombstone.of.queue)), tombstone.of.queue, tombstone.max_priority);
-}
-
-void QueueHostActor::tell_owner(const QueueGone& gone) {
-  if (const auto& listener = listeners_[static_cast<std::size_t>(gone.owner)]) send(listener, gone);
-}
-
-void QueueHostActor::retry_tombstones() {
-  for (const Tombstone& tombstone : std::exchange(failed_tombstones_, {})) put_tombstone(tombstone, [](Errc) {});
-}
-
-void QueueHostActor::drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority) {
-  for (unsigned priority = 0; priority <= max_priority; ++priority) {
-    const PartitionId partition = queue_partition(queue, static_cast<std::uint8_t>(priority));
-    if (shard.logs->knows(partition)) shard.logs->drop(partition, [](Errc) {});
-  }
+  behind_letters(queue, [this, queue, used_ms = row->used_ms] {
+    if (Row* unused = find(queue)) unused->used_ms == used_ms ? erase(*unused, [](Errc) {}) : watch_expiry(*unused);
+  });
 }
 
 // -- sessions ---------------------------------------------------------------------------------------------------------
@@ -482,7 +415,10 @@ void QueueHostActor::clean_up(const EndedSession& ended) {
   while (!consumers.empty() || !exclusive.empty()) {
     if (gate_.steps_left() == 0) return gate_.when_open(this, ended, &QueueHostActor::clean_up);  // behind who waits
     if (consumers.empty()) {
-      if (Row* row = find(exclusive.extract(exclusive.begin()).value())) erase(*row, [](Errc) {});
+      const QueueId queue = exclusive.extract(exclusive.begin()).value();
+      behind_letters(queue, [this, queue] {
+        if (Row* row = find(queue)) erase(*row, [](Errc) {});
+      });
       continue;
     }
     const auto had = consumers.extract(consumers.begin()).value();

@@ -8,7 +8,8 @@
 // batch for all queues; nobody waits for that but SyncSettlements and the ordered end. The acknowledged front of a log
 // goes a little later, by moving its log start.
 //
-//   host.cpp           start, definitions, life and end of queues
+//   host.cpp           start, definitions, life of queues
+//   host_end.cpp       their end
 //   host_publish.cpp   messages in
 //   host_sessions.cpp  the same for queues of sessions, which nobody declares
 //   host_consume.cpp   messages out
@@ -111,6 +112,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::vector<Promise<QueueDeclared>> creating;  ///< waiting until the definition is on the disk
 
     bool is_stored() const { return queue.settings.durable && exclusive_to == 0; }
+    bool has_letters_leaving() const { return active && active->queue.has_letters_leaving(); }
     std::uint64_t defined_bytes() const { return sizeof(Row) + queue.name.size() + queue.definition.size(); }
   };
   struct Session {
@@ -138,6 +140,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint8_t max_priority = 0;
     std::shared_ptr<std::set<ConsumerKey>> consumers = {};  ///< null: it was at rest
   };
+  /// A queue whose end waits for its dead letters. It goes on as before meanwhile.
+  struct Ending {
+    std::vector<std::function<void()>> waiting;
+    Timer patience;
+  };
   struct PublishJob;
   struct SessionBatch;
   struct StoreJob;
@@ -151,6 +158,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void declare(const DeclareQueue& request, Promise<QueueDeclared> promise);
   void change(const ChangeQueue& request, Promise<QueueChanged> promise);
   void remove(const DeleteQueue& request, Promise<QueueEmptied> promise);
+  void remove_now(const DeleteQueue& request, Promise<QueueEmptied> promise);
   void purge(const PurgeQueue& request, Promise<QueueEmptied> promise);
   /// Answers when it is durable that so many have left it.
   void emptied(Row& row, std::uint64_t messages, Promise<QueueEmptied> promise);
@@ -162,16 +170,6 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   QueueDescription describe(const Row& row) const;
   Active& activate(Row& row);
   void rest(Row& row);
-  /// The queue is gone at once; `done` when its definition is, too.
-  void erase(Row& row, std::function<void(Errc)> done);
-  void put_tombstone(Tombstone tombstone, std::function<void(Errc)> done);
-  /// For what rests on a queue's absence: `stored` when none of those that have gone can come back, or with an error.
-  void when_ends_are_stored(std::function<void(QueueErrc)> stored);
-  void finish_end(const Tombstone& tombstone);
-  void tell_owner(const QueueGone& gone);
-  /// Each tick, and before anybody is told that a queue is gone or its name is another's.
-  void retry_tombstones();
-  void drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority);
   void used(Row& row);
   void watch_expiry(Row& row);
   void delete_if_unused(QueueId queue);
@@ -182,6 +180,22 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void clean_up(const EndedSession& ended);
   /// Looks after the queues that are in use, from this one on, some each turn.
   void tick(QueueId from);
+
+  // host_end.cpp
+  /// `then` when its dead letters have left, mostly at once, and behind who waits for that already. The queue may have
+  /// gone by then, or be in use again.
+  void behind_letters(QueueId queue, std::function<void()> then);
+  void go_on_ending(const QueueId& queue);
+  /// The queue is gone at once; `done` when its definition is, too.
+  void erase(Row& row, std::function<void(Errc)> done);
+  void put_tombstone(Tombstone tombstone, std::function<void(Errc)> done);
+  /// For what rests on a queue's absence: `stored` when none of those that have gone can come back, or with an error.
+  void when_ends_are_stored(std::function<void(QueueErrc)> stored);
+  void finish_end(const Tombstone& tombstone);
+  void tell_owner(const QueueGone& gone);
+  /// Each tick, and before anybody is told that a queue is gone or its name is another's.
+  void retry_tombstones();
+  void drop_logs(Shard& shard, QueueId queue, std::uint8_t max_priority);
 
   // host_publish.cpp
   void publish(const PublishToQueues& request, Promise<Published> promise);
@@ -316,6 +330,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     Errc error = Errc::none;  ///< of one of them
   };
   std::deque<Sync> syncs_;
+  std::map<QueueId, Ending> endings_;
   std::vector<Tombstone> failed_tombstones_;
   std::size_t unstored_tombstones_ = 0;  ///< those, and the ones under way
   BudgetShare loaded_memory_;

@@ -123,17 +123,20 @@ void QueueHostActor::take_back(QueueId id, const ConsumerKey& key, bool counted,
 void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
   gate_.spend(row.active->queue.places_of_consumers() / kConsumersPerStep);
   row.active->consumers.erase(key);
-  if (row.active->consumers.empty() && row.had_consumers && row.queue.settings.auto_delete) {
-    // Nobody waits for this end, and its client may declare and bind again before the disk has it.
-    if (row.is_stored()) tell_owner({row.id, row.queue.name, row.queue.owner});
-    return erase(row, [](Errc) {});
-  }
   used(row);
   if (row.active->consumers.empty()) watch_expiry(row);
   // Without a consumer the position says again how far it has got.
   if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->queue.touch_positions();
   mark_dirty(row);
   schedule_pump(row);
+  if (!row.active->consumers.empty() || !row.had_consumers || !row.queue.settings.auto_delete) return;
+  behind_letters(row.id, [this, id = row.id] {
+    Row* left = find(id);
+    if (!left || (left->active && !left->active->consumers.empty())) return;
+    // Nobody waits for this end, and its client may declare and bind again before the disk has it.
+    if (left->is_stored()) tell_owner({id, left->queue.name, left->queue.owner});
+    erase(*left, [](Errc) {});
+  });
 }
 
 void QueueHostActor::cancel_consumers(QueueId queue, const std::shared_ptr<std::set<ConsumerKey>>& consumers) {
@@ -272,6 +275,7 @@ void QueueHostActor::pump_all() {
     if (!row || !row->active) continue;
     row->active->pumping = false;
     pump(*row);
+    if (endings_.contains(id) && !row->has_letters_leaving()) gate_.when_open(this, id, &QueueHostActor::go_on_ending);
   }
   pumping_now_.clear();
 }

@@ -174,6 +174,10 @@ class Queue {
   std::size_t places_of_consumers() const { return holders_.size(); }
   /// Nothing is going on, and nothing will by itself.
   bool idle() const;
+  /// Dead letters wait for their turn or are on their way; not those that nobody has wanted.
+  bool has_letters_leaving() const {
+    return dead_taken_ && (!dead_.empty() || !dead_sent_.empty() || !dead_put_off_.empty());
+  }
   /// All that the log has is ready, and was never delivered: there is nothing to know beside the log.
   bool is_plain() const;
 

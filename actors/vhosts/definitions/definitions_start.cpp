@@ -80,10 +80,7 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
   if (!rules) {
     log::warning("amqp", "a queue that belongs to no virtual host is deleted");
     ++told_ends_;
-    ask(
-        this, services_.queues[loop_index], DeleteQueue{queue.queue}, [](const QueueEmptied&) {},
-        [](const caf::error&) {});
-    return;
+    return tell_from_outside(services_.queues[loop_index], DeleteQueue{queue.queue});
   }
   QueuePlace place{queue.queue,
                    loop_index,
