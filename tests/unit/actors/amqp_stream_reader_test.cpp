@@ -23,6 +23,23 @@ struct StreamWorld : AmqpWorld {
   void lead(bool leads) {
     for (std::size_t i = 0; i < loops; ++i) services(i).has_residents = leads;
   }
+  void append_to(std::size_t partition) {
+    BatchBuilder batch;
+    ByteWriter properties;
+    amqp::encode_properties(properties, {});
+    const std::string_view body = "next";
+    amqp::MessageRecordEncoder encoder;
+    REQUIRE(encoder.add(batch, machine.loop(0).wall_clock(),
+                        {.exchange = "",
+                         .routing_key = "stream",
+                         .properties = properties.view(),
+                         .expiration = {},
+                         .body = std::span(&body, 1)}));
+    AppendBatch append;
+    append.batch = batch.finish();
+    REQUIRE(ask_partition<Appended>(services(0).directory.find("stream")->partitions.at(partition).id, append).error ==
+            Errc::none);
+  }
 
   TopicRef topic;
   const std::shared_ptr<AmqpNoted> heard = std::make_shared<AmqpNoted>();
@@ -36,21 +53,20 @@ TEST_CASE_METHOD(StreamWorld, "a consumer at next gets what follows its confirma
   const amqp::StreamReader reader = read_next();
   call<amqp::StreamBegun>(own(), reader, amqp::AwaitStream{});
   lead(true);
-  BatchBuilder batch;
-  ByteWriter properties;
-  amqp::encode_properties(properties, {});
-  const std::string_view body = "next";
-  amqp::MessageRecordEncoder encoder;
-  REQUIRE(encoder.add(batch, machine.loop(0).wall_clock(),
-                      {.exchange = "",
-                       .routing_key = "stream",
-                       .properties = properties.view(),
-                       .expiration = {},
-                       .body = std::span(&body, 1)}));
-  AppendBatch append;
-  append.batch = batch.finish();
-  REQUIRE(ask_partition<Appended>(topic->partitions[0].id, append).error == Errc::none);
+  append_to(0);
   CHECK(wait([this] { return heard->messages.size() == 1; }));
+}
+
+TEST_CASE_METHOD(StreamWorld, "a consumer of a stream reads partitions that are added, from their start") {
+  const amqp::StreamReader reader = read_next();
+  call<amqp::StreamBegun>(own(), reader, amqp::AwaitStream{});
+  tell_from_outside(reader, GrantCredit{QueueId(0), 0, 1, 10, 0});
+  MorePartitions more;
+  more.name = "stream";
+  more.partitions = 3;
+  REQUIRE(call<TopicsApplied>(own(), services(0).catalog, CreatePartitions{{more}}).error == Errc::none);
+  for (const std::size_t partition : {0u, 1u, 2u}) append_to(partition);
+  CHECK(wait([this] { return heard->messages.size() == 3; }));
 }
 
 TEST_CASE_METHOD(StreamWorld, "a consumer is cancelled whose stream has gone before it knew where to begin") {
