@@ -12,13 +12,14 @@
 #include "actors/vhosts/traffic/reader_limits.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::amqp {
 
 namespace {
 
 constexpr std::uint32_t kReadBytes = 256u << 10;
-constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100;
+constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100, kStreamLookMs = 2000;
 
 class StreamReaderActor : public Pinned<StreamReader::base> {
  public:
@@ -79,13 +80,26 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   /// The reads of connections that have gone are among what it may have to wait for.
   void begin_all() {
     if (services_.budget.holds_back(services_.budget.limit_bytes())) {
-      room_timer_ = after(kStreamRoomMs, [this] { begin_all(); });
+      look_timer_ = after(kStreamRoomMs, [this] { begin_all(); });
       return;
     }
     for (const PartitionPlacement& placement : consumer_.topic->partitions)
       sources_.push_back({placement.id, Offset{-1}, consumer_.begin.from});
     for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
     if (has_begun()) begun_.deliver({});
+    follow_topic();
+  }
+
+  /// All that a new partition has came after the consumer. It looks for them, since who listens to the directory stays
+  /// there for ever.
+  void follow_topic() {
+    const TopicRef topic = services_.directory.find(consumer_.topic->id);
+    while (topic && sources_.size() < topic->partitions.size()) {
+      sources_.push_back({topic->partitions[sources_.size()].id, Offset(0)});
+      remains_.set(remains_.bytes() + kStreamPartitionBytes);
+      pump_source(sources_.size() - 1);
+    }
+    look_timer_ = after(until_next_round(loop(), kStreamLookMs), [this] { follow_topic(); });
   }
 
   /// It ends with the last answer that it waits for: by that its session knows what is unfinished (reader_limits.hpp).
@@ -94,6 +108,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     unwanted_answers_ = reading_sources();
     if (unwanted_answers_ == 0) return quit();
     retries_.clear();
+    look_timer_.cancel();
     for (Source& source : sources_) source.ready.clear();
     count_kept();
     remains_.set(sources_.size() * kStreamPartitionBytes);
@@ -321,10 +336,10 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::vector<Source> sources_;
   Promise<StreamBegun> begun_;
   std::vector<Timer> retries_;
-  Timer room_timer_;
+  Timer look_timer_;                  ///< for room to begin, then for new partitions
   std::size_t unwanted_answers_ = 0;  ///< that it waits for since it was stopped
   KeptMemory kept_;
-  BudgetShare remains_;  ///< once its session counts it no more
+  BudgetShare remains_;  ///< what its session does not count: added partitions, and all once it is stopped
 };
 
 }  // namespace
