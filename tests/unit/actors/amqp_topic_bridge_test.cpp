@@ -104,6 +104,14 @@ TEST_CASE("a headers exchange behind amq.topic sees the headers of what the othe
   publish_live(world, "a/b", "sky");
   world.world.run_for(1000);
   CHECK(blue->messages.size() == 1);
+  // For so many at once the bridge looks whether any exchange may want headers.
+  BatchBuilder batch;
+  const std::array<HeaderView, 1> headers{{{"colour", "blue"}}};
+  for (int i = 0; i < 20; ++i) REQUIRE(batch.add(world.machine.loop(0).wall_clock(), "a/b", "sea", headers));
+  tell_from_outside(world.services(0).routers[0],
+                    PublishBatch{nullptr, batch.finish(), Bytes::copy(std::string(20, '\1')), 7});
+  world.world.run_for(1000);
+  CHECK(blue->messages.size() == 21);
   CHECK(red->messages.empty());
 }
 
