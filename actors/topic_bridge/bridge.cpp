@@ -35,6 +35,14 @@ bool passing(Errc error) {
          error == shutting_down || error == timed_out;
 }
 
+/// Only an exchange behind this one looks at headers. To find out is not worth it for fewer messages than bindings.
+bool may_route_by_headers(const Vhost& topology, ExchangeNumber exchange, std::size_t messages) {
+  if (messages < topology.bindings_of_exchange(exchange)) return true;
+  bool goes_on = false;
+  topology.each_binding(exchange, [&](const Binding& binding) { goes_on |= binding.destination.is_exchange(); });
+  return goes_on;
+}
+
 class Bridge : public Pinned<TopicBridge::base> {
  public:
   Bridge(caf::actor_config& config, Loop& loop, VhostServices& services)
@@ -344,6 +352,7 @@ class Bridge : public Pinned<TopicBridge::base> {
       if (!batch.empty()) publish(batch.finish(), targets, persistent, arriving);
     };
     const Timestamp now = loop().wall_clock();
+    const bool by_headers = may_route_by_headers(vhost->topology(), *exchange, deliveries.size());
     for (const Delivery& each : deliveries) {
       const braid::Publication& publication = *each.publication;
       const auto key = to_routing_key(publication.topic.view());
@@ -352,7 +361,8 @@ class Bridge : public Pinned<TopicBridge::base> {
       const Timestamp arrived = time_in_queue(publication, now);
       const auto headers = encoder_.headers_in_queue(publication, arrived);
       ForeignProperties seen(arrived);
-      for (const HeaderView& one : headers) seen.add(one);
+      if (by_headers)
+        for (const HeaderView& one : headers) seen.add(one);
       const TopicRef stored = services_.routes.topic_for(publication.topic.view(), services_.directory);
       // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
       const bool is_reserved = key->starts_with('$');
