@@ -250,7 +250,9 @@ TEST_CASE("A damaged checkpoint is reported and the older one is used") {
   CHECK(fixture->read_all(kFirst).size() == 7);
   fixture->crash();
   fixture->disk.flip_bit("/data/journal/" + checkpoint_name(1), 60, 1);
-  CHECK(fixture->open().damages.size() == 1);
+  const RecoveryReport without_any = fixture->open();
+  REQUIRE(without_any.damages.size() == 1);
+  CHECK(without_any.damages[0].ends_with("records that were deleted may be back"));
   CHECK(fixture->read_all(kFirst).size() == 7);
 }
 
