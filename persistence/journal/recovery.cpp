@@ -147,6 +147,9 @@ class Recovery {
       leftovers_.push_back(path);
     }
     std::reverse(result_.kept.begin(), result_.kept.end());
+    // Where a log starts may have stood only in them, and in a file that was reclaimed.
+    if (!from_checkpoint_ && !report_.damages.empty())
+      report_.damages.back() += "; without any, records that were deleted may be back";
     if (!result_.store) result_.store = std::make_unique<Store>(disk_, options_);
     return from_checkpoint_ ? std::nullopt : unread;
   }
