@@ -76,8 +76,22 @@ TEST_CASE_METHOD(SecondMachine, "a node with a join token never forms a cluster,
   const std::string token = JoinToken{"ours", {"a:7400", "10.0.0.2:7400"}, "id", "secret"}.text();
   settings.cluster.join_token = token;
   CHECK(find_place(settings, "", *this)->seeds == std::vector<std::string>{"a:7400"});
+  settings.cluster.join_token = JoinToken{"ours", {"b:7400"}, "id", "secret"}.text();
   CHECK_THAT(found("b:7400"), Catch::Contains("itself"));
   for (std::size_t size = 0; size < token.size(); ++size) CHECK(!JoinToken::parse(token.substr(0, size)));
+}
+
+TEST_CASE_METHOD(SecondMachine, "a node with seeds and a join token also asks the nodes that the token names") {
+  settings.cluster.seeds = "a:7400,b:7400";
+  settings.cluster.join_token = JoinToken{"ours", {"restored:7400", "a:7400", "b:7400"}, "id", "secret"}.text();
+  CHECK(find_place(settings, "", *this)->seeds == std::vector<std::string>{"a:7400", "restored:7400"});
+
+  std::vector<std::string> many;
+  while (many.size() < cluster::max_seeds) many.push_back("a:" + std::to_string(8000 + many.size()));
+  settings.cluster.join_token = JoinToken{"ours", many, "id", "secret"}.text();
+  const auto place = find_place(settings, "", *this);
+  CHECK(place->seeds.size() <= cluster::max_seeds);
+  CHECK(place->seeds.at(1) == many.front());
 }
 
 }  // namespace braid::member
