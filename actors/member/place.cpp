@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "actors/member/join_token.hpp"
 #include "config/address.hpp"
 #include "config/config_list.hpp"
@@ -111,7 +113,10 @@ Result<cluster::ReplicaOptions, std::string> find_place(const Settings& settings
   if (!given.join_token.empty()) {
     const auto token = JoinToken::parse(given.join_token);
     if (!token) return Unexpected{"cluster.join_token is not what `braid cluster join-token` prints"};
-    if (place.seeds.empty()) place.seeds = token->nodes;
+    // Behind a restore or a recovery the only node that there is may be none of the seeds.
+    for (const std::string& node : token->nodes)
+      if (place.seeds.size() < cluster::max_seeds && std::ranges::count(place.seeds, node) == 0)
+        place.seeds.push_back(node);
     if (place.cluster_id.empty()) place.cluster_id = token->cluster_id;
   }
   if (place.address.empty()) {
