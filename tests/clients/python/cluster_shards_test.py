@@ -381,13 +381,14 @@ class Copies(ShardsCase):
 
     def test_a_log_is_not_compacted_while_its_shard_is_copied(self):
         """The copy might have a transaction's records already, and miss its marker."""
-        one, _, three = nodes = self.formed(*self.SMALL, "cluster.spread_leaders=false", "cluster.copy_bytes_per_second=1MiB")
+        one, two, three = nodes = self.formed(*self.SMALL, "cluster.spread_leaders=false", "cluster.copy_bytes_per_second=1MiB")
         one.braid("topic", "create", "keys")
         self.fill(one, "keys", ["key:" + "x" * 1000] * 12_000, "-K:")
         three.empty()
         self.start(three)
         copied = lambda: three.figure("shard_copied_bytes_total")
         eventually(lambda: copied() > 1_000_000, pause_s=0.1)
+        self.assertIn("wait for those that are behind", one.tries("node", "remove", two.id).stderr)  # nor is it left one copy
         one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact")
         eventually(lambda: one.figure("records_superseded_total") or copied() > 8_000_000, pause_s=0.1)
         self.assertTrue(one.figure("records_superseded_total") == 0 or copied() > 12_000_000, copied())
