@@ -84,12 +84,17 @@ bool Errands::may_lose_messages_with(NodeId node) const {
 /// Their voters are not the catalog's. And a removed node ends at once, so it does not help to vote itself out of them.
 bool Errands::would_halt_shards(NodeId node) const {
   const auto noted = facts_.data_node();
-  if (!noted || !has_majority_of_copies(status_.roster, *noted, node)) return false;  // they are founded anew
+  if (!noted) return false;
   const auto counts = [&](NodeId each) {
     return noted->in_sync.contains(each) && status_.roster.card_of(each) &&
            (each == status_.replica.node || status_.peers.contains(each));
   };
-  return counts(node) && 2 * (std::ranges::count_if(noted->copies, counts) - 1) <= std::ssize(noted->copies);
+  if (!counts(node)) return false;
+  if (has_majority_of_copies(status_.roster, *noted, node))
+    return 2 * (std::ranges::count_if(noted->copies, counts) - 1) <= std::ssize(noted->copies);
+  // They would be founded anew from one copy. That is how two shrink to one, and needless where a third is to come.
+  return std::ranges::any_of(status_.roster.with_role(&cluster::Traits::is_journal),
+                             [&](NodeId each) { return !noted->copies.contains(each); });
 }
 
 bool Errands::can_do_without(NodeId node) const {
