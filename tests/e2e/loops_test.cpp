@@ -202,6 +202,16 @@ TEST_CASE("the journals of another broker are refused, though its topics are the
   CHECK_THROWS_WITH(one.start(), Catch::Contains("written by another broker"));
 }
 
+TEST_CASE("a stop in order ends no session of a connected client, however few are kept without theirs") {
+  Broker broker({"node.loops=2", "mqtt.max_offline_sessions=1"});
+  {
+    MqttClient first(broker.mqtt(), session(0)), second(broker.mqtt(), session(1)), third(broker.mqtt(), session(2));
+    REQUIRE(broker.stop() == 0);
+  }
+  broker.start();
+  for (int i = 0; i < 3; ++i) CHECK(MqttClient(broker.mqtt(), session(i)).session_present());
+}
+
 TEST_CASE("as many sessions are kept without their client as the limit says, whichever loops they are on") {
   constexpr int kLimit = 10;
   Broker broker({"node.loops=10", "mqtt.max_offline_sessions=" + std::to_string(kLimit)});
