@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 
+#include "actors/log/health/node_health.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
@@ -122,7 +123,9 @@ void Registry::go_away(Entry& entry) {
   session.is_away = true;
   rebind(session, SubscriberActor(), [] {});
   // A bridge has nothing but its session to keep messages in, and there are only as many as the settings name.
-  const bool stays = entry.second.waits() || entry.first.starts_with(kBridgeClientPrefix);
+  // Behind a stop all clients are away, and are about to come back: they keep what a crash would have left them.
+  const bool stays =
+      entry.second.waits() || entry.first.starts_with(kBridgeClientPrefix) || services_.health->is_stopping();
   if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !stays) {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                       "a session ends with its connection: mqtt.max_offline_sessions is reached");
