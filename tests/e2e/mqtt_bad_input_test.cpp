@@ -224,6 +224,20 @@ TEST_CASE("a flood of retained topics stops at the limit and memory stays bounde
   CHECK(client.publish({.topic = "flood/again", .payload = "x", .qos = 1, .retain = true}) < 0x80);
 }
 
+TEST_CASE("retained messages can be changed when their limit was lowered below what they take") {
+  Broker broker;
+  const auto keep = [&](const char* name, std::size_t bytes) {
+    Client client(broker.mqtt(), Connect{.client_id = "lamp"});
+    return client.publish({.topic = name, .payload = std::string(bytes, 'x'), .qos = 1, .retain = true});
+  };
+  for (const char* name : {"a", "b"}) REQUIRE(keep(name, 5000) < 0x80);
+  broker.change("mqtt.max_retained_bytes=1KiB");
+  broker.restart();
+  CHECK(keep("a", 5000) < 0x80);
+  CHECK(keep("a", 10) < 0x80);
+  CHECK(keep("a", 20) == 0x97);
+}
+
 TEST_CASE("a flood of topic names that nobody subscribes to leaves no memory behind") {
   Broker broker;
   Bystander bystander(broker.mqtt());

@@ -89,6 +89,54 @@ TEST_CASE("retained messages that take too much memory are refused until some ha
   CHECK(keep(kept, 100'000) < 0x80);
 }
 
+TEST_CASE("a retained message that is replaced takes no more by its properties than it may by its payload") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.limits.memory_budget_bytes = kBudget; });
+  auto& client = world.client({.client_id = "c"});
+  for (int i = 0; i < 100; ++i) client.publish_and_wait(std::to_string(i), "x", 1, true);
+  mqtt::PropertyWriter properties;
+  properties.user("k", std::string(60'000, 'v'));
+  mqtt::Publish publish;
+  publish.payload = "x";
+  publish.qos = mqtt::QoS::at_least_once;
+  publish.retain = true;
+  publish.properties.block = properties.view();
+  for (std::uint16_t i = 0; i < 100; ++i) {
+    const std::string name = std::to_string(i);
+    publish.topic = name;
+    publish.packet_id = PacketId(static_cast<std::uint16_t>(1000 + i));
+    client.send(publish);
+    REQUIRE(client.wait([&] { return client.acks.size() == 101u + i; }));
+  }
+  CHECK(client.acks[100].reason < 0x80);
+  CHECK(client.acks.back().reason == 0x97);
+}
+
+TEST_CASE("the levels of retained messages' names count") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.limits.memory_budget_bytes = kBudget; });
+  auto& client = world.client({.client_id = "c"});
+  const auto keep = [&](int i, const char* payload) {
+    client.publish_and_wait(std::to_string(i) + std::string(127, '/'), payload, 1, true);
+    return client.acks.back().reason;
+  };
+  int kept = 0;
+  while (keep(kept, "x") < 0x80) REQUIRE(++kept < 600);  // each takes 7 KB
+  CHECK(kept > 200);
+  for (int i = 0; i < 5; ++i) keep(i, "");
+  CHECK(keep(kept, "x") < 0x80);
+}
+
+TEST_CASE("the words of binding keys count") {
+  AmqpWorld world(test_seed(), scarce());
+  REQUIRE(world.exchange("orders", "topic") == "ok");
+  REQUIRE(world.queue("q") == "ok");
+  const auto key = [](int i) { return std::to_string(i) + std::string(240, '.'); };
+  const std::uint64_t before = world.services(0).budget.used_bytes();
+  for (int i = 0; i < 20; ++i) REQUIRE(world.bind("q", "orders", key(i)) == "ok");
+  CHECK(world.services(0).budget.used_bytes() > before + 20 * 240 * 32);
+  for (int i = 0; i < 20; ++i) REQUIRE(world.unbind("q", "orders", key(i)) == "ok");
+  CHECK(world.services(0).budget.used_bytes() < before + 50'000);
+}
+
 TEST_CASE("what a stream's consumer has no credit for is counted, given up when memory is short, and read again") {
   const bool short_of_memory = GENERATE(true, false);
   const bool is_compacted = GENERATE(false, true);

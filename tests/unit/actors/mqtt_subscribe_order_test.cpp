@@ -202,3 +202,12 @@ TEST_CASE("a retained message takes the place of one as large though there is no
   REQUIRE(client.wait_received(1));
   CHECK(client.received.front().payload.front() == 'b');
 }
+
+TEST_CASE("the broker's figures are retained though there is no room for what clients publish") {
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.mqtt_protocol.max_retained_bytes = 1; });
+  world.run_for(11'000);
+  auto& client = world.client({.client_id = "c"});
+  client.subscribe("$SYS/broker/uptime");
+  REQUIRE(client.wait_received(1));
+  CHECK(client.received.front().retain);
+}
