@@ -31,6 +31,13 @@ Bytes encode(std::uint8_t flags, const Bytes& batch) {
 
 /// A message's place in the index, and what the allocator adds to its parts.
 constexpr std::size_t kIndexedBytes = 192;
+/// A level that only leads to messages: a name may have a hundred of its own, for a byte each.
+constexpr std::size_t kInnerLevelBytes = 96;
+
+/// Only the broker publishes these, and they are few: no limit is for them.
+bool is_figure(std::string_view topic) {
+  return mqtt::is_broker_topic(topic) && !mqtt::is_bridge_state(topic);
+}
 
 std::size_t cost(const Publication& message) {
   return message.topic.size() + message.payload.size() + message.properties.size() + sizeof(Publication);
@@ -179,10 +186,12 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     add_error(unstored.refused, Errc::batch_too_large);  // of which a client knows that trying again does not help
     return;
   }
-  const bool grows = !before || record.value->size() > before->payload.size();
-  const std::size_t bytes_of_others = index_.bytes() - (before ? cost(*before) : 0);
-  if (bytes_of_others + topic.size() + record.value->size() > services_.settings.mqtt_protocol.max_retained_bytes ||
-      (grows && memory_.is_full())) {
+  Message offered = mqtt::to_publication(topic, walker, record, flags, 0);
+  const std::size_t bytes = cost(*offered), bytes_before = before ? cost(*before) : 0;
+  // What does not grow is taken beyond the limits too: they may have been lowered.
+  if (bytes > bytes_before && !is_figure(topic.view()) &&
+      (index_.bytes() - bytes_before + bytes > services_.settings.mqtt_protocol.max_retained_bytes ||
+       memory_.is_full())) {
     BRAID_LOG_LIMITED(warning, "retained", {},
                       "refused: retained messages take as much as mqtt.max_retained_bytes and "
                       "limits.memory_budget_bytes allow");
@@ -190,7 +199,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     add_error(unstored.refused, Errc::overloaded);
     return;
   }
-  const Message now = put(mqtt::to_publication(topic, walker, record, flags, 0), last_sequence_);
+  const Message now = put(std::move(offered), last_sequence_);
   if (mqtt::is_broker_topic(topic.view())) return;  // of no use after a restart
   unstored.shown.push_back(unsettled_.begin(topic.view(), before, now));
   BatchBuilder one;
@@ -203,7 +212,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
 
 const char* RetainedKeeper::limit_in_the_way(std::string_view topic, std::size_t payload_bytes, bool is_new) const {
   const MqttSettings& limits = services_.settings.mqtt_protocol;
-  if (mqtt::is_broker_topic(topic) && !mqtt::is_bridge_state(topic)) return nullptr;
+  if (is_figure(topic)) return nullptr;
   if (limits.max_retained_payload_bytes != 0 && payload_bytes > limits.max_retained_payload_bytes)
     return "mqtt.max_retained_payload_bytes";
   if (is_new && limits.max_retained_messages != 0 && index_.size() - own_ >= limits.max_retained_messages &&
@@ -255,7 +264,7 @@ void RetainedKeeper::count() {
   if (may_expire_ && !sweep_.running()) sweep_ = after(kSweepAgainMs, [this] { sweep(0); });
   services_.metrics.mqtt_retained = index_.size();
   services_.metrics.mqtt_retained_bytes = index_.bytes();
-  memory_.set(index_.bytes() + index_.size() * kIndexedBytes);
+  memory_.set(index_.bytes() + index_.size() * kIndexedBytes + index_.inner_levels() * kInnerLevelBytes);
 }
 
 void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& receipt) {

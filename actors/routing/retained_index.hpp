@@ -68,6 +68,7 @@ class RetainedIndex {
   }
 
   std::size_t size() const { return tree_.size(); }
+  std::size_t inner_levels() const { return tree_.inner_levels(); }
   /// Sum of the bytes given with the messages.
   std::size_t bytes() const { return bytes_; }
   /// What the index takes besides.

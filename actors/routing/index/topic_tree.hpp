@@ -58,6 +58,8 @@ class TopicTree {
   }
 
   std::size_t size() const { return values_; }
+  /// Nodes without a value.
+  std::size_t inner_levels() const { return nodes_.used() - values_; }
   std::size_t memory_bytes() const;
 
  private:
