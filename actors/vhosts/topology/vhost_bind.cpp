@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Bindings of a virtual host: checked, kept, and put into the index of their exchange. See vhost.hpp.
+#include <algorithm>
+
 #include "actors/vhosts/topology/vhost.hpp"
 
 namespace braid::amqp {
@@ -13,6 +15,13 @@ std::string cleaned(std::string_view name) {
   for (const char c : name)
     if (c != '\r' && c != '\n') text += c;
   return text;
+}
+
+/// Each word may be a node of the index, for a byte of text. The first few are in what every binding counts for.
+std::size_t bytes_of_further_words(std::string_view pattern) {
+  constexpr std::ptrdiff_t counted_dots = 3, word_bytes = 64;
+  return static_cast<std::size_t>(std::max<std::ptrdiff_t>(std::ranges::count(pattern, '.') - counted_dots, 0) *
+                                  word_bytes);
 }
 
 }  // namespace
@@ -114,6 +123,7 @@ void Vhost::index(std::uint32_t at) {
     case ExchangeType::direct:
       return keys_.bind_key(source.root, binding.key, binding.destination);
     case ExchangeType::topic:
+      text_bytes_ += bytes_of_further_words(binding.key);
       return keys_.bind_pattern(source.root, binding.key, binding.destination);
     case ExchangeType::headers:
       header_index_bytes_ -= source.header_index->memory_bytes();
@@ -136,6 +146,7 @@ void Vhost::unindex(std::uint32_t at) {
     case ExchangeType::direct:
       return keys_.unbind_key(source.root, binding.key, binding.destination);
     case ExchangeType::topic:
+      text_bytes_ -= bytes_of_further_words(binding.key);
       return keys_.unbind_pattern(source.root, binding.key, binding.destination);
     case ExchangeType::headers:
       if (!source.header_index) return;
