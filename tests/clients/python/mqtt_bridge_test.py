@@ -106,6 +106,21 @@ listener {{port}} {HOST}
         far.publish("both/a", "last")
         self.assertEqual(near.until("last"), [])
 
+    def test_what_is_too_large_for_its_topic_or_cannot_be_retained_here_holds_nothing_up(self):
+        far = self.paho(port=(port := self.mosquitto().port))
+        self.bridge_to(f"{HOST}:{port}", {"mqtt.max_retained_payload_bytes": 1500, "mqtt.max_retained_bytes": "16KiB"})
+        self.sh("braid topic create down --config max.message.bytes=1024")
+        self.state_is("1")
+        near = self.subscriber("#")
+        far.publish("orders/valve/1", "x" * 2000)
+        payloads = ["x" * 2000, *(letter * 1400 for letter in "abcdefghijkl")]
+        for number, payload in enumerate(payloads):
+            far.publish(f"both/{number}", payload, retain=True)
+        far.publish("both/a", "last")
+        self.assertEqual(near.until("last"), payloads)
+        self.assertGreaterEqual(self.metric('mqtt_not_retained_total{reason="limit"}'), 2)
+        self.assertEqual([self.metric('mqtt_bridge_messages_total{outcome="dropped"}'), self.metric("mqtt_bridge_failures_total")], [1, 0])
+
     def test_its_session_stays_when_no_more_of_clients_are_kept(self):
         hq = self.mosquitto()
         self.subscriber("site/#", "far", port=hq.port, lasting=True).close()
