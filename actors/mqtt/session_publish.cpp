@@ -114,7 +114,8 @@ void Session::acknowledge_ready() {
       return;
     }
     // What is too large for its topic today is so tomorrow. MQTT 5 has no such reason here; before it the client, cut
-    // off, would send the message again for ever (3.1.1: [MQTT-3.3.5-2]).
+    // off, would send the message again for ever (3.1.1: [MQTT-3.3.5-2]). A bridge would wait for a quota.
+    if (reason == ReasonCode::packet_too_large && !listener_) reason = ReasonCode::implementation_specific_error;
     if (reason == ReasonCode::packet_too_large) reason = v5() ? ReasonCode::quota_exceeded : ReasonCode::success;
     if (ready.qos == QoS::exactly_once) {
       // A refused publish is over with its PUBREC (4.3.3); a repetition of it shares its fate.
