@@ -135,6 +135,25 @@ listener {{port}} {HOST}
         self.paho().publish("up/a", "last")
         self.assertEqual(far.until("last"), ["kept"])
 
+    def test_filters_that_are_taken_out_are_unsubscribed_from_at_both_brokers(self):
+        hq = self.new_broker()
+        hq.start()
+        far = self.subscriber("site/#", port=hq.ports["mqtt"])
+        self.bridge_to(f"{HOST}:{hq.ports['mqtt']}")
+        self.state_is("1")
+        self.subscriber("down/#", "near", lasting=True).close()
+        self.broker.kill()
+        far.publish("orders/valve/1", "waited")
+        self.broker.settings = [*self.broker.settings, setting("mqtt.bridge_topics", TOPICS[:2])]
+        self.broker.start()
+        near = self.paho("near", lasting=True)
+        self.assertEqual(near.next(), ("down/valve/1", "waited"))
+        for sender in near, far:
+            eventually(lambda: sender.publish("both/x") == NO_SUBSCRIBERS, "nobody has the filter", PATIENCE_S, 0.1)
+        near.publish("up/a", "out")
+        far.publish("orders/valve/1", "in")
+        self.assertEqual([far.next()[1], near.next()[1]], ["out", "in"])
+
     def test_names_may_be_as_deep_as_the_setting_says(self):
         hq = self.new_broker("mqtt.max_topic_levels=200")
         hq.start()
