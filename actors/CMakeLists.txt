@@ -21,7 +21,7 @@ braid_inner_room(sessions HEADERS log DEPENDS routing metrics)
 braid_inner_room(vhosts HEADERS log DEPENDS routing LIBRARIES PkgConfig::PCRE2)
 braid_inner_room(topic_bridge HEADERS log DEPENDS vhosts registry)
 
-braid_inner_room(mqtt_bridge HEADERS log DEPENDS routing)
+braid_inner_room(mqtt_bridge HEADERS log DEPENDS sessions)
 braid_inner_room(door HEADERS log DEPENDS log security)
 braid_inner_room(member HEADERS log DEPENDS door tls)
 braid_headers(access "actors/access/services.hpp" "runtime/connection_actor.hpp" "runtime/log.hpp")

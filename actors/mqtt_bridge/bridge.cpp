@@ -27,7 +27,8 @@ PropertyWriter lasting_properties(std::uint16_t receive_maximum) {
 
 class Bridge : public Pinned<caf::event_based_actor> {
  public:
-  Bridge(caf::actor_config& config, Loop& loop, LoopServices& services, const BridgeSetting& settings, BridgeWays ways)
+  Bridge(caf::actor_config& config, Loop& loop, SessionServices& services, const BridgeSetting& settings,
+         BridgeWays ways)
       : Pinned(config, loop),
         services_(services),
         settings_(settings),
@@ -61,7 +62,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     hang_up();
     if (!is_subscribed_) {
       phase_ = Phase::subscribing;
-      return connect_local(1);
+      return compare_filters();
     }
     phase_ = Phase::connecting;
     ways_.dial(*parse_host_port(address()), guard([this](Result<std::unique_ptr<Stream>, std::string> stream) {
@@ -69,6 +70,22 @@ class Bridge : public Pinned<caf::event_based_actor> {
     }));
   }
 
+  void compare_filters() {
+    const std::string client_id = local_client_id();
+    ask(
+        this, services_.clients[services_.loop_of(client_shard(services_, client_id))],
+        DescribeSessions{{client_id}, SIZE_MAX},
+        [this](const SessionsDescribed& described) {
+          std::set<std::string> filters;
+          for (const SessionFacts& session : described.sessions)
+            for (const auto& [filter, qos] : session.filters) filters.insert(filter);
+          changes_.emplace(out_, in_, std::move(filters));
+          connect_local(1);
+        },
+        [this](const caf::error&) { fail("the registry of clients is gone"); });
+  }
+
+  std::string local_client_id() const { return std::string(kBridgeClientPrefix) + settings_.name; }
   const std::string& address() const { return addresses_[next_address_ % addresses_.size()]; }
 
   void connect_remote(std::unique_ptr<Stream> stream) {
@@ -91,7 +108,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
   void connect_local(std::uint16_t window) {
     auto stream = ways_.open_local();
     if (!stream) return fail(stream.error());
-    const std::string client_id = std::string(kBridgeClientPrefix) + settings_.name;
+    const std::string client_id = local_client_id();
     const PropertyWriter properties = lasting_properties(window);
     Connect connect;
     connect.clean_start = false;
@@ -123,15 +140,25 @@ class Bridge : public Pinned<caf::event_based_actor> {
     const BridgedNames& names = &side == &local_ ? out_ : in_;
     if (&side == &remote_) connect_local(remote_->window());
     if (&side == &local_ && remote_) remote_->read_on();
-    names.lines().empty() ? subscribed() : side->subscribe(names);
+    if (!names.lines().empty()) side->subscribe(names);
+    // Behind that, so that nothing falls between a filter and the one that replaces it.
+    if (phase_ == Phase::subscribing) {
+      for (const std::string& note : changes_->new_notes) side->subscribe_to_note(note);
+      for (const std::string& filter : changes_->gone_here) side->unsubscribe(filter);
+    } else if (&side == &remote_ && tidied_.insert(address()).second) {
+      for (const std::string& filter : changes_->gone_there) side->unsubscribe(filter);
+    }
+    if (names.lines().empty()) subscribed();
   }
 
   void subscribed() {
+    ++answers_;
     if (phase_ == Phase::subscribing) {
-      is_subscribed_ = true;
-      return rest(0);
+      is_subscribed_ = answers_ == 1 + changes_->new_notes.size() + changes_->gone_here.size();
+      if (is_subscribed_) rest(0);
+      return;
     }
-    if (++sides_subscribed_ != 2) return;
+    if (answers_ != 2) return;
     phase_ = Phase::carrying;
     ++services_.metrics.bridges_connected;
     log::info("mqtt", {{"bridge", settings_.name}}, "connected to {}", address());
@@ -170,7 +197,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
   void hang_up() {
     local_.reset();
     remote_.reset();
-    sides_subscribed_ = 0;
+    answers_ = 0;
   }
 
   // -- carrying -------------------------------------------------------------------------------------------------------
@@ -180,7 +207,11 @@ class Bridge : public Pinned<caf::event_based_actor> {
     if (const auto* publish = std::get_if<Publish>(&packet))
       return phase_ == Phase::subscribing || pass_on(side, *publish);
     if (const auto* puback = std::get_if<Puback>(&packet)) acknowledged(side, *puback);
-    if (const auto* suback = std::get_if<Suback>(&packet)) check_subscriptions(*side, *suback);
+    const auto* suback = std::get_if<Suback>(&packet);
+    if (suback && BridgeSide::is_about_names(*suback))
+      check_subscriptions(*side, *suback);
+    else if (phase_ == Phase::subscribing && (suback || std::holds_alternative<Unsuback>(packet)))
+      subscribed();
     if (const auto* connack = std::get_if<Connack>(&packet))
       side->is_accepted() ? accepted(side) : fail("refused: " + std::string(to_string(connack->reason)));
     if (const auto* disconnect = std::get_if<Disconnect>(&packet)) fail(std::string(to_string(disconnect->reason)));
@@ -243,7 +274,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}}, "a message is dropped: {}", why);
   }
 
-  LoopServices& services_;
+  SessionServices& services_;
   const BridgeSetting& settings_;
   const BridgeWays ways_;
   const std::vector<std::string> addresses_;
@@ -252,8 +283,10 @@ class Bridge : public Pinned<caf::event_based_actor> {
   Phase phase_ = Phase::resting;
   Side local_, remote_;
   bool is_subscribed_ = false;  ///< here, since the start
-  int sides_subscribed_ = 0;
-  int over_quota_ = 0;  ///< refusals in a row
+  std::size_t answers_ = 0;     ///< to what is asked before the next phase
+  std::optional<FilterChanges> changes_;
+  std::set<std::string> tidied_;  ///< addresses; once, since a broker may hang up at the very filter that was taken out
+  int over_quota_ = 0;            ///< refusals in a row
   std::size_t next_address_ = 0;
   std::string last_failure_;  ///< is not logged again
   Backoff backoff_{{.first_ms = 200, .longest_ms = 10'000}};
@@ -262,7 +295,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
 }  // namespace
 
-void spawn_bridge(LoopServices& services, const BridgeSetting& settings, BridgeWays ways) {
+void spawn_bridge(SessionServices& services, const BridgeSetting& settings, BridgeWays ways) {
   spawn_on<Bridge>(services.loop, services, settings, std::move(ways));
 }
 

@@ -3,7 +3,7 @@
 // A bridge to another MQTT broker (README.md). It lives as long as its loop.
 #pragma once
 
-#include "actors/core/services.hpp"
+#include "actors/sessions/services.hpp"
 #include "config/address.hpp"
 #include "runtime/stream.hpp"
 
@@ -18,6 +18,6 @@ struct BridgeWays {
 };
 
 /// `settings` outlives it.
-void spawn_bridge(LoopServices& services, const BridgeSetting& settings, BridgeWays ways);
+void spawn_bridge(SessionServices& services, const BridgeSetting& settings, BridgeWays ways);
 
 }  // namespace braid::mqtt

@@ -27,4 +27,14 @@ std::optional<std::string> BridgedNames::name_there(std::string_view name, std::
   return std::nullopt;
 }
 
+FilterChanges::FilterChanges(const BridgedNames& out, const BridgedNames& in, std::set<std::string> here) {
+  const std::string prefix = "$SYS/bridged/";
+  for (const BridgedNames::Line& line : out.lines()) here.erase(line.filter);
+  for (const BridgedNames::Line& line : in.lines())
+    if (std::string note = prefix + line.filter; here.erase(note) == 0 && note.size() <= UINT16_MAX)
+      new_notes.push_back(std::move(note));
+  for (const std::string& filter : here)
+    filter.starts_with(prefix) ? gone_there.push_back(filter.substr(prefix.size())) : gone_here.push_back(filter);
+}
+
 }  // namespace braid::mqtt

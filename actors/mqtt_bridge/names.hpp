@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,15 @@ class BridgedNames {
 
  private:
   std::vector<Line> lines_;
+};
+
+/// No broker tells a client what its session is subscribed to. So the session here has, beside the filters of what goes
+/// out, a note of each that was ever asked for there: the same behind a prefix under which nobody can publish.
+struct FilterChanges {
+  /// `here` is all that the session here is subscribed to.
+  FilterChanges(const BridgedNames& out, const BridgedNames& in, std::set<std::string> here);
+
+  std::vector<std::string> new_notes, gone_here, gone_there;
 };
 
 }  // namespace braid::mqtt

@@ -99,6 +99,28 @@ void BridgeSide::ask_for_ungranted() {
   send(lines.size() + 16, [&](ByteWriter& out) { encode(out, level_, packet); });
 }
 
+void BridgeSide::subscribe_to_note(std::string_view filter) {
+  ByteWriter line(filter.size() + 3);
+  append_request(line, filter, SubscriptionOptions{QoS::at_most_once});
+  const Subscribe packet{next_id(), {line.view(), 1, UINT16_MAX}, {}};
+  send(line.size() + 16, [&](ByteWriter& out) { encode(out, level_, packet); });
+}
+
+void BridgeSide::unsubscribe(std::string_view filter) {
+  ByteWriter line(filter.size() + 2);
+  append_request(line, filter);
+  const Unsubscribe packet{next_id(), {line.view(), 1, UINT16_MAX}, {}};
+  send(line.size() + 16, [&](ByteWriter& out) { encode(out, level_, packet); });
+}
+
+bool BridgeSide::is_about_names(const Suback& suback) {
+  return suback.packet_id == kSubscribeId;
+}
+
+PacketId BridgeSide::next_id() {
+  return PacketId(last_id_ = static_cast<std::uint16_t>(last_id_ % (kSubscribeId.value - 1) + 1));
+}
+
 bool BridgeSide::has_room(QoS qos) const {
   return is_accepted_ && (qos == QoS::at_most_once || in_flight_.size() < window()) &&
          stream_->unsent_bytes() <= kMostUnsentBytes;
@@ -110,8 +132,7 @@ bool BridgeSide::publish(std::string_view name, const Publish& message, PacketId
   packet.payload_bytes = message.payload.size();
   packet.qos = std::min(message.qos, QoS{takes_.maximum_qos});
   packet.retain = message.retain && takes_.retain_available != 0;
-  if (packet.qos != QoS::at_most_once)
-    packet.packet_id = PacketId(last_id_ = static_cast<std::uint16_t>(last_id_ % (kSubscribeId.value - 1) + 1));
+  if (packet.qos != QoS::at_most_once) packet.packet_id = next_id();
   if (message.properties.has(PropertyId::message_expiry_interval))
     packet.message_expiry_interval_s = message.properties.message_expiry_interval_s;
   ByteWriter properties(message.properties.block.size());

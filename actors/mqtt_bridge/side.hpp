@@ -40,6 +40,10 @@ class BridgeSide final : private StreamHandler {
   const std::vector<BridgedNames::Line>& ungranted() const { return ungranted_; }
   /// What is refused is asked for again, ever more seldom: no code says that a refusal is for good. True for the first.
   bool note_subscribed(const Suback& suback);
+  /// Each is asked once, in a packet of its own; `is_about_names` is false of the answer.
+  void subscribe_to_note(std::string_view filter);
+  void unsubscribe(std::string_view filter);
+  static bool is_about_names(const Suback& suback);
   /// Whether `publish` may be called. QoS 0 needs no place in the window: acknowledgements would wait behind it.
   bool has_room(QoS qos) const;
   /// As far as this broker takes its flags; false, and nothing is sent, when it is too large for it. `source` is its
@@ -58,6 +62,7 @@ class BridgeSide final : private StreamHandler {
   void on_closed(CloseReason reason) override { callbacks_.failed(reason.text()); }
   void note_accepted(const Connack& connack);
   void ask_for_ungranted();
+  PacketId next_id();
   template <class Encode>
   void send(std::size_t bytes, Encode encode);
 
