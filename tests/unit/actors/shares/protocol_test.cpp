@@ -119,6 +119,72 @@ TEST_CASE("a share group takes what is written in the place of records that the 
   CHECK(after.held.size() == 20);
 }
 
+TEST_CASE("a share group that begins at the end of a topic misses nothing of a partition that is added later") {
+  ShareWorld world(2);
+  IncrementalAlterConfigsRequest latest;
+  latest.resources.push_back({32, Text("g"), {{Text("share.auto.offset.reset"), 0, Text("latest")}}});
+  REQUIRE(world.admin->call<IncrementalAlterConfigsResponse>(latest, 1).responses.at(0).error_code == ErrorCode::none);
+  for (const std::int32_t p : {0, 1}) world.add(p, 10);
+  const auto read_first = [&] {
+    ShareMember member(world, "m");
+    ShareFetchRequest request = member.fetch_request(500, 500, ShareMember::accept);
+    request.topics[0].partitions.resize(1);
+    member.take(member.client->call<ShareFetchResponse>(request, 2));
+    CHECK(member.held.empty());
+  };
+  const auto restart = [&] {
+    world.restart();
+    world.world().run_for(500);
+    world.admin = &world.client();
+  };
+  const auto move_first = [&] {
+    const ShareGroupHeartbeatRequest leave{Text("g"), Text("founder"), -1, {}, {}};
+    world.admin->call<ShareGroupHeartbeatResponse>(leave, 1);
+    AlterShareGroupOffsetsRequest alter;
+    alter.group_id = Text("g");
+    alter.topics.resize(1);
+    alter.topics[0].topic_name = Text("t");
+    alter.topics[0].partitions.push_back({0, 10});
+    REQUIRE(world.admin->call<AlterShareGroupOffsetsResponse>(alter, 0).error_code == ErrorCode::none);
+  };
+  const auto grow = [&] {
+    CreatePartitionsRequest request;
+    request.topics.resize(1);
+    request.topics[0].name = Text("t");
+    request.topics[0].count = 3;
+    request.topics[0].assignments.reset();
+    request.timeout_ms = 10000;
+    REQUIRE(world.admin->call<CreatePartitionsResponse>(request, 3).results.at(0).error_code == ErrorCode::none);
+    world.add(2, 5);
+  };
+  SECTION("while it reads") {
+    read_first();
+    grow();
+  }
+  SECTION("after a restart") {
+    read_first();
+    world.world().run_for(1000);
+    restart();
+    grow();
+  }
+  SECTION("when it was only moved") {
+    move_first();
+    grow();
+  }
+  SECTION("when it is moved afterwards") {
+    read_first();
+    grow();
+    move_first();
+  }
+  // The second partition was there when it began, though it has never read it.
+  ShareMember member(world, "m");
+  member.fetch();
+  CHECK(member.held.size() == 5);
+  for (const auto& each : member.held) CHECK(each.partition == 2);
+  member.fetch();
+  CHECK(member.held.empty());
+}
+
 TEST_CASE("a share group's own window, times and ban on renewals are in force") {
   ShareWorld world;
   world.add(0, 300);
