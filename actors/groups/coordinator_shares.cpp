@@ -65,6 +65,13 @@ caf::result<OffsetsCommitted> GroupCoordinatorActor::alter_share_offsets(const C
   end_shares(request.group);
   const auto commit = begin_commit(request);
   auto later = commit->promise.later();
+  std::map<TopicId, Bytes> windows;
+  for (auto& [key, start] : commit->request.offsets) {
+    const auto [window, is_first] = windows.try_emplace(start.topic_id);
+    if (const TopicRef topic = is_first ? services_.directory.find(start.topic_id) : nullptr)
+      window->second = SharePartition::with_topic_size({}, topic_size_at_first(shard->table, request.group, *topic));
+    start.window = window->second;
+  }
   // The disk may have refused them before, and without them these are the offsets of a classic group.
   std::vector<StateChange> of_group;
   add_group_records(*shard, request.group, of_group);

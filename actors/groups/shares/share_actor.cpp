@@ -248,7 +248,7 @@ void ShareActor::write() {
     state.offset = shared->queue->first();
     state.leader_epoch = services_.leader_epoch(shared->placement);
     state.topic_id = key.topic;
-    state.window = shared->queue->encode_window();
+    state.window = SharePartition::with_topic_size(shared->queue->encode_window(), shared->size_at_first);
     keep.changed.offsets.emplace_back(OffsetKey{topic->name, key.partition}, std::move(state));
     keys.push_back(key);
   }

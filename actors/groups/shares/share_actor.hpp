@@ -33,6 +33,9 @@ struct KeepShares {
 };
 using ShareOwner = Interface<Answers<KeepShares, OffsetsCommitted>>;
 
+/// How many partitions the topic had when the group began to read it; for a group that begins now, all that it has.
+std::int32_t topic_size_at_first(const OffsetTable& kept, std::string_view group, const Topic& topic);
+
 class ShareActor : public Pinned<ShareActorHandle::base> {
  public:
   /// `kept` is the owner's, and has nothing of this group on its way.
@@ -81,6 +84,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
   struct Shared {
     SharedKey key;
     PartitionPlacement placement;
+    std::int32_t size_at_first = 0;       ///< of its topic
     std::optional<SharePartition> queue;  ///< once it is known where it begins
     bool is_busy = false;                 ///< being opened, or read
     bool is_new = false;                  ///< where it begins is not durable yet, so nothing is handed out
@@ -140,6 +144,7 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
   Holder last_number_ = 0;
   std::map<SharedKey, Shared> shared_;
   std::unordered_map<PartitionId, SharedKey> by_partition_;
+  std::map<TopicId, std::int32_t> sizes_at_first_;  ///< so that what is kept is searched once for a topic
   std::set<SharedKey> stirred_;
 
   std::deque<SharedKey> unwritten_;

@@ -173,15 +173,30 @@ void ShareActor::forget(Shared& shared) {
     if (const auto held = session.held_in.extract(shared.key)) session.held -= held.mapped();
   count_memory(shared.bytes, 0);
   by_partition_.erase(shared.placement.id);
+  sizes_at_first_.erase(shared.key.topic);
   shared_.erase(SharedKey(shared.key));
 }
 
 // -- where it begins --------------------------------------------------------------------------------------------------
 
+std::int32_t topic_size_at_first(const OffsetTable& kept, std::string_view group, const Topic& topic) {
+  if (const OffsetTable::Group* found = kept.find(group))
+    if (const auto offsets = found->topics.find(topic.name); offsets != found->topics.end())
+      for (const auto& [partition, state] : offsets->second)
+        if (state.topic_id == topic.id && !state.window.empty())
+          if (const auto size = SharePartition::topic_size_in(state.window)) return *size;
+  return static_cast<std::int32_t>(topic.partitions.size());
+}
+
 void ShareActor::open(Shared& shared, const Topic& topic) {
   shared.is_busy = true;
+  const auto [size, is_first] = sizes_at_first_.try_emplace(topic.id);
+  if (is_first) size->second = topic_size_at_first(kept_, group_, topic);
+  shared.size_at_first = size->second;
   const CommittedOffset* kept = kept_.find(group_, topic.name, shared.key.partition);
   if (!kept || kept->topic_id != topic.id) {
+    // Producers learn of an added partition before members do, and all in it is younger than the group's beginning.
+    if (shared.key.partition >= shared.size_at_first) return open_at(shared, kEarliestTimestamp);
     const auto reset = services_.directory.group_settings(group_).share_auto_offset_reset;
     return open_at(shared, timestamp_of(reset.value_or(ShareOffsetReset{}), loop().wall_clock()));
   }

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A window is the number of offsets in it that are finished, and then the cursor's pages that have something to keep,
-// each behind its distance from the page of the first offset (varints).
+// each behind its distance from the page of the first offset (varints). The size of its topic comes last, as a page
+// that is too far away: there every version stops reading pages.
 #include "actors/groups/shares/share_partition.hpp"
 
 #include <algorithm>
@@ -14,6 +15,8 @@ using kafka::ErrorCode;
 namespace {
 
 constexpr std::int64_t kSharePage = QueueCursor::kPageOffsets;
+constexpr std::uint64_t kTopicSizeDistance = 127;
+static_assert(kTopicSizeDistance > ShareRules::kWidestWindow / kSharePage + 1);
 
 std::uint32_t length_of(Offset first, Offset behind) {
   return static_cast<std::uint32_t>(behind.value - first.value);
@@ -58,6 +61,26 @@ Bytes SharePartition::encode_window() const {
 
 std::int64_t SharePartition::finished_in(const Bytes& window) {
   return window.empty() ? 0 : ByteReader(window).varint32();
+}
+
+Bytes SharePartition::with_topic_size(const Bytes& window, std::int32_t partitions) {
+  ByteWriter size(8), out(window.size() + 16);
+  size.varint(static_cast<std::uint64_t>(partitions));
+  if (window.empty()) out.varint(0);
+  out.raw(window.view());
+  out.varint(kTopicSizeDistance);
+  out.sized(size.finish().view());
+  return out.finish().compact();
+}
+
+std::optional<std::int32_t> SharePartition::topic_size_in(const Bytes& window) {
+  ByteReader in(window);
+  for (in.varint(); in.remaining() > 0;) {
+    const std::uint64_t distance = in.varint();
+    const Bytes page = in.take(in.varint32());
+    if (!in.failed() && distance == kTopicSizeDistance) return static_cast<std::int32_t>(ByteReader(page).varint32());
+  }
+  return std::nullopt;
 }
 
 bool SharePartition::take_change() {

@@ -44,6 +44,10 @@ class SharePartition {
   Bytes encode_window() const;
   /// How many of those are finished, without a partition around it.
   static std::int64_t finished_in(const Bytes& window);
+  /// The window with a note in it: its topic had so many partitions when the group began to read it.
+  static Bytes with_topic_size(const Bytes& window, std::int32_t partitions);
+  /// Nothing where an older version has written it.
+  static std::optional<std::int32_t> topic_size_in(const Bytes& window);
   /// Whether first() or the window have changed since the last call.
   bool take_change();
 
