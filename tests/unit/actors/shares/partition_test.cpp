@@ -4,6 +4,7 @@
 #include <random>
 
 #include "actors/groups/shares/share_partition.hpp"
+#include "model/batch_builder.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
 
@@ -74,6 +75,29 @@ TEST_CASE("a share partition passes over a gap of any length at once, and forget
   SharePartition restarted(partition.first(), partition.encode_window(), Offset{far + 5});
   CHECK(take(restarted, log, {500, 1 << 20}) ==
         std::vector<AcquiredRun>{{Offset{far}, Offset{far + 2}}, {Offset{far + 5}, Offset{far + 10}}});
+}
+
+TEST_CASE("a share fetch gets no piece of a compacted batch that has no record in it") {
+  // Of the offsets 0 to 99 are left 0 and 60.
+  BatchBuilder builder;
+  for (int i = 0; i < 2; ++i) builder.add(Timestamp{0}, std::nullopt, "v");
+  Bytes sparse = builder.finish();
+  BatchHeader header = *read_batch_header(sparse);
+  header.last_offset_delta = 99;
+  sparse.stamp()[sparse.size() - 5] = 2 * 60;  // the last record's offset, in zigzag
+  write_batch_header(sparse.stamp(), header);
+  const std::vector log{sparse, batch_at(100, 10)};
+  const bool by_number = GENERATE(false, true);
+  const ShareRules rules{.window = by_number ? 2000 : 10};
+  SharePartition partition(Offset{0});
+  std::vector<std::int64_t> begins;
+  for (int i = 0; i < 20; ++i)
+    for (const AcquiredRun& run : take(partition, log, {10, 1 << 20, by_number}, rules)) {
+      begins.push_back(run.first.value);
+      CHECK(say(partition, Verdict::accept, run.first.value, run.behind.value) == ErrorCode::none);
+    }
+  CHECK(begins == std::vector<std::int64_t>{0, 60, 100});
+  CHECK(partition.first() == Offset{110});
 }
 
 TEST_CASE("a share partition does what its model does") {
