@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "model/batch_walker.hpp"
+
 namespace braid {
 
 using kafka::ErrorCode;
@@ -28,6 +30,18 @@ std::optional<std::int64_t> most_of_suspects(std::int64_t delivery, std::int64_t
   const std::int64_t halvings = delivery - std::max<std::int64_t>(2, (rules.delivery_limit + 1) / 2);
   if (halvings <= 0) return std::nullopt;
   return delivery >= rules.delivery_limit || halvings >= 32 ? 1 : std::max<std::int64_t>(in_batch >> halvings, 1);
+}
+
+/// Where the records that compaction has left of a batch go on from `from`. `from` itself when finding out would hold
+/// the loop up, or fails.
+Offset next_record_in(const Bytes& batch, Offset from) {
+  constexpr std::size_t most_bytes = 256 << 10;
+  if (batch.size() > most_bytes) return from;
+  auto walker = BatchWalker::open(batch, most_bytes);
+  if (!walker) return from;
+  for (RecordView record; walker->next(record);)
+    if (record.offset >= from) return record.offset;
+  return walker->failed() ? from : walker->header().next_offset();
 }
 
 }  // namespace
@@ -127,6 +141,11 @@ void SharePartition::acquire(Offset from, std::span<const Bytes> batches, std::s
         AcquiredRun taken{run->first, std::min(run->behind, header.next_offset()), run->delivery};
         if (wanted.exactly) taken.behind = std::min(taken.behind, Offset(taken.first.value + wanted.records));
         if (suspects) taken.behind = std::min(taken.behind, Offset(taken.first.value + *suspects));
+        // librdkafka says nothing of an answer that has only gaps: they would fill the window until the delivery limit.
+        if (const std::int64_t offsets = header.last_offset_delta + 1ll;
+            !wanted.has_some && header.record_count < offsets && length_of(taken.first, taken.behind) < offsets)
+          if (const Offset record = next_record_in(sequence.batch(), taken.first); record > taken.first)
+            return pass_over(record, rules);  // one look in a turn: the fetch reads again
         lock(taken, holder, now_ms + rules.lock_ms);
         if (!into.acquired.empty() && into.acquired.back().behind == taken.first &&
             into.acquired.back().delivery == taken.delivery)

@@ -3,7 +3,7 @@
 // One partition as a share group reads it: a queue over a topic's log. What became of each record is known by the
 // cursor that AMQP's queues and MQTT's sessions have too (persistence/queue/cursor.hpp); what KIP-932 adds is here. A
 // record is held for a time only, and so often only, and the batches are a producer's: compressed, compacted, or of a
-// transaction, so they are never looked into.
+// transaction, so they are looked into only where a piece of one might have no record.
 //
 //            first                                        next                first + window
 //   finished | locked, finished, or ready again           | never delivered   | not before `first` has moved
