@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // A stream is a queue at its host and a topic in the catalog. However its end is interrupted or overtaken, the queue is
-// not left without the topic: it would drop what it confirms.
+// not left without the topic: it would drop what it confirms. Nor is the topic left to a later stream of that name.
 #include "amqp_world.hpp"
 #include "cluster/catalog_door.hpp"
 
@@ -36,6 +36,14 @@ struct StreamEndWorld : AmqpWorld {
   void tell_keeper(Request request) {
     tell_from_outside(services(0).amqp_definitions, std::move(request));
   }
+  TopicId id_of(const std::string& name) {
+    const TopicRef topic = services(0).directory.find(name);
+    return topic ? topic->id : TopicId{};
+  }
+  bool has_stream(const std::string& in) {
+    const auto view = services(0).amqp.find(in);
+    return view && view->find_queue("meters");
+  }
   bool has_topic(const std::string& name) { return services(0).directory.find(name) != nullptr; }
 
   /// The first command that this request leads to goes to `held`, and all others to the real catalog.
@@ -43,6 +51,17 @@ struct StreamEndWorld : AmqpWorld {
   void hold_command_of(Request request) {
     const CatalogActor real = std::exchange(services(0).catalog, door);
     tell_keeper(std::move(request));
+    REQUIRE(wait([&] { return !held->commands.empty(); }));
+    services(0).catalog = real;
+  }
+  /// The same for its first deletion of a topic, which comes when the queue has gone.
+  template <class Request>
+  void hold_topic_end_of(Request request) {
+    // When the other loop has this, the command of that batch is with the real catalog.
+    tell_keeper(std::move(request));
+    tell_keeper(amqp::DefineExchange{"/", "behind", "fanout", false});
+    REQUIRE(wait([&] { return vhost(1).topology().find_exchange("behind").has_value(); }));
+    const CatalogActor real = std::exchange(services(0).catalog, door);
     REQUIRE(wait([&] { return !held->commands.empty(); }));
     services(0).catalog = real;
   }
@@ -58,7 +77,7 @@ struct StreamEndWorld : AmqpWorld {
 
 TEST_CASE_METHOD(StreamEndWorld, "a stream does not count on a topic whose deletion may still be committed") {
   declare_stream();
-  hold_command_of(amqp::DropQueue{"/", "meters"});
+  hold_topic_end_of(amqp::DropQueue{"/", "meters"});
   answer_held(Errc::unknown_outcome);
   world.run_for(100);
   tell_from_outside(services(0).catalog, DeleteTopics{{{"meters", {}}}});
@@ -108,8 +127,76 @@ TEST_CASE_METHOD(StreamEndWorld, "the topics of a virtual host's streams go with
   }
   SECTION("they stay while the catalog has not taken its end") {
     hold_command_of(amqp::DropVhost{"other"});
-    for (const Bytes& command : held->commands) CHECK(command != encode(DeleteTopics{{{"other.meters", {}}}}));
+    const DeleteTopics drop{{{"other.meters", id_of("other.meters")}}};
+    for (const Bytes& command : held->commands) CHECK(command != encode(drop));
     world.run_for(1000);
     CHECK(has_topic("other.meters"));
+    SECTION("and a crash leaves the streams too") {
+      restart();
+      CHECK(has_stream("other"));
+    }
+    SECTION("and go when it takes that at another try") {
+      answer_held(Errc::storage_failed);
+      CHECK(wait([&] { return !has_topic("other.meters"); }));
+    }
+  }
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a stream's deletion that is cut off before its topic is finished") {
+  REQUIRE_FALSE(define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal);
+  declare_stream("other");
+  const TopicId old = id_of("other.meters");
+  if (GENERATE(false, true))
+    hold_topic_end_of(amqp::DropVhost{"other"});
+  else
+    hold_topic_end_of(amqp::DropQueue{"other", "meters"});
+  REQUIRE_FALSE(has_stream("other"));
+  REQUIRE(has_topic("other.meters"));
+  SECTION("by the next start") {
+    restart();
+    CHECK(wait([&] { return !has_topic("other.meters"); }));
+  }
+  SECTION("by another try") {
+    answer_held(Errc::storage_failed);
+    CHECK(wait([&] { return !has_topic("other.meters"); }));
+  }
+  SECTION("by the next of its name") {
+    answer_held(Errc::storage_failed);
+    REQUIRE_FALSE(define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal);
+    declare_stream("other");
+    restart();
+    world.run_for(2000);
+    CHECK(has_topic("other.meters"));
+    CHECK(id_of("other.meters") != old);
+  }
+  SECTION("but takes no topic that was made since") {
+    call<TopicsApplied>(own(), services(0).catalog, DeleteTopics{{{"other.meters", {}}}});
+    CreateTopics anew;
+    anew.topics.emplace_back().name = "other.meters";
+    call<TopicsApplied>(own(), services(0).catalog, anew);
+    restart();
+    world.run_for(2000);
+    CHECK(has_topic("other.meters"));
+  }
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a crash at any moment of a deletion leaves a stream with its topic, or neither") {
+  const bool of_vhost = GENERATE(false, true);
+  bool has_gone = false;
+  for (int steps = 0; !has_gone; ++steps) {
+    CAPTURE(of_vhost, steps);
+    REQUIRE_FALSE(define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal);
+    declare_stream("other");
+    if (of_vhost)
+      tell_keeper(amqp::DropVhost{"other"});
+    else
+      tell_keeper(amqp::DropQueue{"other", "meters"});
+    int left = steps;
+    wait([&] { return left-- <= 0; });
+    has_gone = !has_topic("other.meters");
+    restart();
+    world.run_for(100);
+    REQUIRE(has_stream("other") == has_topic("other.meters"));
+    REQUIRE(steps < 200);
   }
 }
