@@ -13,7 +13,6 @@ namespace braid::amqp {
 
 namespace {
 
-constexpr std::int64_t kDefinitionsRetryMs = 1000;
 /// Of one command to the catalog, about.
 constexpr std::size_t kCommandBytes = 8u << 20;
 constexpr std::size_t kMaxVhostNameBytes = 255;
@@ -227,11 +226,13 @@ void DefinitionsKeeper::finish_batch() {
   if (!stored) {
     for (const auto& edit : batch.edits) unstored_.insert(edit.key.view());
     next_.edits.insert(next_.edits.begin(), batch.edits.begin(), batch.edits.end());
-    retry_ = after(kDefinitionsRetryMs, [this] {
+    retry_ = after(kRetryMs, [this] {
       if (!busy_) start_batch();
     });
   }
   busy_ = false;
+  if (stored)
+    for (const auto& go_on : std::exchange(once_stored_, {})) go_on();
   for (const auto& answer : batch.answers) answer(stored);
   if (!stored) unstored_.clear();
   if (!next_.answers.empty() || !next_.changes.empty() || (stored && !next_.edits.empty())) schedule();
@@ -346,6 +347,11 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     return promise.deliver({TopologyError{ReplyCode::precondition_failed,
                                           "the name of a vhost has 1 to 255 bytes and no zero among them"}});
   const auto there = services_.amqp.find(request.name);
+  if (const auto ending = stream_ends_.find(stream_topic(request.name, "")); !there && ending != stream_ends_.end())
+    return ending->second.waiting.push_back(
+        [this, waiting = WaitingVhost{request, std::make_shared<Promise<Defined>>(std::move(promise))}] {
+          restored_.when_open(this, waiting, &DefinitionsKeeper::define_waiting);
+        });
   if (!there && stored_ends_ < told_ends_)
     return await_stored_ends({request, std::make_shared<Promise<Defined>>(std::move(promise))});
   if (!there)
@@ -386,7 +392,7 @@ struct DefinitionsKeeper::VhostEnd {
   std::shared_ptr<VhostView> view;
   Promise<Defined> promise;
   std::uint32_t queue = 0, binding = 0, exchange = 0;  ///< the next of each
-  std::vector<std::string> topics = {};                ///< of its streams
+  std::vector<VhostStream> streams = {};
 };
 
 /// Its queues go at their hosts, and with them what they hold; whoever is connected finds it deleted.
@@ -420,8 +426,12 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
     const QueuePlace& place = view.place(number);
     if (place.queue.value == 0) continue;
     if (left-- == 0) return false;
-    if (place.type == QueueType::stream)
-      begin_stream_end(end.topics.emplace_back(stream_topic(view.name(), topology.queue_name(number))));
+    if (place.type == QueueType::stream) {
+      end.streams.push_back({stream_topic(view.name(), topology.queue_name(number)), place.queue, place.loop});
+      begin_stream_end(end.streams.back().topic);
+      note_topic_end(end.streams.back().topic);
+      continue;
+    }
     // Nobody waits for the answer, and CAF takes the longer to find an answer's place the more are missing.
     tell_from_outside(services_.queues[place.loop], DeleteQueue{place.queue});
   }
@@ -436,7 +446,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
   topology.watch({});
   ++told_ends_;
   next_.edits.push_back(forget(amqp::store(DefineVhost{view.name()})));
-  finish_vhost_streams(std::move(end.topics), std::move(end.promise));
+  finish_vhost_streams(view.name(), std::move(end.streams), std::move(end.promise));
   return true;
 }
 

@@ -47,6 +47,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   behavior_type make_behavior() override;
 
  private:
+  static constexpr std::int64_t kRetryMs = 1000;
   /// Called when a batch is everywhere; false: the catalog has not stored it yet.
   using Answer = std::function<void(bool stored)>;
   struct Batch {
@@ -195,7 +196,18 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   // definitions_streams.cpp
   void declare_stream(const Declaration& declaration, DeclareQueue to_host, Promise<QueueDefined> promise);
   void declare_behind_end(const DefineQueue& request, Promise<QueueDefined> promise);
-  void finish_vhost_streams(std::vector<std::string> topics, Promise<Defined> promise);
+  struct VhostStream {
+    std::string topic;
+    QueueId queue;
+    std::uint32_t loop;
+  };
+  void finish_vhost_streams(const std::string& vhost, std::vector<VhostStream> streams, Promise<Defined> promise);
+  /// Only its queue knows that a topic is a stream's own, so the catalog must have this before the queue goes.
+  void note_topic_end(const std::string& topic);
+  bool is_left(const std::string& topic) const {
+    return topic_ends_.contains(topic) && !services_.amqp.stream_owner(topic);
+  }
+  void drop_left_topics();
   void drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped);
   /// Between these two no stream of that topic is declared or deleted: the topic is about to go, and has not gone.
   void begin_stream_end(const std::string& topic) { ++stream_ends_[topic].under_way; }
@@ -217,7 +229,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::vector<QueueDescription> found_;
   std::map<std::string, std::size_t> declaring_;  ///< by virtual host: queues that hosts were asked to make
   std::set<std::string> own_topics_;              ///< that declarations of streams have made
-  std::map<std::string, StreamEnd> stream_ends_;  ///< by topic
+  std::map<std::string, StreamEnd> stream_ends_;  ///< by topic; for all of a virtual host, by that of the name ""
+  std::map<std::string, TopicId> topic_ends_;     ///< that are noted, while the catalog is not asked to delete them
   std::deque<OpenSearch> searches_;
   std::deque<Refresh> refreshes_;
   bool matching_ = false;
@@ -232,7 +245,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::size_t parts_missing_ = 0;                  ///< of the batch that is under way
   std::unordered_set<std::string_view> unstored_;  ///< keys of a batch that has failed, while it is answered
   bool busy_ = false, scheduled_ = false, storing_failed_ = false;
-  Timer retry_;
+  std::vector<std::function<void()>> once_stored_;  ///< what waits until a batch that has failed is stored
+  Timer retry_, retry_topics_;
 };
 
 /// Before the loops run; `services` by loop. `stored` is what the catalog has; until it is in force requests wait.

@@ -201,7 +201,10 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     if (type == QueueType::stream)
       send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});
   }
-  if (owns_topic) own_topics_.insert(stream_topic(request.vhost, request.name));
+  if (owns_topic)
+    own_topics_.insert(stream_topic(request.vhost, request.name));
+  else if (type == QueueType::stream)
+    own_topics_.erase(stream_topic(request.vhost, request.name));
   QueueDefined reply{{}, request.name, answer.queue, 0, 0, answer.definition};
   if (type != QueueType::stream) {  // there the messages are in the topic, and who consumes is the bridge
     reply.messages = answer.ready;
@@ -257,18 +260,24 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
                        (request.if_unused ? "if-unused" : "if-empty") + " flag set are not supported by " +
                        (place->type == QueueType::quorum ? "quorum" : "stream") + " queues"});
   // An earlier deletion may have failed between the queue and its topic.
-  const bool is_topic_left = place == &nowhere && own_topics_.contains(topic) && !services_.amqp.stream_owner(topic);
-  const QueueType type = is_topic_left ? QueueType::stream : place->type;
-  if (type == QueueType::stream) begin_stream_end(topic);
-  ask(
-      this, services_.queues[place->loop], DeleteQueue{place->queue, request.if_unused, request.if_empty},
-      [this, request, queue = place->queue, type, held](const QueueEmptied& answer) {
-        removed(request, queue, type, answer, std::move(*held));
-      },
-      [this, topic, type, held](const caf::error&) {
-        if (type == QueueType::stream) finish_stream_end(topic);
-        held->deliver({host_is_gone(), 0});
-      });
+  const QueueType type = place == &nowhere && is_left(topic) ? QueueType::stream : place->type;
+  const auto fail = [this, topic, type, held](Refusal refusal) {
+    if (type == QueueType::stream) finish_stream_end(topic);
+    held->deliver({std::move(refusal), 0});
+  };
+  const auto ask_host = [this, request, queue = place->queue, host = place->loop, type, held, fail] {
+    ask(
+        this, services_.queues[host], DeleteQueue{queue, request.if_unused, request.if_empty},
+        [this, request, queue, type, held](const QueueEmptied& answer) {
+          removed(request, queue, type, answer, std::move(*held));
+        },
+        [fail](const caf::error&) { fail(host_is_gone()); });
+  };
+  if (type != QueueType::stream) return ask_host();
+  begin_stream_end(topic);
+  note_topic_end(topic);
+  if (!topic_ends_.contains(topic)) return ask_host();
+  when_everywhere([ask_host, fail](bool stored) { stored ? ask_host() : fail(not_stored()); });
 }
 
 void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueType type, const QueueEmptied& answer,

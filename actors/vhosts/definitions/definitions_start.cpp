@@ -55,6 +55,12 @@ void DefinitionsKeeper::restore() {
 
 void DefinitionsKeeper::restore_stored(std::size_t index) {
   const Definition& each = stored_[index];
+  if (const auto topic = load_topic_end(each)) {
+    // A stream that is still there has outlived its deletion.
+    if (services_.amqp.stream_owner(topic->name)) return next_.edits.push_back(forget(store_topic_end(*topic)));
+    topic_ends_[topic->name] = topic->id;
+    return;
+  }
   auto change = load(each);
   const DefinitionChange copy = change.value_or(DefinitionChange{});
   const Refusal refused = change ? apply(std::move(*change)) : TopologyError{};
@@ -134,6 +140,7 @@ void DefinitionsKeeper::finish_restore() {
   stored_ = std::vector<Definition>();
   found_ = std::vector<QueueDescription>();
   services_.amqp.for_each([this](VhostView& view) { watch(view); });
+  drop_left_topics();
   start_bridge();
 }
 

@@ -54,9 +54,13 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
     return refuse(promise, {ReplyCode::precondition_failed,
                             "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
                                 topic_name + "' is that of a stream in vhost '" + owner->name() + "'"});
-  // The deletion of one that an earlier stream has left may yet be committed, but not behind a later command.
-  const bool is_left = !owner && own_topics_.contains(topic_name);
-  if (const TopicRef topic = services_.directory.find(topic_name); topic && !is_left) {
+  // What an earlier stream has left goes first: this one would have its messages, or lose its topic to that deletion.
+  if (is_left(topic_name))
+    return drop_own_topic(
+        topic_name,
+        [this, request, held = std::make_shared<Promise<QueueDefined>>(std::move(promise)),
+         refuse](const Refusal& refusal) { refusal ? refuse(*held, *refusal) : declare(request, std::move(*held)); });
+  if (const TopicRef topic = services_.directory.find(topic_name)) {
     if (topic->internal)
       return refuse(promise, {ReplyCode::access_refused, "topic '" + topic_name + "' is the broker's own"});
     return declare_at_host(declaration, std::move(to_host), std::move(promise));
@@ -76,7 +80,6 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
         if (error != Errc::none && error != Errc::topic_exists)
           return refuse(*held, topic_problem(declaration.request.name, error, reason));
         if (stream_ends_.contains(topic_name)) return declare_behind_end(declaration.request, std::move(*held));
-        if (!services_.amqp.stream_owner(topic_name)) own_topics_.erase(topic_name);  // not this one's to delete
         Declaration made = declaration;
         made.wanted.owns_topic = error == Errc::none;
         DeclareQueue queue = to_host;
@@ -94,20 +97,47 @@ void DefinitionsKeeper::declare_behind_end(const DefineQueue& request, Promise<Q
   ending.waiting.push_back([this, request, held] { declare(request, std::move(*held)); });
 }
 
+void DefinitionsKeeper::note_topic_end(const std::string& topic) {
+  const TopicRef found = services_.directory.find(topic);
+  if (!found || !own_topics_.contains(topic)) return;
+  topic_ends_[topic] = found->id;
+  next_.edits.push_back(store_topic_end({topic, found->id}));
+}
+
+/// Finishes the deletions that a crash, a failover or an error has cut off.
+void DefinitionsKeeper::drop_left_topics() {
+  const auto topics = std::make_shared<std::vector<std::string>>();
+  for (const auto& [topic, id] : topic_ends_) topics->push_back(topic);
+  const auto drop_one = [this, topics](std::size_t index) {
+    const std::string& topic = (*topics)[index];
+    if (is_left(topic) && !stream_ends_.contains(topic)) drop_own_topic(topic, [](const Refusal&) {});
+  };
+  in_parts(0, topics->size(), drop_one, [] {});
+}
+
 /// Its queue is gone; with it goes the topic that was made for it.
 void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped) {
-  if (own_topics_.erase(topic) == 0) return dropped({});
+  own_topics_.erase(topic);
+  const auto noted = topic_ends_.extract(topic);
+  if (!noted) return dropped({});
+  const TopicId id = noted.mapped();  // one that somebody makes of that name before a later try is not meant
   begin_stream_end(topic);
   DeleteTopics drop;
-  drop.topics.push_back({topic, {}});
+  drop.topics.push_back({topic, id});
   drop.expected = fence_;  // a successor may have declared the stream again, over this very topic
   ask(
       this, services_.catalog, std::move(drop),
-      [this, topic, dropped](const TopicsApplied& applied) {
+      [this, topic, id, dropped](const TopicsApplied& applied) {
         Errc error = applied.error;
         if (error == Errc::none && !applied.topics.empty()) error = applied.topics.front().error;
         const bool has_gone = error == Errc::none || error == Errc::unknown_topic;
-        if (!has_gone) own_topics_.insert(topic);
+        if (has_gone) {
+          next_.edits.push_back(forget(store_topic_end({topic, id})));
+          schedule();
+        } else {
+          topic_ends_[topic] = id;
+          retry_topics_ = after(kRetryMs, [this] { drop_left_topics(); });
+        }
         finish_stream_end(topic);
         if (has_gone) return dropped({});
         dropped(topic_problem(topic, error, applied.reason));
@@ -118,28 +148,47 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
       });
 }
 
-/// Only behind the end of their virtual host: until the catalog has that, a start may bring the queues back.
-void DefinitionsKeeper::finish_vhost_streams(std::vector<std::string> topics, Promise<Defined> promise) {
+/// Only behind the end of their virtual host, which brings the notes of their topics' ends to the catalog: until then a
+/// start brings it back, and has to find queues and topics both. The next of its name waits until the hosts are told.
+void DefinitionsKeeper::finish_vhost_streams(const std::string& vhost, std::vector<VhostStream> streams,
+                                             Promise<Defined> promise) {
+  if (streams.empty()) return answer_later(std::move(promise), Defined{});
   struct Ends {
-    std::vector<std::string> topics;
-    Promise<Defined> promise;
+    std::vector<VhostStream> streams;
+    std::optional<Promise<Defined>> promise;
     Refusal refusal = {};
     std::size_t missing = 1;
+    void answer() {
+      if (promise) promise->deliver({refusal});
+      promise.reset();
+    }
   };
-  const auto ends = std::make_shared<Ends>(Ends{std::move(topics), std::move(promise)});
+  const auto ends = std::make_shared<Ends>(Ends{std::move(streams), std::move(promise)});
   const auto one_less = [ends](const Refusal& refusal) {
     if (refusal) ends->refusal = refusal;
-    if (--ends->missing == 0) ends->promise.deliver({ends->refusal});
+    if (--ends->missing == 0) ends->answer();
   };
-  when_everywhere([this, ends, one_less](bool stored) {
-    const auto finish = [this, ends, one_less, stored](std::size_t index) {
-      if (stored) {
-        ++ends->missing;
-        drop_own_topic(ends->topics[index], one_less);
-      }
-      finish_stream_end(ends->topics[index]);
-    };
-    in_parts(0, ends->topics.size(), finish, [one_less, stored] { one_less(stored ? Refusal() : not_stored()); });
+  const auto finish_one = [this, ends, one_less](std::size_t index) {
+    const VhostStream& stream = ends->streams[index];
+    tell_from_outside(services_.queues[stream.loop], DeleteQueue{stream.queue});
+    ++told_ends_;
+    ++ends->missing;
+    drop_own_topic(stream.topic, one_less);
+    finish_stream_end(stream.topic);
+  };
+  const std::string all = stream_topic(vhost, "");
+  begin_stream_end(all);
+  const auto finish = [this, ends, one_less, finish_one, all] {
+    in_parts(0, ends->streams.size(), finish_one, [this, one_less, all] {
+      finish_stream_end(all);
+      one_less({});
+    });
+  };
+  when_everywhere([this, ends, finish](bool stored) {
+    if (stored) return finish();
+    once_stored_.push_back(finish);
+    ends->refusal = not_stored();
+    ends->answer();
   });
 }
 

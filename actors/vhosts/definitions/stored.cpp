@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/vhosts/definitions/stored.hpp"
 
+#include <cstring>
+
 #include "model/byte_io.hpp"
 
 namespace braid::amqp {
@@ -129,6 +131,24 @@ std::optional<DefinitionChange> load(const Definition& stored) {
     }
   }
   return std::nullopt;
+}
+
+DefinitionEdit store_topic_end(const TopicKey& topic) {
+  DefineBinding nowhere;
+  nowhere.destination = topic.name;
+  DefinitionEdit note = store(nowhere);
+  note.value = Bytes::copy(std::string(topic.id.bytes.begin(), topic.id.bytes.end()));
+  return note;
+}
+
+std::optional<TopicKey> load_topic_end(const Definition& stored) {
+  TopicKey topic;
+  if (stored.kind != DefinitionKind::amqp_binding || stored.value.size() != topic.id.bytes.size()) return std::nullopt;
+  const auto nowhere = load(stored);
+  if (!nowhere) return std::nullopt;
+  topic.name = std::get<DefineBinding>(nowhere->what).destination;
+  std::memcpy(topic.id.bytes.data(), stored.value.view().data(), topic.id.bytes.size());
+  return topic;
 }
 
 std::string host_name(std::string_view vhost, std::string_view queue) {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "actors/vhosts/definitions/interface.hpp"
-#include "persistence/catalog/definitions.hpp"
+#include "persistence/catalog/commands.hpp"
 
 namespace braid::amqp {
 
@@ -22,6 +22,11 @@ DefinitionEdit forget(DefinitionEdit stored);
 
 /// Nothing for what none of the above has written.
 std::optional<DefinitionChange> load(const Definition& stored);
+
+/// The note that a stream's topic is to go. It has the form of a binding in no virtual host: every version's catalog
+/// takes that, and an older keeper forgets it without a word.
+DefinitionEdit store_topic_end(const TopicKey& topic);
+std::optional<TopicKey> load_topic_end(const Definition& stored);
 
 /// The name under which a queue's host knows it, and back.
 std::string host_name(std::string_view vhost, std::string_view queue);
