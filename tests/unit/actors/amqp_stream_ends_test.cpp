@@ -180,6 +180,23 @@ TEST_CASE_METHOD(StreamEndWorld, "a stream's deletion that is cut off before its
   }
 }
 
+TEST_CASE_METHOD(StreamEndWorld, "a declaration that is repeated owns the topic that its first try has made") {
+  const bool is_anothers = GENERATE(false, true);
+  if (is_anothers) {
+    CreateTopics create;
+    create.topics.emplace_back().name = "meters";
+    tell_from_outside(services(0).catalog, create);
+  } else {
+    tell_keeper(stream());
+  }
+  REQUIRE(wait([&] { return has_topic("meters"); }));
+  restart();
+  REQUIRE_FALSE(has_stream("/"));
+  declare_stream();
+  REQUIRE_FALSE(define<amqp::QueueDropped>(amqp::DropQueue{"/", "meters"}).refusal);
+  CHECK(has_topic("meters") == is_anothers);
+}
+
 TEST_CASE_METHOD(StreamEndWorld, "a crash at any moment of a deletion leaves a stream with its topic, or neither") {
   const bool of_vhost = GENERATE(false, true);
   bool has_gone = false;
