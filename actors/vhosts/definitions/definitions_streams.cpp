@@ -7,6 +7,7 @@
 
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/interval.hpp"
+#include "model/crc32c.hpp"
 
 namespace braid::amqp {
 
@@ -14,6 +15,23 @@ namespace {
 
 /// A record has the headers of its message, at most 1 MiB, twice.
 constexpr std::int64_t kMaxHeaderBytes = 4ll << 20;
+
+/// The second half of an id says for which stream the topic was made. So a declaration that was cut off between topic
+/// and queue knows its topic when it is repeated, and nothing else has to be written for that.
+TopicId marked(TopicId id, const DefineQueue& stream) {
+  const std::uint64_t mark = 0xb5'7e'a3'01ull << 32 | crc32c(host_name(stream.vhost, stream.name));
+  for (std::size_t i = 0; i < 8; ++i) id.bytes[15 - i] = static_cast<std::uint8_t>(mark >> 8 * i);
+  return id;
+}
+
+/// A UUID whose text does not begin with '-', as the catalog makes them.
+TopicId new_id_for(const DefineQueue& stream, std::uint64_t random) {
+  TopicId id;
+  for (std::size_t i = 0; i < 8; ++i) id.bytes[i] = static_cast<std::uint8_t>(random >> 8 * i);
+  id.bytes[0] &= 0x7f;
+  id.bytes[6] = static_cast<std::uint8_t>((id.bytes[6] & 0x0f) | 0x40);
+  return marked(id, stream);
+}
 
 /// As a stream is in RabbitMQ: one log, which keeps everything unless it is told otherwise.
 NewTopic topic_of(const std::string& name, const Table& arguments, const Settings& settings) {
@@ -60,17 +78,26 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
         topic_name,
         [this, request, held = std::make_shared<Promise<QueueDefined>>(std::move(promise)),
          refuse](const Refusal& refusal) { refusal ? refuse(*held, *refusal) : declare(request, std::move(*held)); });
+  const auto declare_over = [this, declaration, to_host = std::move(to_host)](const TopicRef& topic,
+                                                                              Promise<QueueDefined> to) {
+    Declaration made = declaration;
+    made.wanted.owns_topic = topic && topic->id == marked(topic->id, made.request);
+    DeclareQueue queue = to_host;
+    if (!queue.passive) queue.definition = made.wanted.encode();
+    declare_at_host(made, std::move(queue), std::move(to));
+  };
   if (const TopicRef topic = services_.directory.find(topic_name)) {
     if (topic->internal)
       return refuse(promise, {ReplyCode::access_refused, "topic '" + topic_name + "' is the broker's own"});
-    return declare_at_host(declaration, std::move(to_host), std::move(promise));
+    return declare_over(topic, std::move(promise));
   }
   CreateTopics create;
   create.topics.push_back(topic_of(topic_name, declaration.wanted.table(), services_.settings));
+  create.topics.back().id = new_id_for(request, loop().random());
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
   ask(
       this, services_.catalog, std::move(create),
-      [this, declaration, topic_name, to_host = std::move(to_host), held, refuse](const TopicsApplied& applied) {
+      [this, request, topic_name, declare_over, held, refuse](const TopicsApplied& applied) {
         Errc error = applied.error;
         std::string reason = applied.reason;
         if (error == Errc::none && !applied.topics.empty()) {
@@ -78,13 +105,9 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
           reason = applied.topics.front().reason;
         }
         if (error != Errc::none && error != Errc::topic_exists)
-          return refuse(*held, topic_problem(declaration.request.name, error, reason));
-        if (stream_ends_.contains(topic_name)) return declare_behind_end(declaration.request, std::move(*held));
-        Declaration made = declaration;
-        made.wanted.owns_topic = error == Errc::none;
-        DeclareQueue queue = to_host;
-        if (!queue.passive) queue.definition = made.wanted.encode();
-        declare_at_host(made, std::move(queue), std::move(*held));
+          return refuse(*held, topic_problem(request.name, error, reason));
+        if (stream_ends_.contains(topic_name)) return declare_behind_end(request, std::move(*held));
+        declare_over(services_.directory.find(topic_name), std::move(*held));
       },
       [held, refuse](const caf::error&) {
         refuse(*held, {ReplyCode::internal_error, "the node is shutting down"});
