@@ -64,7 +64,7 @@ class Access(ClusterCase):
             one.braid("user", "set", "ada", "--password-file", "-", input="another one")
             self.assertEqual(self.send(one, "DELETE", "/api/v1/users/bob/token", **basic("admin")).getresponse().status, 200)
             one.braid("acl", "allow", "eve", "read", "topic:news")  # which is no reason to refuse her
-            late = [self.send(two, "POST", "/api/v1/users", {"name": f"heir{number}", "roles": ["administrator"]}, **each)
+            late = [self.send(two, "PUT", f"/api/users/heir{number}", {"password": PASSWORD, "tags": "administrator"}, **each)
                     for number, each in enumerate(log_ins)]
         self.assertEqual([each.getresponse().status for each in late], [401, 401, 201])
 

@@ -187,6 +187,9 @@ class AnyNode(ShardsCase):
         self.assertEqual(ask(other, "GET", "/api/v1/queues")[1]["status"], 401)
         self.assertEqual([ask(other, "GET", "/api/v1/log", **how)[1]["node"] for how in (basic("admin"), {"Cookie": cookie})], [three.id, one.id])
         self.assertEqual(ask(other, "PATCH", "/api/v1/log", {"level": "off"}, **{"Cookie": cookie, "Braid-Node": three.id})[1]["status"], 421)
+        ask(port, "POST", "/api/v1/users", {"name": "ada", "tenant": "dev"}, **basic("admin"))
+        ask(other, "PATCH", "/api/v1/users/ada", {"tenant": "ops"}, **basic("admin"))
+        self.assertEqual([each["name"] for each in ask(port, "GET", "/api/vhosts", **basic("admin"))[1]], ["/", "dev", "ops"])
         same = basic("admin") | {"If-Match": ask(port, "GET", "/api/v1/users/admin", **basic("admin"))[0]["ETag"]}
         changes = [ask(each, "PATCH", "/api/v1/users/admin", {"roles": ["administrator", "a"]}, **same) for each in (port, other)]
         self.assertEqual([(head["Braid-Node"], body.get("status")) for head, body in changes], [(str(one.id), None), (str(one.id), 412)])

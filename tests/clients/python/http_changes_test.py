@@ -58,6 +58,13 @@ class Changes(HttpCase):
         self.topic("t")
         self.assertEqual(self.status_if(before, "DELETE", path), 412)
 
+    def test_a_repeated_creation_of_a_tenants_user_makes_the_virtual_host_that_a_crash_has_left_out(self):
+        self.admin("POST", "/api/v1/users", {"name": "eve", "tenant": "half"})
+        self.admin("DELETE", "/api/vhosts/half")
+        for tenant, status in (("other", 404), ("half", 200)):
+            self.assertEqual(self.refusal("POST", "/api/v1/users", {"name": "eve", "tenant": tenant}), (409, "user_exists"))
+            self.assertEqual(self.http("GET", "/api/vhosts/" + tenant, None, basic("admin"))[0], status)
+
     def test_a_request_for_another_node_is_refused(self):
         node = self.get("/api/v1/log")["node"]
         self.assertEqual(self.head["Braid-Node"], str(node))
