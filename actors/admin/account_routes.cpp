@@ -58,12 +58,14 @@ Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User&
   return ok;
 }
 
-/// A tenant is a virtual host, so one is made for it.
-AdminAnswer with_vhost(AdminApi& api, const std::string& tenant, const AdminAnswer& reply) {
-  return [&api, tenant, reply](const AdminResponse& response) {
-    if (tenant.empty() || response.status >= 300) return reply(response);
+/// A tenant is a virtual host, so one is made for it. Also if its user exists: a first try may have ended between them.
+AdminAnswer with_vhost(AdminApi& api, const std::string& tenant, const User* known, const AdminAnswer& reply) {
+  return [&api, tenant, is_its_user = known && known->tenant == tenant, reply](const AdminResponse& response) {
+    const bool has_user = response.status < 300 || (response.status == 409 && is_its_user);
+    if (tenant.empty() || !has_user) return reply(response);
     api.list_vhosts([&api, tenant, reply, response](const Result<std::vector<VhostInfo>, AdminError>& all) {
-      if (!all || std::any_of(all->begin(), all->end(), [&](const VhostInfo& each) { return each.name == tenant; }))
+      if (!all) return reply(error_response(all.error()));
+      if (std::any_of(all->begin(), all->end(), [&](const VhostInfo& each) { return each.name == tenant; }))
         return reply(response);
       api.set_vhost({tenant}, [reply, response](const Result<bool, AdminError>& made) {
         reply(made ? response : error_response(made.error()));
@@ -74,9 +76,9 @@ AdminAnswer with_vhost(AdminApi& api, const std::string& tenant, const AdminAnsw
 
 void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const bool is_new = request.names.empty();
+  const std::string name = is_new ? request.body->text("name") : request.names[0];
   request.change_accounts(
-      [is_new, name = is_new ? request.body->text("name") : request.names[0], body = request.body,
-       iterations = request.iterations](Accounts& accounts) {
+      [is_new, name, body = request.body, iterations = request.iterations](Accounts& accounts) {
         const User* known = accounts.find_user(name);
         if (known && is_new) return error_response(409, "user_exists", "the user '" + name + "' exists");
         if (!known && !is_new) return unknown_user(name);
@@ -85,7 +87,7 @@ void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
         if (done) done = accounts.put_user(name, user);
         return done ? AdminResponse{is_new ? 201 : 200, user_object(name, user), {}} : invalid(done.error());
       },
-      with_vhost(api, request.body->text("tenant"), reply));
+      with_vhost(api, request.body->text("tenant"), request.accounts->find_user(name), reply));
 }
 
 void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
