@@ -280,7 +280,8 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
         erase(topic);
       count();
     });
-    one_stored(*receipt, error);
+    // From the keeper `overloaded` means a limit, which some take for the end of the matter. A log's backlog passes.
+    one_stored(*receipt, error == Errc::overloaded ? Errc::storage_failed : error);
     if (log_->snapshot_due()) snapshot();
   });
 }
