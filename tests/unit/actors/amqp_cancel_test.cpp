@@ -26,7 +26,7 @@ class CancellingClient final : public StreamHandler {
  public:
   static constexpr std::uint16_t kChannels = 128;
 
-  CancellingClient(SimWorld& world, Loop& loop) : world_(world), loop_(loop) {
+  CancellingClient(SimWorld& world, Loop& loop, std::uint16_t heartbeat_s = 0) : world_(world), loop_(loop) {
     world_.on(loop_, [this] {
       loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
         REQUIRE(made);
@@ -42,7 +42,7 @@ class CancellingClient final : public StreamHandler {
     start.response.text = std::string_view("\0guest\0guest", 12);
     say(start, 0);
     REQUIRE(hears("connection.tune", 1));
-    say(amqp::ConnectionTuneOk{kChannels, 131072, 0}, 0);
+    say(amqp::ConnectionTuneOk{kChannels, 131072, heartbeat_s}, 0);
     say(amqp::ConnectionOpen{}, 0);
     open_channel();
     REQUIRE(hears("basic.qos-ok", 1));
@@ -60,6 +60,7 @@ class CancellingClient final : public StreamHandler {
   /// To the queues "q", "qq" and so on in turn.
   void publish(std::size_t messages, std::size_t queues = 1) {
     amqp::BasicPublish method;
+    method.mandatory = true;
     FrameWriter out(1024);
     for (std::size_t i = 0; i < messages; ++i) {
       const std::string queue(1 + i % queues, 'q');
@@ -339,7 +340,8 @@ TEST_CASE("a commit that has begun is finished, though its client goes or the no
   const bool is_lost = GENERATE(true, false);
   CAPTURE(is_lost);
   CancelWorld it;
-  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
+  constexpr std::uint16_t kHeartbeatS = 3;  // it sends none, and the disk hangs for longer than two
+  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients, kHeartbeatS);
   client->hold_separate(1);
   client->say(amqp::TxSelect{});
   client->say(amqp::BasicAck{{2}});
@@ -373,6 +375,14 @@ TEST_CASE("a commit of very many messages for many queues in turn holds up nobod
   REQUIRE(client.hears("tx.commit-ok", 1));
   check_turns(it.machine());
   for (std::size_t i = 1; i <= kQueues; ++i) CHECK(client.declare(std::string(i, 'q')) == kEach);
+}
+
+TEST_CASE("a transaction has its limit also for what goes to no queue") {
+  KafkaWorld it([](Settings& with) { with.limits.max_inflight_bytes = 64 << 10; }, test_seed());
+  CancellingClient client(it.world(), it.world().add_node("clients").loop());
+  client.say(amqp::TxSelect{});
+  client.publish(3000);
+  CHECK(client.hears("connection.close", 1));
 }
 
 TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back") {
