@@ -171,7 +171,7 @@ void Session::finish_turn() {
   if (leave_due_) leave();
   send_what_waits();
   if (!replies_.empty()) send_replies();
-  if (is_lost_) return is_committing() ? void() : end();
+  if (is_lost_) return is_committing() ? out_.reset() : end();  // nobody takes what is written, or counts it
   if (draining_ && is_open()) drain();
   if (!rooms_due_.empty()) grant_room();
   write_confirms();

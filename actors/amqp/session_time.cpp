@@ -42,8 +42,8 @@ void Session::tick() {
   if (!is_open()) return;
   const std::int64_t now_ms = loop().now_ms(), interval_ms = heartbeat_s_ * std::int64_t{1000};
   if (interval_ms > 0) {
-    // A socket that is not read because it brought too much is alive.
-    if (!paused_ && now_ms - last_received_ms_ > 2 * interval_ms && catching_up_ms(loop()) == 0) {
+    // A socket that is not read because it brought too much is alive. A commit is finished for a dead client too.
+    if (!paused_ && now_ms - last_received_ms_ > 2 * interval_ms && catching_up_ms(loop()) == 0 && !is_committing()) {
       BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}, {"client", client_name_}},
                         "closed: missed heartbeats from client, timeout: {}s", heartbeat_s_);
       phase_ = Phase::ended;
