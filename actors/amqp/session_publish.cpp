@@ -102,7 +102,14 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     }
   }
 
-  if (channel.publish.exchange.empty() && publish_reply(channel, header)) return channel.content.reset();
+  const auto conclude = [&] {
+    channel.content.reset();
+    const Transaction* open = channel.transaction.get();
+    if (open &&
+        open->batches.bytes() + open->returned_bytes + open->reply_bytes > services_.settings.limits.max_inflight_bytes)
+      fail_connection(ReplyCode::resource_error, "a transaction larger than limits.max_inflight_bytes", method);
+  };
+  if (channel.publish.exchange.empty() && publish_reply(channel, header)) return conclude();
   const Routed routed = vhost_->topology().route(*exchange, {channel.publish.routing_key, properties});
   const PublishWays* ways = access_.publish(channel.publish.routing_key, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
@@ -131,7 +138,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     } else {
       return_and_confirm(channel, message.publish.properties);
     }
-    return channel.content.reset();
+    return conclude();
   }
   const std::uint64_t number = channel.confirming ? channel.confirms.open() : 0;
   if (arrived_.value < 0) arrived_ = loop().wall_clock();
@@ -149,10 +156,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     channel.content.reset();
     return fail(channel, ReplyCode::precondition_failed, "message size is larger than a batch can be", method);
   }
-  channel.content.reset();
-  if (channel.transaction &&
-      batches.bytes() + channel.transaction->returned_bytes > services_.settings.limits.max_inflight_bytes)
-    fail_connection(ReplyCode::resource_error, "a transaction larger than limits.max_inflight_bytes", method);
+  conclude();
 }
 
 void Session::confirm_at_once(Channel& channel) {
