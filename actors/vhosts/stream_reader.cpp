@@ -170,6 +170,9 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
 
   void take_error(std::size_t index, Errc error) {
     if (error != Errc::unknown_partition && error != Errc::unknown_topic) return retry(index);
+    // The loop of one that was just added may hear of it later than this one.
+    if (index >= consumer_.topic->partitions.size() && services_.directory.find(consumer_.topic->id))
+      return retry(index);
     sources_[index].failed = true;
     if (!std::ranges::all_of(sources_, &Source::failed)) return;
     begun_.deliver({});
