@@ -196,8 +196,9 @@ struct Transaction {
   bool is_doomed = false;     ///< a message of it was refused, or an outcome came too late
 
   std::uint64_t memory_bytes() const {
-    return sizeof *this + batches.bytes() + retirements.size() * sizeof(Retirement) + retired * sizeof(Offset) +
-           amended_bytes + acquired.size() * sizeof(amqp::Held);
+    constexpr std::size_t empty_deque_bytes = 600;  // its first block, and the map of blocks
+    return sizeof *this + 2 * empty_deque_bytes + batches.bytes() + retirements.size() * sizeof(Retirement) +
+           retired * sizeof(Offset) + amended_bytes + acquired.size() * sizeof(amqp::Held);
   }
 };
 
