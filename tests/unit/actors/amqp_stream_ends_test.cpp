@@ -4,6 +4,7 @@
 // not left without the topic: it would drop what it confirms. Nor is the topic left to a later stream of that name.
 #include "amqp_world.hpp"
 #include "cluster/catalog_door.hpp"
+#include "runtime/simulation/sim_disk.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -178,6 +179,30 @@ TEST_CASE_METHOD(StreamEndWorld, "a stream's deletion that is cut off before its
     world.run_for(2000);
     CHECK(has_topic("other.meters"));
   }
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a stream's deletion that the disk has refused takes the topic when the queue goes") {
+  declare_stream();
+  machine.disk().fail(SimDisk::Operation::write, 1, 1000000);  // not the catalog's
+  REQUIRE(define<amqp::QueueDropped>(amqp::DropQueue{"/", "meters"}).refusal);
+  world.run_for(2000);
+  CHECK(has_topic("meters"));
+  machine.disk().heal();
+  REQUIRE(wait([&] { return !has_stream("/"); }));
+  CHECK(wait([&] { return !has_topic("meters"); }));
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a stream that outlives a refused deletion keeps its topic when its queue is lost") {
+  declare_stream();
+  const amqp::QueuePlace place = *vhost().find_queue("meters");
+  hold_command_of(amqp::DropQueue{"/", "meters"});
+  answer_held(Errc::storage_failed);
+  world.run_for(2000);
+  REQUIRE(has_stream("/"));
+  call<QueueEmptied>(own(), services(0).queues[place.loop], DeleteQueue{place.queue});  // as damage might
+  restart();
+  world.run_for(2000);
+  CHECK(has_topic("meters"));
 }
 
 TEST_CASE_METHOD(StreamEndWorld, "a declaration that is repeated owns the topic that its first try has made") {
