@@ -275,9 +275,16 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
   };
   if (type != QueueType::stream) return ask_host();
   begin_stream_end(topic);
+  const bool is_first_try = !topic_ends_.contains(topic);
   note_topic_end(topic);
   if (!topic_ends_.contains(topic)) return ask_host();
-  when_everywhere([ask_host, fail](bool stored) { stored ? ask_host() : fail(not_stored()); });
+  when_everywhere([this, topic, is_first_try, ask_host, fail](bool stored) {
+    if (stored) return ask_host();
+    // The stream stays, and with the note its topic would go if the queue were ever lost.
+    if (is_first_try && services_.amqp.stream_owner(topic) && topic_ends_.erase(topic) > 0)
+      next_.edits.push_back(forget(store_topic_end({topic, {}})));
+    fail(not_stored());
+  });
 }
 
 void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueType type, const QueueEmptied& answer,
