@@ -334,8 +334,13 @@ void DefinitionsKeeper::purge(const EmptyQueue& request, Promise<QueueDropped> p
 }
 
 void DefinitionsKeeper::gone(const QueueGone& gone) {
-  if (const auto queue = parse_host_name(gone.name))
-    forget_queue(std::string(queue->vhost), std::string(queue->queue), gone.queue, [] {});
+  const auto queue = parse_host_name(gone.name);
+  if (!queue) return;
+  forget_queue(std::string(queue->vhost), std::string(queue->queue), gone.queue,
+               [this, topic = stream_topic(queue->vhost, queue->queue)] {
+                 // Its host has made up for a deletion that the disk had refused.
+                 if (is_left(topic) && !stream_ends_.contains(topic)) drop_own_topic(topic, [](const Refusal&) {});
+               });
 }
 
 /// Unless the name stands for another queue by now. One with very many bindings goes in parts, some a turn.

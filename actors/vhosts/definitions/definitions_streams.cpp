@@ -159,7 +159,6 @@ void DefinitionsKeeper::drop_own_topic(const std::string& topic, std::function<v
           schedule();
         } else {
           topic_ends_[topic] = id;
-          retry_topics_ = after(kRetryMs, [this] { drop_left_topics(); });
         }
         finish_stream_end(topic);
         if (has_gone) return dropped({});
@@ -220,6 +219,8 @@ void DefinitionsKeeper::finish_stream_end(const std::string& topic) {
   if (--ending->second.under_way > 0) return;
   const auto waiting = std::move(ending->second.waiting);
   stream_ends_.erase(ending);
+  // Whichever step has failed: a try that came meanwhile has passed this topic over.
+  if (is_left(topic) && !retry_topics_.running()) retry_topics_ = after(kRetryMs, [this] { drop_left_topics(); });
   for (const auto& again : waiting) again();
 }
 
