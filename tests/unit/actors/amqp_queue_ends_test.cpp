@@ -184,6 +184,24 @@ TEST_CASE_METHOD(LastLettersWorld, "who declares a queue that waits for its last
   CHECK(passive("dead").messages == letters);
 }
 
+TEST_CASE_METHOD(LastLettersWorld, "who declares an exchange that goes with such a queue can bind to it") {
+  auto request = queue_request("q", {});
+  request.auto_delete = true;
+  declare(request);
+  const amqp::DefineExchange passing{"/", "x", "direct", false, true};
+  REQUIRE_FALSE(define<amqp::Defined>(passing).refusal);
+  REQUIRE(bind("q", "x", "") == "ok");
+  REQUIRE_FALSE(define<amqp::Defined>(passing).refusal);
+  reject_all();
+  end_session(consumer);
+  const auto declared = define_later<amqp::Defined>(passing);
+  hang_disk(machine, false);
+  REQUIRE(wait([&] { return declared->has_value(); }));
+  CHECK_FALSE((*declared)->refusal);
+  REQUIRE_FALSE(define<amqp::QueueDefined>(request).refusal);
+  CHECK(bind("q", "x", "") == "ok");
+}
+
 TEST_CASE_METHOD(LastLettersWorld, "dead letters that do not get away keep their queue only for a while") {
   auto request = queue_request("q", {});
   request.auto_delete = true;
