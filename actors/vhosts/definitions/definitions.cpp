@@ -32,6 +32,25 @@ DefineBinding clean(const DefineBinding& binding) {
   return cleaned;
 }
 
+/// One of an auto-delete exchange's queues, if all of them may have lost their client and wait for their dead letters.
+std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::string_view exchange) {
+  const Vhost& topology = view.topology();
+  const auto number = topology.find_exchange(exchange);
+  if (!number || !topology.info(*number).auto_delete ||
+      topology.bindings_of_exchange(*number) > Vhost::bindings_at_once)
+    return std::nullopt;
+  std::optional<QueueNumber> queue;
+  bool stays = false;
+  topology.each_binding(*number, [&](const Binding& binding) {
+    const QueuePlace* place = binding.destination.is_exchange() ? nullptr : &view.place(binding.destination.queue());
+    if (!place || (!place->auto_delete && place->exclusive_to == ConnectionNumber::none))
+      stays = true;
+    else if (place->names_dead_letter_exchange || place->rules)
+      queue = binding.destination.queue();
+  });
+  return stays ? std::nullopt : queue;
+}
+
 }  // namespace
 
 DefinitionsKeeper::DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
@@ -280,21 +299,40 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
   // only after the 503 with which RabbitMQ once refused an unknown type.
   if (exchange.type == "x-federation-upstream") exchange.type = "fanout";
   exchange.arguments = request.arguments.compact();
-  const auto view = services_.amqp.find(request.vhost);
-  const bool is_new = view && !view->topology().find_exchange(exchange.name);
-  if (is_new)
-    if (auto full = check_limit("declare", "exchange", exchange.name, "exchange", *view,
-                                view->topology().declared_exchanges(), services_.settings.amqp_protocol.max_exchanges))
-      return promise.deliver({std::move(full)});
-  if (auto refused = apply({exchange})) return promise.deliver({std::move(refused)});
-  if (!is_new) return answer_later(std::move(promise), Defined{}, amqp::store(exchange).key);
-  if (exchange.durable) next_.edits.push_back(amqp::store(exchange));
   const auto held = std::make_shared<Promise<Defined>>(std::move(promise));
-  find_policies(exchange.vhost, exchange.name, std::nullopt, [this, exchange, held](const PolicySearch& search) {
-    if (const std::string alternate = alternate_of(search); !alternate.empty())
-      apply({SetAlternateExchange{exchange.vhost, exchange.name, alternate}});
-    answer_later(std::move(*held), Defined{});
-  });
+  const auto go_on = [this, exchange, held] {
+    const auto view = services_.amqp.find(exchange.vhost);
+    const bool is_new = view && !view->topology().find_exchange(exchange.name);
+    if (is_new)
+      if (auto full =
+              check_limit("declare", "exchange", exchange.name, "exchange", *view,
+                          view->topology().declared_exchanges(), services_.settings.amqp_protocol.max_exchanges))
+        return held->deliver({std::move(full)});
+    if (auto refused = apply({exchange})) return held->deliver({std::move(refused)});
+    if (!is_new) return answer_later(std::move(*held), Defined{}, amqp::store(exchange).key);
+    if (exchange.durable) next_.edits.push_back(amqp::store(exchange));
+    find_policies(exchange.vhost, exchange.name, std::nullopt, [this, exchange, held](const PolicySearch& search) {
+      if (const std::string alternate = alternate_of(search); !alternate.empty())
+        apply({SetAlternateExchange{exchange.vhost, exchange.name, alternate}});
+      answer_later(std::move(*held), Defined{});
+    });
+  };
+  const auto view = services_.amqp.find(exchange.vhost);
+  const auto last = view ? queue_that_may_take_along(*view, exchange.name) : std::nullopt;
+  if (!last) return go_on();
+  // Who was told that the exchange is there would lose it a moment later. The host answers behind the queue's end.
+  const std::string name(view->topology().queue_name(*last));
+  DeclareQueue to_host;
+  to_host.name = host_name(exchange.vhost, name);
+  to_host.passive = true;
+  ask(
+      this, services_.queues[view->place(*last).loop], std::move(to_host),
+      [this, exchange, held, go_on, name, queue = view->place(*last).queue](const QueueDeclared& answer) {
+        if (answer.error == QueueErrc::none ? answer.queue == queue : answer.error != QueueErrc::unknown_queue)
+          return go_on();
+        forget_queue(exchange.vhost, name, queue, [this, exchange, held] { define(exchange, std::move(*held)); });
+      },
+      [go_on](const caf::error&) { go_on(); });
 }
 
 void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promise) {
