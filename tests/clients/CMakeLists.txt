@@ -61,7 +61,8 @@ function(braid_python_suite name)
   list(TRANSFORM SUITE_MODULES REPLACE "\\..*" "")
   set_property(DIRECTORY APPEND PROPERTY BRAID_PYTHON_MODULES ${SUITE_MODULES})
 endfunction()
-braid_python_suite("kafka-python 2" MODULES kafka_python_test)
+# The older one connects first, and then computes a batch's checksum in Python: for 8 MB on a busy machine over ten seconds.
+braid_python_suite("kafka-python 2" SETTINGS limits.handshake_timeout=1m MODULES kafka_python_test)
 braid_python_suite("kafka-python 3" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES kafka_python_test)
 braid_python_suite(paho MODULES paho_test paho_sessions_test)
 # `./dev test long paho crash` kills the broker more often.
