@@ -184,6 +184,26 @@ class Deposed(ShardsCase):
             eventually(lambda: "http on" in one.text().partition("starts again from its journals")[2], one.text)
         self.assertNotIn("finish sessions", one.text())
 
+    def test_one_that_makes_way_refuses_no_durable_subscription_of_amqp_10(self):
+        one, two, _ = self.formed("cluster.spread_leaders=false")
+        durable = composite("source", "/exchanges/amq.topic/news", 2)
+        wire, errors = self.enterContext(contextlib.closing(Wire((HOST, one.ports["amqp"]), opening()))), []
+
+        def subscribe_until_the_end():
+            with contextlib.suppress(ConnectionError):
+                while True:
+                    wire.send(frame("attach", "news", 0, True, None, None, durable, composite("target")), frame("detach", 0, True))
+                    while (answer := wire.next()).name != "detach":
+                        if answer.name in ("close", "gone"):
+                            return
+                    errors.append(answer.fields[2])
+
+        subscribing = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(subscribe_until_the_end)
+        eventually(lambda: errors)
+        eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
+        subscribing.result(PATIENCE_S)
+        self.assertEqual({str(each.value) for each in errors if each is not None}, set())
+
     def test_it_refuses_no_publish_and_no_durable_subscription_of_amqp_10_that_it_had_begun(self):
         """A client tries again what was not answered, and not what was refused. The others may yet answer the first step of
         each, so each has a second: a stored session, and the definition behind its read index."""

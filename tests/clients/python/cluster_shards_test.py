@@ -106,15 +106,42 @@ class Failover(ShardsCase):
             self.assertEqual(leader.stop(), 0)
             self.assertEqual(list(outcomes), [(1, True)] * 2)
 
+    def lasting_mqtt5(self, node):
+        connection = self.enterContext(socket.create_connection((HOST, node.ports["mqtt"]), PATIENCE_S))
+        connection.sendall(packet(0x10, b"\0\4MQTT\5\0\0\0" + b"\5\x11\0\1\0\0" + b"\0\6device"))
+        return connection
+
     def test_a_leader_that_loses_its_term_refuses_no_connect(self):
         """MQTT.js never comes again behind a CONNACK that refuses."""
         one, *others = self.formed()
         for node in others:
             node.freeze()
             self.addCleanup(node.process.send_signal, signal.SIGCONT)
-        with contextlib.suppress(ConnectionError), socket.create_connection((HOST, one.ports["mqtt"]), PATIENCE_S) as lasting:
-            lasting.sendall(packet(0x10, b"\0\4MQTT\5\0\0\0" + b"\5\x11\0\1\0\0" + b"\0\6device"))
-            self.assertEqual(receive(lasting, 4), b"")
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual(receive(self.lasting_mqtt5(one), 4), b"")
+
+    def test_a_leader_that_makes_way_refuses_no_publish(self):
+        """A client sends again what was not answered, and not what was refused."""
+        one, two, _ = self.formed("cluster.spread_leaders=false")
+        one.braid("topic", "create", "kept")
+        device, reasons = self.lasting_mqtt5(one), []
+        receive(device, receive(device, 2)[1])
+
+        def publish_until_the_end():
+            publish = lambda number: device.sendall(packet(0x32, b"\0\4kept" + number + b"\0"))
+            with contextlib.suppress(ConnectionError):
+                for number in range(1, 51):
+                    publish(number.to_bytes(2, "big"))
+                while (head := receive(device, 2))[:1] == b"\x40":
+                    answer = receive(device, head[1])
+                    reasons.append(answer[2:3] or b"\0")
+                    publish(answer[:2])
+
+        publishing = concurrent.futures.ThreadPoolExecutor().submit(publish_until_the_end)
+        eventually(lambda: reasons)
+        eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
+        publishing.result(PATIENCE_S)
+        self.assertLess(max(reasons), b"\x80")
 
     def test_a_leader_that_stops_doubles_no_dead_letter(self):
         one, *others = self.formed()
