@@ -59,6 +59,13 @@ class SqlSinkTests:
                          [("0", "0", "NULL"), ("1", "5", "kept"), ("2", "4", "NULL"), ("4", "8", "NULL"), ("5", "9", "NULL")])
         self.assertCountEqual([value for value, _ in self.dead_letters("stock", 2)], [None, b'{"n": 10}'])
 
+    def test_an_upsert_never_takes_the_row_of_another_key(self):
+        self.sql("CREATE TABLE people (site INT, id INT, mail VARCHAR(9) UNIQUE, PRIMARY KEY (site, id))")
+        rows = [json.dumps({"site": 1, "id": id, "mail": mail}) for id, mail in ((1, "a"), (2, "a"), (3, "b"))]
+        self.sink("people", rows, table="people", keys="site, id")
+        self.assertEqual(self.sql("SELECT id, mail FROM people ORDER BY id"), [("1", "a"), ("3", "b")])
+        self.assertIn("unique", dict(self.dead_letters("people", 1))[rows[1].encode()])
+
     def test_bad_rows_become_dead_letters_and_their_neighbours_arrive(self):
         bad = {3: '{"n": 3, "s": "much too long"}', 10: '{"n": "ten"}', 11: "not JSON", 20: '{"n": 1, "s": "twice"}', 25: '{"n": -1}',
                30: '{"s": "no n"}', 31: '{"what": 1}', 39: None}
