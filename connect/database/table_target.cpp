@@ -183,11 +183,18 @@ class TableTarget final : public SqlTarget {
     for (const std::size_t column : change.columns) {
       const std::string name = name_of(column);
       if (is_key(column)) add_part(keys, ",", name);
-      if (is_mysql) add_part(updates, ",", name + "=VALUES(" + name + ")");
+      if (is_mysql) add_part(updates, ",", name + "=" + mysql_update(column));
       if (!is_mysql && !is_key(column)) add_part(updates, ",", name + "=EXCLUDED." + name);
     }
     if (is_mysql) return " ON DUPLICATE KEY UPDATE " + updates;
     return " ON CONFLICT (" + keys + (updates.empty() ? ") DO NOTHING" : ") DO UPDATE SET " + updates);
+  }
+
+  /// MySQL updates the row that any unique index finds, be it of another key. An expression cannot raise an error of
+  /// its own, but the cotangent of false is one.
+  std::string mysql_update(std::size_t column) const {
+    const std::string value = "VALUES(" + name_of(column) + ")";
+    return is_key(column) ? "IF(COT(" + name_of(column) + "<=>" + value + ")," + value + ",NULL)" : value;
   }
 
   Statement deletion(std::span<const Change> alike) const {
