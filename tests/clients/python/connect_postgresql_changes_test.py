@@ -94,6 +94,23 @@ class Changes(DatabaseCase):
         self.assertIn("lacks", self.probe(self.source_settings("probed", publication="nothing")))
         self.assertIn("small letters", self.probe(self.source_settings("probed", slot="a'b")))
 
+    def test_nothing_is_published_whose_updates_the_server_would_then_refuse(self):
+        self.sql("CREATE TABLE lax (n INT PRIMARY KEY DEFERRABLE); CREATE TABLE parent (n INT PRIMARY KEY); CREATE TABLE child () INHERITS (parent);"
+                 "CREATE TABLE whole (n INT) PARTITION BY LIST (n); ALTER TABLE whole REPLICA IDENTITY FULL;"
+                 "CREATE TABLE branch PARTITION OF whole DEFAULT PARTITION BY LIST (n); CREATE TABLE leaf PARTITION OF branch DEFAULT")
+        for table, culprit in ("lax", "lax"), ("parent", "child"), ("whole", "leaf"):
+            self.assertIn(f"{culprit} needs a primary key", self.probe(self.source_settings(table)))
+            self.sql(f"ALTER TABLE {culprit} REPLICA IDENTITY FULL")
+            self.assertEqual(self.probe(self.source_settings(table)), "")
+
+    def test_a_snapshot_does_not_pass_over_rows_that_a_policy_hides(self):
+        self.server.sql("CREATE TABLE guarded (n INT PRIMARY KEY); INSERT INTO guarded VALUES (1), (2); GRANT SELECT ON guarded TO braid;"
+                        "ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY some_rows ON guarded USING (n = 2);"
+                        "CREATE PUBLICATION guarded FOR TABLE guarded", role="admin")
+        self.await_complaint(self.source("guarded"), "row-level security")
+        self.server.sql("ALTER TABLE guarded DISABLE ROW LEVEL SECURITY", role="admin")
+        self.assertEqual(list(map(number_in, self.records("guarded", 2))), [1, 2])
+
     def test_the_slot_follows_what_is_durable_here_and_its_loss_is_told(self):
         self.sql("CREATE TABLE quiet (n INT PRIMARY KEY); CREATE TABLE busy (n INT); INSERT INTO quiet VALUES (0)")
         self.source("quiet", snapshot=False)
