@@ -33,12 +33,19 @@ void mark(const std::vector<std::string>& keys, Relation& relation) {
   }
 }
 
-/// Once it is published the server refuses UPDATE and DELETE on a table without one: we would break its users.
+/// Once it is published the server refuses UPDATE and DELETE on a table without one: we would break its users. Its
+/// partitions and heirs are published with it.
 void require_identity(Connection& connection, const std::string& table) {
-  const std::string query = std::string("SELECT 1 FROM pg_class c LEFT JOIN pg_index i ON ") + kIdentityIndex +
-                            " WHERE c.oid = " + connection.literal(table) +
-                            "::regclass AND (relreplident = 'f' OR relreplident <> 'n' AND i.indrelid IS NOT NULL)";
-  if (connection.ask({query}).empty()) throw Unavailable(table + " needs a primary key, or REPLICA IDENTITY FULL");
+  const std::string root = connection.literal(table) + "::regclass::oid";
+  const auto lacking =
+      connection.ask({"WITH RECURSIVE family(id) AS (SELECT " + root +
+                      " UNION SELECT inhrelid FROM pg_inherits JOIN family ON inhparent = id)"
+                      " SELECT id::regclass FROM family JOIN pg_class c ON c.oid = id LEFT JOIN pg_index i ON " +
+                      kIdentityIndex + " AND i.indimmediate AND i.indisvalid WHERE (relkind = 'r' OR id = " + root +
+                      ") AND relreplident <> 'f' AND (relreplident = 'n' OR i.indrelid IS NULL) LIMIT 1"});
+  if (!lacking.empty())
+    throw Unavailable(lacking[0].at(0).value() +
+                      " needs a primary key that is not deferrable, or REPLICA IDENTITY FULL");
 }
 
 void require_published(Connection& connection, const std::string& publication, const std::string& table) {
