@@ -51,9 +51,10 @@ class ChangesSource final : public Source {
           Connection other(task, Connection::For::statements);
           mark_keys(other, oid, relation);
         }) {
+    // Without row security a query fails from which a policy would hide rows: a snapshot is whole, or there is none.
     connection_.ask(
         {"SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex;"
-         " SET extra_float_digits = 3"});
+         " SET extra_float_digits = 3; SET row_security = off"});
     if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
       throw Unavailable("the server needs wal_level = logical");
     slot_lsn_ = find_slot();
