@@ -39,6 +39,19 @@ class Sink(SqlSinkTests, DatabaseCase):
             self.sink(f"ways-{copy}".lower(), [json.dumps({"n": int(copy)})] * 100, table="ways", copy=copy)
         self.assertEqual(self.sql("SELECT DISTINCT n, way FROM ways ORDER BY n"), [("0", "INSE"), ("1", "COPY")])
 
+    def test_a_large_batch_fares_as_a_small_one(self):
+        self.sql("CREATE TABLE base (n INT); CREATE VIEW viewed AS SELECT * FROM base;"
+                 "CREATE TABLE ruled (n INT); CREATE RULE away AS ON INSERT TO ruled DO INSTEAD INSERT INTO base VALUES (new.n);"
+                 "CREATE TABLE guarded (n INT); ALTER TABLE guarded ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;"
+                 "CREATE POLICY anybody ON guarded USING (true);"
+                 "CREATE TABLE made (n INT, twice INT GENERATED ALWAYS AS (2 * n) STORED, id INT GENERATED ALWAYS AS IDENTITY)")
+        rows = lambda **more: [json.dumps({"n": n} | more) for n in range(20)]
+        for table in "viewed", "ruled", "guarded":
+            self.sink(table, rows(), table=table)
+        self.sink("made", rows(twice=1) + rows(id=1) + rows(), table="made")
+        self.assertEqual([len(self.numbers(each)) for each in ("base", "guarded", "made")], [40, 20, 20])
+        self.assertEqual(self.status("made")["dead_letters"], 40)
+
     def test_a_row_that_is_refused_at_the_commit_has_its_dead_letter_after_a_crash(self):
         self.sql("CREATE TABLE late (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)")
         self.sink("late", [json.dumps({"n": n}) for n in (1, 2, 1, 3)], table="late", positions="positions")
