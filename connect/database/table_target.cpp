@@ -45,8 +45,7 @@ class TableTarget final : public SqlTarget {
         table_(quoted_table(dialect_, options.text("table"))),
         patterns_(patterns_below(options, "columns")),
         row_(pattern_if_given(options, "row")),
-        key_names_(parts_of(options.text("keys"))),
-        may_copy_(dialect_ == Dialect::postgresql && options.flag("copy")) {
+        key_names_(parts_of(options.text("keys"))) {
     read_columns();
   }
 
@@ -80,7 +79,9 @@ class TableTarget final : public SqlTarget {
   void add_statements(std::span<const Change> changes, std::vector<Statement>& statements) const override {
     while (!changes.empty()) {
       const auto alike = changes.first(count_alike(changes));
-      const bool copies = may_copy_ && keys_.empty() && alike.size() >= kLeastRowsToCopy;
+      const bool copies =
+          keys_.empty() && alike.size() >= kLeastRowsToCopy &&
+          std::ranges::all_of(alike[0].columns, [&](std::size_t each) { return columns_[each].may_be_copied; });
       statements.push_back(alike[0].is_delete ? deletion(alike) : copies ? copy(alike) : insertion(alike));
       changes = changes.subspan(alike.size());
     }
@@ -217,7 +218,6 @@ class TableTarget final : public SqlTarget {
   NamedPatterns patterns_;
   std::optional<Pattern> row_;
   std::vector<std::string> key_names_;
-  bool may_copy_;
   std::vector<Column> columns_;
   std::vector<std::size_t> keys_;
   std::vector<std::optional<Cell>> given_;  ///< by column, of the message at hand

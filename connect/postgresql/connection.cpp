@@ -282,10 +282,17 @@ std::vector<Cells> Connection::ask(const Statement& query) {
 
 /// From the catalog, which a user may read who may only insert. A domain counts as what it is made of.
 std::vector<Column> Connection::columns_of(const std::string& table) {
+  // COPY refuses views, row security and generated columns, and passes over rules and GENERATED ALWAYS AS IDENTITY.
+  const std::string may_be_copied = task_.options.flag("copy")
+                                        ? "attgenerated = '' AND attidentity <> 'a' AND (SELECT NOT (relkind = 'v' OR "
+                                          "relhasrules OR row_security_active(c.oid))"
+                                          " FROM pg_class c WHERE c.oid = attrelid)"
+                                        : "false";
   const Statement query{
-      "SELECT attname, CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, typname LIKE '!_%' ESCAPE '!'"
-      " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
-      " WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
+      "SELECT attname, CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, typname LIKE '!_%' ESCAPE '!', " +
+          may_be_copied +
+          " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
+          " WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
       {table}};
   std::vector<Cells> rows;
   try {
@@ -296,7 +303,7 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
   std::vector<Column> columns;
   for (const Cells& row : rows) {
     const auto type = static_cast<std::uint32_t>(std::stoul(row.at(1).value()));
-    columns.push_back({row[0].value(), row.at(2) == "t" ? Column::Type::array : column_type(type)});
+    columns.push_back({row[0].value(), row.at(2) == "t" ? Column::Type::array : column_type(type), row.at(3) == "t"});
   }
   return columns;
 }
