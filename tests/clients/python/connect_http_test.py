@@ -270,12 +270,14 @@ class ClickHouse(WebCase):
         sql = lambda text: ask(f"{url}/?password=a%20pass:word", text)
         server = self.serve(["/usr/sbin/clickhouse-server", f"--config-file={folder}/config.xml"], port, lambda: sql("SELECT 1")[0] == 200, cwd=folder)
         self.assertIn("password", self.probe(self.example_settings("clickhouse", url=url, password="wrong")).lower())
-        self.produce("sensors", [("a", '{"n": "many"}')])
+        bad = [b'{"n": "many"}', b'{"unit": "F"}', b'{"pairs.a": [1], "pairs.b": [1, 2]}']
+        self.produce("sensors", [("a", each) for each in bad])
         name = self.example("clickhouse", url=url, **{"batch.time": "200ms", "retry.most": "200ms"})
         self.wait_for(name, lambda status: "readings" in status["error"])
-        self.assertEqual(sql("CREATE TABLE readings (n Int64, t Float64) ENGINE = MergeTree ORDER BY n"), (200, ""))
+        self.assertEqual(sql("CREATE TABLE readings (n Int64, t Float64, unit Enum8('C' = 0), pairs Nested(a Int8, b Int8))"
+                             " ENGINE = MergeTree ORDER BY n"), (200, ""))
         self.kill_the_target(name, "sensors", server, lambda: map(int, sql("SELECT n FROM readings")[1].split()))
-        self.assertEqual([value for value, _ in self.dead_letters(name, 1)], [b'{"n": "many"}'])
+        self.assertEqual([value for value, _ in self.dead_letters(name, len(bad))], bad)
 
 
 class Sources(WebCase):

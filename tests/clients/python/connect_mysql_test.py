@@ -22,6 +22,14 @@ class Sink(SqlSinkTests, DatabaseCase):
         self.assertCountEqual(self.numbers("large"), [0, 1, 3])
         self.assertIn("max_allowed_packet", self.dead_letters("large", 1)[0][1])
 
+    def test_a_key_of_another_alphabet_and_a_row_too_wide_are_dead_letters(self):
+        wide = [f"c{n}" for n in range(20)]
+        self.sql("SET innodb_strict_mode = 0; CREATE TABLE narrow (id VARCHAR(9) CHARSET utf8mb3 PRIMARY KEY, n INT, "
+                 + " TEXT, ".join(wide) + " TEXT) ROW_FORMAT=COMPACT")
+        self.sink("narrow", [("🚀", None), ("a", '{"n": 1}'), (b"\xff", None), ("b", json.dumps(dict.fromkeys(wide, "x" * 700))),
+                             ("c", '{"n": 2}')], table="narrow", keys="id")
+        self.assertCountEqual(self.numbers("narrow"), [1, 2])
+
     def test_a_procedure_may_answer_with_rows(self):
         self.sql("CREATE TABLE called (n INT);\nDELIMITER //\nCREATE PROCEDURE take(m INT, ok BOOLEAN)"
                  " BEGIN SELECT 1; INSERT INTO called VALUES (m + ok); SELECT 2; END//")

@@ -25,10 +25,11 @@ class Sink(SqlSinkTests, DatabaseCase):
         self.assertIn("zero byte", self.dead_letters("lists", 1)[0][1])
 
     def test_a_value_that_its_type_calls_a_syntax_error_is_a_dead_letter(self):
-        self.sql("CREATE EXTENSION ltree; CREATE EXTENSION hstore")
-        bad = {3: {"q": "a b &"}, 10: {"v": "'a"}, 20: {"path": "$$$ ."}, 30: {"tree": "a..b"}, 35: {"pairs": "a="}}
+        self.sql("CREATE EXTENSION ltree; CREATE EXTENSION hstore; CREATE EXTENSION seg; CREATE EXTENSION intarray")
+        bad = {3: {"q": "a b &"}, 10: {"v": "'a"}, 20: {"path": "$$$ ."}, 30: {"tree": "a..b"}, 35: {"pairs": "a="},
+               40: {"tree": "a" * 2000}, 50: {"q": "(" * 100_000}, 60: {"span": "a"}, 70: {"ints": "a"}}
         good = {"q": "a & b", "v": "a b", "path": "$.a", "tree": "a.b", "pairs": "a=>b"}
-        self.sql("CREATE TABLE parsed (n INT, q TSQUERY, v TSVECTOR, path JSONPATH, tree LTREE, pairs HSTORE)")
+        self.sql("CREATE TABLE parsed (n INT, q TSQUERY, v TSVECTOR, path JSONPATH, tree LTREE, pairs HSTORE, span SEG, ints QUERY_INT)")
         self.sink("parsed", [json.dumps({"n": n} | good | bad.get(n, {})) for n in range(80)], table="parsed")
         self.assertCountEqual(self.numbers("parsed"), set(range(80)) - set(bad))
         self.assertEqual(len(self.dead_letters("parsed", len(bad))), len(bad))
