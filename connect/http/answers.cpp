@@ -64,11 +64,14 @@ Leftover read_doris(const HttpAnswer& answer) {
 /// ClickHouse's statuses differ by version, and its codes do not.
 [[noreturn]] void fail_by_clickhouse(const HttpAnswer& answer) {
   // What cannot be parsed, is of the wrong type or range, or violates a constraint.
-  constexpr std::int64_t kOfData[] = {6,   25,  26,  27,  32,  38,  41,  53,  69,  70, 72,
-                                      117, 130, 131, 349, 376, 467, 469, 675, 676, 691};
+  constexpr std::int64_t kOfData[] = {6,   25,  26,  27,  32,  38,  41,  53,  69,  70,  72,
+                                      117, 130, 131, 190, 349, 376, 467, 469, 675, 676, 691};
   const auto words = formats::parts_of(answer.body.view().substr(0, 16), " ,.");
   const std::int64_t code = words.size() > 1 && words[0] == "Code:" ? parse_integer(words[1]).value_or(0) : 0;
-  if (std::find(std::begin(kOfData), std::end(kOfData), code) != std::end(kOfData)) throw Refused(summary_of(answer));
+  // Before it got a code of its own, this had those of a logical error and of bad arguments.
+  const bool is_no_enum =
+      (code == 49 || code == 36) && answer.body.view().find("Unknown element '") != std::string_view::npos;
+  if (is_no_enum || std::ranges::count(kOfData, code) != 0) throw Refused(summary_of(answer));
   throw Unavailable(summary_of(answer));
 }
 

@@ -62,13 +62,13 @@ constexpr unsigned kNoSuchTable = 1146, kOutOfRange = 1690;
 
 /// A row is to blame for a value (22), a constraint (23) and a trigger's SIGNAL (45); and, though their state is a
 /// general one, for a value that was cut, is missing or of the wrong kind, has no partition, is for a generated column,
-/// fails a check, or is no geometry.
+/// fails a check, is no geometry, makes the row too wide, or is a key that its column's alphabet cannot spell.
 [[noreturn]] void throw_failure(unsigned number, std::string_view state, const char* message) {
   const std::string reason = std::string(message) + " (error " + std::to_string(number) + ")";
   if (number == kOutOfRange && reason.find("'cot(") != reason.npos && reason.find("<=>") != reason.npos)
     throw Refused("the row of another key has the same in a unique index");  // mysql_update of table_target.cpp
   bool blames_row = state.starts_with("22") || state.starts_with("23") || state.starts_with("45");
-  for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416})
+  for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1267, 1300})
     blames_row |= number == each;
   if (blames_row) throw Refused(reason);
   throw Unavailable(reason);

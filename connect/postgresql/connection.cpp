@@ -65,9 +65,10 @@ std::string first_line(std::string_view text) {
 }
 
 /// Whether a row is to blame, by appendix A of the manual: a value, a constraint, a view's check, a key that is twice
-/// in a statement in two spellings, a row too large for an index, a value for a generated column, a trigger's RAISE.
+/// in a statement in two spellings, a row too large for an index, a value for a generated column, a trigger's RAISE,
+/// a value that is nested too deeply or has too long a label.
 bool blames_row(std::string_view state) {
-  for (const std::string_view start : {"22", "23", "44", "21000", "54000", "428C9", "P0001"})
+  for (const std::string_view start : {"22", "23", "44", "21000", "54000", "428C9", "P0001", "54001", "42622"})
     if (state.starts_with(start)) return true;
   return false;
 }
@@ -79,8 +80,8 @@ bool is_malformed_value(const PGresult* result, std::string_view state) {
   const char* const source = field(PG_DIAG_SOURCE_FILE);
   if ((state != "42601" && state != "XX000") || !source) return false;
   if (field(PG_DIAG_STATEMENT_POSITION) || field(PG_DIAG_INTERNAL_POSITION)) return false;
-  for (const std::string_view start :
-       {"tsquery.", "tsvector_parser.", "jsonpath_scan.", "jsonpath_gram.", "ltree_io.", "ltxtquery_io.", "hstore_io."})
+  for (const std::string_view start : {"tsquery.", "tsvector_parser.", "jsonpath_scan.", "jsonpath_gram.", "ltree_io.",
+                                       "ltxtquery_io.", "hstore_io.", "segscan.", "_int_bool."})
     if (std::string_view(source).starts_with(start)) return true;
   return false;
 }
