@@ -30,6 +30,13 @@ class Sink(SqlSinkTests, DatabaseCase):
                              ("c", '{"n": 2}')], table="narrow", keys="id")
         self.assertCountEqual(self.numbers("narrow"), [1, 2])
 
+    def test_bits_and_years_are_numbers(self):
+        self.sql("CREATE TABLE bits (id BIT(8), y YEAR, ok BIT(1), PRIMARY KEY (id, y)); INSERT INTO bits VALUES (0, 0, 0)")
+        row = lambda id, ok: json.dumps({"id": id, "y": 2030, "ok": ok})
+        self.sink("bits", [row(1, False), row(200, 0), row(3, 1), ('{"id": 3, "y": 2030}', None), row(1, True),
+                           ('{"id": "none", "y": 0}', None), ('{"id": 0, "y": "none"}', None)], table="bits", keys="id, y")
+        self.assertEqual(self.sql("SELECT id + 0, ok + 0 FROM bits ORDER BY id"), [("0", "0"), ("1", "1"), ("200", "0")])
+
     def test_a_procedure_may_answer_with_rows(self):
         self.sql("CREATE TABLE called (n INT);\nDELIMITER //\nCREATE PROCEDURE take(m INT, ok BOOLEAN)"
                  " BEGIN SELECT 1; INSERT INTO called VALUES (m + ok); SELECT 2; END//")
