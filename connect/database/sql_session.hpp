@@ -16,6 +16,7 @@ struct Column {
   enum class Type : std::uint8_t { other, number, boolean, time, bytes, json, array };
   std::string name;
   Type type = Type::other;
+  bool is_bits = false;        ///< a number of MySQL that would take a text for its bytes
   bool may_be_copied = false;  ///< COPY is wanted, and would do with it what INSERT does
 };
 

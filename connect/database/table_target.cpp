@@ -147,15 +147,22 @@ class TableTarget final : public SqlTarget {
     return statement;
   }
 
+  /// Returns what stands for that cell in the text.
+  std::string bind(Statement& statement, const Change& change, std::size_t cell) const {
+    statement.values.push_back(change.cells[cell]);
+    const std::string value = placeholder(dialect_, statement.values.size());
+    return columns_[change.columns[cell]].is_bits ? "CAST(" + value + " AS UNSIGNED)" : value;
+  }
+
   Statement insertion(std::span<const Change> alike) const {
     Statement statement{"INSERT INTO " + table_with_columns(alike[0]) + " VALUES "};
     const std::vector<bool> is_overtaken = overtaken(alike);
     for (std::size_t row = 0; row < alike.size(); ++row) {
       if (is_overtaken[row]) continue;
       statement.text += statement.values.empty() ? "(" : ",(";
-      for (const Cell& cell : alike[row].cells) {
-        statement.values.push_back(cell);
-        (statement.text += placeholder(dialect_, statement.values.size())) += ',';
+      for (std::size_t i = 0; i < alike[row].cells.size(); ++i) {
+        const std::string value = bind(statement, alike[row], i);
+        (statement.text += value) += ',';
       }
       statement.text.back() = ')';
     }
@@ -202,10 +209,8 @@ class TableTarget final : public SqlTarget {
     Statement statement;
     for (const Change& change : alike) {
       std::string condition;
-      for (std::size_t i = 0; i < change.cells.size(); ++i) {
-        statement.values.push_back(change.cells[i]);
-        add_part(condition, " AND ", name_of(change.columns[i]) + "=" + placeholder(dialect_, statement.values.size()));
-      }
+      for (std::size_t i = 0; i < change.cells.size(); ++i)
+        add_part(condition, " AND ", name_of(change.columns[i]) + "=" + bind(statement, change, i));
       add_part(statement.text, " OR ", condition);
     }
     statement.text = "DELETE FROM " + table_ + " WHERE " + statement.text;

@@ -77,7 +77,7 @@ constexpr unsigned kNoSuchTable = 1146, kOutOfRange = 1690;
 Column::Type column_type(std::string_view type) {
   type = type.substr(0, type.find_first_of("( "));
   for (const std::string_view each :
-       {"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double"})
+       {"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "bit", "year"})
     if (type == each) return Column::Type::number;
   if (type == "datetime" || type == "timestamp") return Column::Type::time;
   return type == "json" ? Column::Type::json : Column::Type::other;
@@ -117,7 +117,7 @@ class Connection final : public database::SqlSession {
     std::vector<Column> columns;
     try {
       for (const Cells& row : query("SHOW COLUMNS FROM " + table))
-        columns.push_back({row.at(0).value(), column_type(row.at(1).value())});
+        columns.push_back({row.at(0).value(), column_type(row.at(1).value()), row[1]->starts_with("bit(")});
     } catch (const Unavailable&) {
       if (client().mysql_errno(handle_.get()) != kNoSuchTable) throw;
     }

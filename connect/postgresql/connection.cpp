@@ -304,7 +304,9 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
   std::vector<Column> columns;
   for (const Cells& row : rows) {
     const auto type = static_cast<std::uint32_t>(std::stoul(row.at(1).value()));
-    columns.push_back({row[0].value(), row.at(2) == "t" ? Column::Type::array : column_type(type), row.at(3) == "t"});
+    columns.push_back({.name = row[0].value(),
+                       .type = row.at(2) == "t" ? Column::Type::array : column_type(type),
+                       .may_be_copied = row.at(3) == "t"});
   }
   return columns;
 }
