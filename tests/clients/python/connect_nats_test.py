@@ -124,6 +124,21 @@ class Nats(PeerCase):
         self.produce("orders", [("2", "other"), ("1", "new")])
         self.assertEqual([each.value() for each in self.records("all-orders", 1)], [b"new"])
 
+    def test_a_stream_that_is_made_anew_is_read_from_its_beginning(self):
+        self.jetstream()
+        self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"]))
+        self.send(range(3))
+        name = self.connector("nats-jetstream-source", self.port)
+        self.records("all-orders", 3)
+        self.braid("connect", "pause", name)
+        self.wait_for(name, lambda status: status["state"] == "paused")
+        self.do(self.js.delete_stream("ORDERS"))
+        self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"]))
+        self.send(range(3, 10))
+        self.braid("connect", "resume", name)
+        got = self.records("all-orders", lambda got: got and number_in(got[-1].value()) == 9)
+        self.assertEqual([number_in(each.value()) for each in got], list(range(10)))
+
     def test_a_batch_gets_through_a_stream_that_is_shorter(self):
         self.jetstream()
         self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"], max_msgs=2, discard=DiscardPolicy.NEW, duplicate_window=0.1))
