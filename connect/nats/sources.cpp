@@ -5,6 +5,7 @@
 // there.
 #include <algorithm>
 
+#include "connect/formats/columns.hpp"
 #include "connect/nats/connection.hpp"
 
 namespace braid::connect::over_nats {
@@ -68,6 +69,10 @@ Place place_of(const std::string& reply) {
   return {std::stoll(tokens[first]), std::stoll(tokens[first + 1]), std::stoll(tokens[first + 2])};
 }
 
+std::optional<std::int64_t> time_in(const Json* state, std::string_view name) {
+  return state ? formats::parse_time_ms(state->text(name)) : std::nullopt;
+}
+
 class Puller final : public Source {
  public:
   Puller(const Task& task, Kind kind, std::string_view position)
@@ -76,8 +81,11 @@ class Puller final : public Source {
         stream_(kind == Kind::bucket ? "KV_" + options_.text("bucket") : options_.text("stream")),
         durable_(kind == Kind::bucket ? "" : options_.text("consumer")),
         connection_(task) {
-    if (const auto words = peer::list_in(position, ' '); words.size() == 2 && words[0] == stream_)
+    if (const auto words = peer::list_in(position, ' '); words.size() == 2 && words[0] == stream_) {
       last_ = std::stoll(words[1]);
+      if (const std::size_t at = words[1].find('@'); at != std::string::npos)
+        last_ms_ = std::stoll(words[1].substr(at + 1));
+    }
   }
 
   Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
@@ -108,13 +116,23 @@ class Puller final : public Source {
   }
 
  private:
-  std::string position() const { return durable_.empty() && last_ ? stream_ + ' ' + std::to_string(*last_) : ""; }
+  /// The time is no word of its own: so earlier versions read the number, and pass over it.
+  std::string position() const {
+    if (!durable_.empty() || !last_) return "";
+    return stream_ + ' ' + std::to_string(*last_) + (last_ms_ && last_ > 0 ? '@' + std::to_string(*last_ms_) : "");
+  }
 
   Json::Object consumer_settings() {
     const Json info = connection_.ask("STREAM.INFO." + stream_);
-    const std::int64_t end = number_in(checked(info, "stream '" + stream_ + "'").find("state"), "last_seq");
-    if (last_ > end) last_ = 0;  // it is another stream of the same name
-    if (!last_ && key_prefix_.empty()) last_ = options_.text("start") == "latest" ? end : 0;
+    const Json* const state = checked(info, "stream '" + stream_ + "'").find("state");
+    const std::int64_t end = number_in(state, "last_seq");
+    // Another stream of the same name is shorter, or has messages before our place that are younger than it.
+    const bool is_younger = last_ms_ && last_ >= number_in(state, "first_seq") && time_in(state, "first_ts") > last_ms_;
+    if (last_ > end || is_younger) last_ = 0;
+    if (!last_ && key_prefix_.empty()) {
+      last_ = options_.text("start") == "latest" ? end : 0;
+      if (number_in(state, "messages") > 0) last_ms_ = time_in(state, "last_ts");
+    }
     Json::Object settings{{"deliver_policy", !last_        ? "last_per_subject"
                                              : *last_ == 0 ? "all"
                                                            : "by_start_sequence"},
@@ -160,6 +178,7 @@ class Puller final : public Source {
       if (place.in_consumer != ++delivered_) throw Unavailable("a message of stream '" + stream_ + "' has not arrived");
       if (last_ >= place.in_stream) return;
       last_ = place.in_stream;
+      last_ms_ = place.time_ns / kMs;
       unacknowledged_.clear();  // the last stands for all
     }
     unacknowledged_.push_back(message.reply);
@@ -178,7 +197,7 @@ class Puller final : public Source {
   const std::string inbox_ = Connection::new_inbox();
   Connection::Subscription deliveries_ = nullptr;
   std::string consumer_;
-  std::optional<std::int64_t> last_;
+  std::optional<std::int64_t> last_, last_ms_;  ///< our place in the stream, and the time of that message
   std::int64_t delivered_ = 0;
   std::size_t outstanding_ = 0;
   /// Of the last request's messages; it says how many the next may ask for.
