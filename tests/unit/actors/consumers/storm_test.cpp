@@ -247,4 +247,33 @@ TEST_CASE("a classic group that is taken over in a rebalance gives nobody what t
   }
 }
 
+TEST_CASE("a static consumer that comes back reads what it says now, and nothing of what it said before") {
+  SomeTopics topics;
+  const TopicId a = topics.put("a", 1), b = topics.put("b", 1);
+  ConsumerGroup group(topics.directory, GroupLimits{}, 0);
+  const auto beat = [&](const ConsumerHeartbeat& request) {
+    REQUIRE(group.heartbeat(request, {}, 0).error == ErrorCode::none);
+    if (const auto input = group.begin_assignment()) group.finish_assignment(*input, assign_partitions(*input));
+  };
+  ConsumerHeartbeat by_names;
+  by_names.instance = "pod";
+  by_names.may_describe = [](std::string_view) { return true; };
+  ConsumerHeartbeat by_pattern = by_names;
+  by_names.member = "names";
+  by_names.names = names_of({"b"});
+  by_pattern.member = "pattern";
+  by_pattern.pattern = *NamePattern::compile("a.*");
+  by_pattern.assignor = Assignor::range;
+  by_pattern.rack = "west";
+  for (ConsumerHeartbeat request : {by_pattern, by_names, by_pattern}) {
+    beat(request);
+    const ConsumersDescribed described = group.describe();
+    CHECK(*described.members.at(0).target == PartitionSet{{request.names ? b : a, {0}}});
+    CHECK(described.members.at(0).rack == request.rack);
+    CHECK(described.assignor == request.assignor.value_or(Assignor::uniform));
+    request.epoch = ConsumerHeartbeat::kLeavesForAWhile;
+    beat(request);
+  }
+}
+
 }  // namespace braid::test
