@@ -20,6 +20,11 @@ constexpr std::int64_t kWaitingIntervalMs = 200;
 constexpr std::size_t kConsumersExpiredAtOnce = 200;
 constexpr std::size_t kConsumerBytes = 1024, kNameBytes = 96, kPartitionOfMemberBytes = 16, kTopicOfMemberBytes = 256;
 
+std::shared_ptr<const ConsumerSubscription> no_subscription() {
+  return std::make_shared<const ConsumerSubscription>(
+      ConsumerSubscription{{}, std::make_shared<const std::set<std::string>>(), {}, {}});
+}
+
 }  // namespace
 
 // Never 0, which a member says in order to join: the first may be answered before there is a target.
@@ -72,20 +77,23 @@ void ConsumerGroup::update(Members::iterator member, const ConsumerHeartbeat& re
   set_classic(state, std::nullopt);
   set(state.client_id, request.client_id);
   set(state.client_host, request.client_host);
-  if (request.rack) set(state.rack, request.rack);
+  // Who joins says all that holds. A static member would else inherit topics from the process before it, and Java's
+  // consumer keeps such partitions without reading them.
+  const bool joins = request.epoch == ConsumerHeartbeat::kJoins;
+  if (request.rack || joins) set(state.rack, request.rack);
   if (request.rebalance_timeout_ms) set(state.rebalance_timeout_ms, std::int64_t{*request.rebalance_timeout_ms});
-  if (request.assignor && request.assignor != state.assignor) {
+  if ((request.assignor || joins) && request.assignor != state.assignor) {
     count_vote(state, -1);
     set(state.assignor, request.assignor);
     count_vote(state, 1);
     stale_ = true;
   }
-  const ConsumerSubscription& old = *state.subscription;
-  const bool lacks_rights = old.pattern && !old.may_describe;
+  const auto old = joins ? no_subscription() : state.subscription;
+  const bool lacks_rights = old->pattern && !old->may_describe;
   if (request.names || request.pattern || lacks_rights) {
     ConsumerSubscription wanted{request.tenant,
-                                request.names ? request.names : old.names,
-                                request.pattern.value_or(old.pattern),
+                                request.names ? request.names : old->names,
+                                request.pattern.value_or(old->pattern),
                                 {},
                                 request.process,
                                 request.about};
@@ -166,8 +174,7 @@ ConsumerGroup::Found ConsumerGroup::admit(const std::string& id, const std::opti
   if (members_.size() >= limits_.max_members) return {members_.end(), ErrorCode::group_max_size_reached};
   ConsumerMember fresh;
   fresh.instance = instance;
-  fresh.subscription = std::make_shared<const ConsumerSubscription>(
-      ConsumerSubscription{{}, std::make_shared<const std::set<std::string>>(), {}, {}});
+  fresh.subscription = no_subscription();
   fresh.assigned = fresh.revoking = share({});
   const auto member = insert(id, std::move(fresh));
   note_change(member);

@@ -45,7 +45,7 @@ struct ConsumerSubscription {
   Bytes about = {};
 };
 
-/// What is not there is as the member said it last.
+/// What is not there is as the member said it last, unless it joins.
 struct ConsumerHeartbeat {
   static constexpr std::int32_t kJoins = 0, kLeaves = -1, kLeavesForAWhile = -2;
 
