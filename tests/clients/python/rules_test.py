@@ -21,7 +21,7 @@ from secured import PASSWORD, PATIENCE_S, SecuredCase, basic
 class RulesTest(SecuredCase):
     def setUp(self):
         super().setUp()
-        self.start("kafka.quota_window=1s")
+        self.start("kafka.quota_window=1s", "kafka.group_consumer_heartbeat_interval=200ms")
         self.root = self.paho("admin")
 
     def assert_refused(self, connection, call):
@@ -176,6 +176,22 @@ class RulesTest(SecuredCase):
                 self.rules(f"deny user:{name} read {denied}:{name}")
                 self.root.publish(name, "secret")
                 self.assertNotIn(b"secret", answer.result())
+
+    def test_a_consumers_pattern_follows_its_rules(self):
+        for name in ("t1", "t2"):
+            self.topic(name)
+        consumer = confluent_kafka.Consumer(self.librdkafka(self.user("ada", "read group:g", "read topic:t1")) |
+                                            {"group.id": "g", "group.protocol": "consumer"})
+        self.addCleanup(consumer.close)
+        consumer.subscribe(["^t.*"])
+        def assigned():
+            consumer.poll(0.05)
+            return {each.topic for each in consumer.assignment()}
+        eventually(lambda: assigned() == {"t1"}, assigned)
+        self.rules("allow user:ada read topic:t2")
+        eventually(lambda: assigned() == {"t1", "t2"}, assigned)
+        self.rules("deny user:ada all topic:t1")
+        eventually(lambda: assigned() == {"t2"}, assigned)
 
     def test_what_a_get_brings_to_a_channel_that_was_closed_for_its_rights_goes_back(self):
         own = self.pika("admin")
