@@ -81,8 +81,13 @@ void Access::keep_visible(GroupsListed& listed) const {
     for (ListedGroup& each : listed.groups) each.group.erase(0, tenant().size() + 1);
 }
 
-std::function<bool(std::string_view)> Access::topic_filter() const {
-  return [own = rights()](std::string_view said) { return own.decide(Verb::describe, {Kind::topic, said}).allowed; };
+MayDescribeRef Access::topic_filter() {
+  const std::uint64_t now = rights_version();
+  if (std::exchange(topic_filter_version_, now) != now || !topic_filter_)
+    topic_filter_ = std::make_shared<const MayDescribe>([own = rights()](std::string_view said) {
+      return own.decide(Verb::describe, {Kind::topic, said}).allowed;
+    });
+  return topic_filter_;
 }
 
 std::function<ErrorCode(std::string_view)> Access::read_refusals() const {

@@ -127,7 +127,7 @@ class Access final : public ConnectionAccess {
   }
 
   /// Whether a topic, as the client says it, is one that it may describe. Any thread may ask.
-  std::function<bool(std::string_view)> topic_filter() const;
+  MayDescribeRef topic_filter();
 
   /// What it is told when it wants to read a topic that it knows by its id, for the topic's whole name. Null when it
   /// may read all.
@@ -241,6 +241,8 @@ class Access final : public ConnectionAccess {
   bool is_node_leaving() const;
 
   bool is_owed_notice_ = !is_node_leaving();
+  MayDescribeRef topic_filter_;
+  std::uint64_t topic_filter_version_ = 0;  ///< of the rights
 };
 
 }  // namespace braid::kafka

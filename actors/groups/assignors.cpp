@@ -118,7 +118,7 @@ class Assignment {
     std::vector<std::uint32_t> found = named->second;
     if (!wanted.pattern) return found;
     for (const std::uint32_t t : matching(wanted))
-      if (wanted.may_describe ? wanted.may_describe(*name_within(wanted.tenant, topics_[t]->name))
+      if (wanted.may_describe ? (*wanted.may_describe)(*name_within(wanted.tenant, topics_[t]->name))
                               : member.target->contains(topics_[t]->id))
         found.push_back(t);
     std::ranges::sort(found);

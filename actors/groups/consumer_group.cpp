@@ -89,8 +89,8 @@ void ConsumerGroup::update(Members::iterator member, const ConsumerHeartbeat& re
     stale_ = true;
   }
   const auto old = joins ? no_subscription() : state.subscription;
-  const bool lacks_rights = old->pattern && !old->may_describe;
-  if (request.names || request.pattern || lacks_rights) {
+  const bool has_other_rights = old->pattern && old->may_describe != request.may_describe;
+  if (request.names || request.pattern || has_other_rights) {
     ConsumerSubscription wanted{request.tenant,
                                 request.names ? request.names : old->names,
                                 request.pattern.value_or(old->pattern),

@@ -19,6 +19,9 @@ namespace braid {
 using PartitionSet = std::map<TopicId, std::vector<std::int32_t>>;
 using PartitionSetRef = std::shared_ptr<const PartitionSet>;
 using NameSetRef = std::shared_ptr<const std::set<std::string>>;
+/// Of a topic as a member names it. The same one for as long as the member's connection and its rights are.
+using MayDescribe = std::function<bool(std::string_view)>;
+using MayDescribeRef = std::shared_ptr<const MayDescribe>;
 /// Whole names.
 using NamesOfTopics = std::map<TopicId, std::string>;
 
@@ -39,7 +42,7 @@ struct ConsumerSubscription {
   std::optional<NamePattern> pattern;
   /// Which of those that match the member may know of. Not kept over a restart: until its next heartbeat the pattern
   /// matches what the member has.
-  std::function<bool(std::string_view)> may_describe;
+  MayDescribeRef may_describe;
   /// Of a member of a Streams group, as in StreamsSaid.
   std::uint64_t process = 0;
   Bytes about = {};
@@ -56,7 +59,7 @@ struct ConsumerHeartbeat {
   std::optional<std::int32_t> rebalance_timeout_ms;
   NameSetRef names;
   std::optional<std::optional<NamePattern>> pattern;
-  std::function<bool(std::string_view)> may_describe;
+  MayDescribeRef may_describe;
   PartitionSetRef owned;
   std::shared_ptr<const StreamsSaid> streams;  ///< StreamsGroup makes `names`, `owned` and these two of it
   std::uint64_t process = 0;

@@ -90,8 +90,7 @@ TEST_CASE("a pattern matches whole names within the member's tenant, as far as t
   Assigning group;
   const TopicId orders = group.put("dev.orders", 1);
   for (const char* other : {"orders", "dev.orders-secret", "dev.my-orders", "prod.orders"}) group.put(other, 1);
-  ConsumerSubscription subscription{"dev", names_of({}), *NamePattern::compile("ord.*"),
-                                    [](std::string_view said) { return said != "orders-secret"; }};
+  ConsumerSubscription subscription{"dev", names_of({}), *NamePattern::compile("ord.*"), all_but("orders-secret")};
   group.add("m", subscription);
   group.assign();
   CHECK(group.target(0) == PartitionSet{{orders, {0}}});

@@ -25,6 +25,7 @@ struct StormMember {
   std::int32_t epoch = 0;
   bool says_all = true;  ///< a classic one: has to join
   PartitionSet owned = {}, told = {};
+  MayDescribeRef may_describe = all_but("");
 };
 
 class ConsumerStorm {
@@ -101,7 +102,7 @@ class ConsumerStorm {
     request.member = member.id;
     request.instance = member.instance;
     request.epoch = member.epoch;
-    request.may_describe = [](std::string_view) { return true; };
+    request.may_describe = member.may_describe;
     if (member.says_all || !chance(2)) request.owned = share(member.owned);
     if (!member.says_all) return request;
     request.rebalance_timeout_ms = 60000;
@@ -257,7 +258,7 @@ TEST_CASE("a static consumer that comes back reads what it says now, and nothing
   };
   ConsumerHeartbeat by_names;
   by_names.instance = "pod";
-  by_names.may_describe = [](std::string_view) { return true; };
+  by_names.may_describe = all_but("");
   ConsumerHeartbeat by_pattern = by_names;
   by_names.member = "names";
   by_names.names = names_of({"b"});
@@ -273,6 +274,28 @@ TEST_CASE("a static consumer that comes back reads what it says now, and nothing
     CHECK(described.assignor == request.assignor.value_or(Assignor::uniform));
     request.epoch = ConsumerHeartbeat::kLeavesForAWhile;
     beat(request);
+  }
+}
+
+TEST_CASE("a pattern is matched again when its member has other rights, and not at each heartbeat") {
+  SomeTopics topics;
+  const TopicId a = topics.put("a", 1), b = topics.put("b", 1);
+  ConsumerGroup group(topics.directory, GroupLimits{}, 0);
+  ConsumerHeartbeat request;
+  request.member = "m";
+  request.pattern = *NamePattern::compile(".*");
+  const auto beat = [&] {
+    request.epoch = group.heartbeat(request, {}, 0).epoch;
+    request.pattern.reset();
+    return group.begin_assignment();
+  };
+  for (const auto& [hidden, left] : {std::pair{"b", a}, std::pair{"a", b}}) {
+    request.may_describe = all_but(hidden);
+    const auto input = beat();
+    REQUIRE(input.has_value());
+    group.finish_assignment(*input, assign_partitions(*input));
+    CHECK(*group.describe().members.at(0).target == PartitionSet{{left, {0}}});
+    CHECK_FALSE(beat().has_value());
   }
 }
 

@@ -32,6 +32,10 @@ inline NameSetRef names_of(std::set<std::string> names) {
   return std::make_shared<const std::set<std::string>>(std::move(names));
 }
 
+inline MayDescribeRef all_but(std::string hidden) {
+  return std::make_shared<const MayDescribe>([hidden](std::string_view said) { return said != hidden; });
+}
+
 inline std::size_t count_partitions(const PartitionSet& set) {
   std::size_t count = 0;
   for (const auto& [topic, partitions] : set) count += partitions.size();
