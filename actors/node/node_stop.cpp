@@ -10,6 +10,7 @@
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/tls/acceptor.hpp"
+#include "actors/transactions/coordinator.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/shards/lane.hpp"
 
@@ -118,6 +119,12 @@ void Node::stop(std::function<void(bool)> done) {
                        make_last_call(services);
                        finished();
                      });
+                   }));
+  terminator_->add("finish markers", kDrainPartitionsMs,
+                   everywhere([this](Services& services, std::function<void()> finished) {
+                     const auto& coordinators = services.transaction_coordinators;
+                     if (has_lost_term_ || coordinators.empty()) return finished();
+                     drain_transactions(services.loop, coordinators[services.loop.index().value], std::move(finished));
                    }));
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());

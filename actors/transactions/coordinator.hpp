@@ -30,6 +30,8 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
                               const std::vector<GroupCoordinator>& groups)
       : Pinned(config, loop), services_(services), groups_(groups), memory_(services.budget, MemoryOf::transactions) {}
   const char* name() const override { return "transaction-coordinator"; }
+  /// For an ordered stop: no marker is begun any more. Whether some are still on their way.
+  bool stop_marking();
 
  protected:
   behavior_type make_behavior() override;
@@ -141,9 +143,15 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
   std::int32_t partitions_ = 0;           ///< of the whole topic
   DefinedMemory memory_;
   Timer next_expiry_;
+  std::size_t markers_under_way_ = 0;
+  bool is_stopping_ = false;
 };
 
 TransactionCoordinator spawn_transaction_coordinator(LogServices& services,
                                                      const std::vector<GroupCoordinator>& groups);
+/// On the coordinator's loop, while partitions, routers and queues still work. Subscribers get a transaction before its
+/// marker is written, and would get it again from the next coordinator if the node ended between the two. So markers
+/// that are on their way are waited for, and the others are left to that one.
+void drain_transactions(Loop& loop, const TransactionCoordinator& coordinator, std::function<void()> drained);
 
 }  // namespace braid

@@ -15,7 +15,25 @@ namespace braid {
 namespace {
 constexpr std::size_t kMarkersAtOnce = 100;
 constexpr std::int64_t kMarkAgainMs = 200;
+/// A cluster takes no write while its data node stops, and a marker may wait for a store that does not answer.
+constexpr std::int64_t kLastMarkersMs = 2000, kLookAtMarkersMs = 2;
+
+void await_markers(Loop& loop, const TransactionCoordinator& coordinator, std::int64_t until_ms,
+                   const std::function<void()>& then) {
+  auto* const actor = static_cast<TransactionCoordinatorActor*>(caf::actor_cast<caf::abstract_actor*>(coordinator));
+  if (!actor->stop_marking() || loop.now_ms() >= until_ms) return then();
+  loop.after(kLookAtMarkersMs, [=, &loop] { await_markers(loop, coordinator, until_ms, then); });
+}
 }  // namespace
+
+void drain_transactions(Loop& loop, const TransactionCoordinator& coordinator, std::function<void()> drained) {
+  await_markers(loop, coordinator, loop.now_ms() + kLastMarkersMs, drained);
+}
+
+bool TransactionCoordinatorActor::stop_marking() {
+  is_stopping_ = true;
+  return markers_under_way_ != 0;
+}
 
 struct TransactionCoordinatorActor::Marking {
   EntryRef entry;
@@ -39,6 +57,7 @@ void TransactionCoordinatorActor::mark_if_ready(Entry& entry) {
 }
 
 void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& marking) {
+  if (is_stopping_) return;
   const auto one_less = [this, marking] {
     if (--marking->under_way != 0) return;
     if (marking->left.empty()) return marked_all(marking);
@@ -49,7 +68,9 @@ void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& mark
     const MarkerRef marker = std::move(marking->left.back());
     marking->left.pop_back();
     ++marking->under_way;
-    write_marker(marker, [marking, marker, one_less](Errc error) {
+    ++markers_under_way_;
+    write_marker(marker, [this, marking, marker, one_less](Errc error) {
+      --markers_under_way_;
       if (error != Errc::none && error != Errc::unknown_partition) {
         BRAID_LOG_LIMITED(warning, "transactions", {{"topic", marker->topic->name}},
                           "a marker was not written: {}; trying again", to_string(error));
