@@ -174,6 +174,20 @@ class Publishing(StreamTest):
         self.assertEqual(self.read(stream, 1), [b"both"])
         self.assertEqual(self.drain(self.using, queue), [b"both", b"queue"])
 
+    def test_bound_to_amq_topic_it_gets_once_what_its_topic_stores_anyway(self):
+        stream, elsewhere, dying = self.stream(), unique("elsewhere"), unique("dying")
+        for word in (stream, elsewhere):
+            self.using.queue_bind(stream, "amq.topic", f"{word}.#")
+        self.using.queue_declare(dying, exclusive=True, arguments={
+            "x-message-ttl": 0, "x-dead-letter-exchange": "amq.topic", "x-dead-letter-routing-key": f"{stream}.dead"})
+        self.publish(dying, b"dead")
+        self.assertEqual(self.read(stream, 1), [b"dead"])
+        self.publish(stream, b"own", exchange="amq.topic", key=f"{stream}.a")
+        self.assertEqual(self.read(stream, 2), [b"dead", b"own"])
+        # This one takes the way that second copies would have taken before it.
+        self.publish(stream, b"other", exchange="amq.topic", key=f"{elsewhere}.a")
+        self.assertEqual(self.read(stream, 3), [b"dead", b"own", b"other"])
+
     def test_dead_letters_and_transactions_reach_it(self):
         stream = self.stream()
         queue = self.queue(self.using, exclusive=True, arguments={
