@@ -222,6 +222,11 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
   return true;
 }
 
+Routed Access::route(ExchangeNumber exchange, const Publication& publication) {
+  const Routed routed = vhost_->topology().route(exchange, publication);
+  return without_own_stream(services_, *vhost_, publication.routing_key, routed);
+}
+
 bool Access::check_routed(std::string_view key, const Routed& routed) {
   return std::all_of(routed.queues.begin(), routed.queues.end(), [&](QueueNumber queue) {
     const QueuePlace& place = vhost_->place(queue);

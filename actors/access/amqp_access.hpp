@@ -49,6 +49,8 @@ class Access final : public ConnectionAccess {
   Granted<DefinitionsActor> define(const DropQueue& request);
   Granted<DefinitionsActor> define(const EmptyQueue& request);
 
+  /// As the topology does, but by one way into each topic.
+  Routed route(ExchangeNumber exchange, const Publication& publication);
   /// Before a message is routed, and behind that. False, or null: `refusal` says why.
   bool allow_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
     return is_unlimited() || check_exchange(exchange, key, properties);

@@ -89,7 +89,7 @@ Destinations find_destinations(Services& services, const HookedMessage& message)
   if (!exchange) return found;
   const std::string_view key = message.is_routed() ? message.topic() : message.parts().topic;
   const auto add_queues = [&](const amqp::Routed& routed) {
-    for (const amqp::QueueNumber number : routed.queues) {
+    for (const amqp::QueueNumber number : amqp::without_own_stream(services, *vhost, key, routed).queues) {
       const amqp::QueuePlace& place = vhost->place(number);
       if (place.exclusive_to == amqp::bridge_owner) {
         if (const auto name = amqp::to_topic_name(key)) add_topic_of(*name);

@@ -110,7 +110,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
       fail_connection(ReplyCode::resource_error, "a transaction larger than limits.max_inflight_bytes", method);
   };
   if (channel.publish.exchange.empty() && publish_reply(channel, header)) return conclude();
-  const Routed routed = vhost_->topology().route(*exchange, {channel.publish.routing_key, properties});
+  const Routed routed = access_.route(*exchange, {channel.publish.routing_key, properties});
   const PublishWays* ways = access_.publish(channel.publish.routing_key, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
   ways_ = ways;

@@ -31,6 +31,10 @@ inline std::uint64_t bridge_client() {
   return kBoundQueuesClient;
 }
 
+/// A message that goes to the broker's own queue and to the stream of the topic that stores its name would be in that
+/// topic twice. This takes the stream out of `routed`, which is the last route of `vhost`.
+Routed without_own_stream(const VhostServices& services, VhostView& vhost, std::string_view routing_key, Routed routed);
+
 /// Carries what comes into this queue.
 struct StartBridge {
   QueueId queue;

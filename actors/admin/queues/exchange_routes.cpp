@@ -254,7 +254,7 @@ void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost,
     return refuse(call, access.refusal());
   const auto exchange = vhost.topology().publishable(judged.exchange());
   if (!exchange) return refuse(call, exchange.error());
-  const amqp::Routed routed = vhost.topology().route(*exchange, {key, properties});
+  const amqp::Routed routed = access.route(*exchange, {key, properties});
   if (!access.publish(key, routed)) return refuse(call, access.refusal());
   amqp::MessageRecordEncoder::Publish message{
       judged.exchange(), key, encoded.view(), properties.expiration, {&body, 1}};

@@ -193,7 +193,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       std::vector<Target> targets;
       Vhost& topology = vhost->topology();
       const auto add = [&](const Routed& routed) {
-        for (const QueueNumber number : routed.queues)
+        for (const QueueNumber number : without_own_stream(services_, *vhost, publish.routing_key, routed).queues)
           if (!history_.is_cycle(topology.queue_name(number)) && !is_barred(vhost->place(number)))
             targets.push_back(target_at(vhost->place(number)));
       };
@@ -241,8 +241,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.dead_lettered = message.dead_lettered;
       std::vector<Target> targets;
       with_bcc(now, message.bcc, [&](const BasicProperties& properties) {
-        for (const QueueNumber number :
-             vhost->topology().route_after_delay(*exchange, {message.routing_key, properties}).queues)
+        const Routed routed = vhost->topology().route_after_delay(*exchange, {message.routing_key, properties});
+        for (const QueueNumber number : without_own_stream(services_, *vhost, message.routing_key, routed).queues)
           targets.push_back(target_at(vhost->place(number)));
       });
       sort_uniquely(targets);

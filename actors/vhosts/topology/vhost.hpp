@@ -124,6 +124,8 @@ class Vhost {
   Routed route_after_delay(ExchangeNumber exchange, const Publication& publication) {
     return route(exchange, publication, true);
   }
+  /// The last route's result anew, without this queue.
+  Routed leave_out(QueueNumber queue);
 
   // Listing, for definitions and administration
   struct ExchangeInfo {

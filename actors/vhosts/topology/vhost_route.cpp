@@ -91,6 +91,11 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
   return {routed_, delayed_};
 }
 
+Routed Vhost::leave_out(QueueNumber number) {
+  std::erase(routed_, number);
+  return {routed_, delayed_};
+}
+
 void Vhost::deliver(Destination to) {
   ++found_;
   if (!to.is_exchange()) {
