@@ -3,6 +3,7 @@
 # Others who vouch for users: an issuer of tokens (PyJWT), a service over HTTPS, and a real directory (slapd).
 import http.server
 import json
+import signal
 import ssl
 import subprocess
 import threading
@@ -17,6 +18,8 @@ import launch
 from broker import HOST, eventually
 from secured import PASSWORD, PATIENCE_S, SecuredCase, basic, run
 from tls_case import replace
+
+DRIPS = "in place of a status: an answer that comes byte by byte, and has no end"
 
 
 class Issuer:
@@ -47,6 +50,9 @@ class SourcesTest(SecuredCase):
             def do_POST(self):
                 status, said = answer(json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "null"))
                 body = json.dumps(said)
+                while status == DRIPS:  # until the broker hangs up
+                    self.wfile.write(b"H")
+                    time.sleep(0.1)
                 self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
 
             do_GET = do_POST
@@ -115,13 +121,12 @@ class SourcesTest(SecuredCase):
         self.assertEqual(kafka_requests.ask(kafka, "Metadata", 1, name="t").topics[0].error_code, 0)
 
     def test_a_service_is_asked_remembered_and_may_be_away(self):
-        asked, hangs = [], threading.Event()
-        self.addCleanup(hangs.set)
+        asked = []
 
         def answer(question):
             asked.append(question["username"])
             if question["username"] == "slow":
-                hangs.wait()
+                return DRIPS, ""
             if question["username"] == "proxy":
                 return 200, "a page of some proxy"
             return 200, {"result": "allow" if question["password"] == "theirs" else "deny", "roles": ["staff"]}
@@ -132,6 +137,7 @@ class SourcesTest(SecuredCase):
         self.assertEqual([self.status("proxy"), self.status("ada", "wrong")], [503, 401], "one unclear answer shuts out no others")
         self.assertEqual(self.paho("slow").code, 0x88)
         self.assertEqual([self.status("proxy"), self.status("ada", "theirs"), self.status("admin")], [503, 200, 200])
+        self.assertEqual(asked[-1], "slow", "it is left alone from when it has failed, not from when it was asked")
 
     def test_who_is_refused_by_the_source_that_let_it_in_gets_no_grace_for_another_that_is_away(self):
         said, ports = [200, {"result": "allow", "roles": ["staff"]}], launch.Ports()
@@ -161,11 +167,13 @@ class SourcesTest(SecuredCase):
         directory = self.enterContext(subprocess.Popen(["/usr/sbin/slapd", "-d0", "-f", here / "slapd.conf", "-h", address]))
         self.addCleanup(directory.kill)
         self.start(f"security.ldap.url={address}", "security.ldap.user_dn=cn=%u,o=us", "security.ldap.groups_dn=o=us",
-                   "security.sources.cache=off", "security.sources.grace=1h")
+                   "security.sources.cache=off", "security.sources.grace=1h", "security.sources.timeout=2s")
         eventually(lambda: self.status("ada", "theirs") == 200, self.broker.text)
         self.assertEqual(self.status("bob", "theirs"), 403)
         for user, password in (("ada", "wrong"), ("ada", ""), ("Ada", "theirs"), ("ada,o=us", "theirs"), ("nobody", "theirs")):
             self.assertEqual(self.status(user, password), 401)
+        directory.send_signal(signal.SIGSTOP)  # its kernel accepts, and nobody shakes hands
+        self.assertEqual(self.status("ada", "theirs"), 200)
         directory.kill()
         directory.wait()
         self.assertEqual([self.status(*each) for each in (("ada", "theirs"), ("ada", "wrong"), ("eve", "theirs"))], [200, 503, 503])
