@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "security/login/cutoff.hpp"
 #include "security/login/http_post.hpp"
 #include "security/login/jwt.hpp"
 #include "security/login/sources.hpp"
@@ -24,7 +25,9 @@ struct HttpAnswer {
 Result<HttpAnswer, std::string> call(const SourceSettings& settings, const std::string& url,
                                      httplib::Request request) try {
   const std::size_t path_at = std::min(url.find('/', url.find("://") + 3), url.size());
+  Cutoff cutoff(settings.timeout_ms);
   httplib::Client client(url.substr(0, path_at));
+  client.set_socket_options([&cutoff](int socket) { cutoff.watch(socket); });
   const std::chrono::milliseconds timeout(settings.timeout_ms);
   client.set_connection_timeout(timeout);
   client.set_read_timeout(timeout);
@@ -37,6 +40,7 @@ Result<HttpAnswer, std::string> call(const SourceSettings& settings, const std::
     return answer.body.append(data, size).size() <= kMaxDocumentBytes;
   };
   const httplib::Result result = client.send(request);
+  if (cutoff.has_cut()) return Unexpected{"no answer in time"};
   if (!result) return Unexpected{"no answer (" + httplib::to_string(result.error()) + ")"};
   answer.status = result->status;
   return answer;

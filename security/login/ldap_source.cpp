@@ -6,6 +6,7 @@
 #include <sys/time.h>
 
 #include "model/shared_library.hpp"
+#include "security/login/cutoff.hpp"
 #include "security/login/sources.hpp"
 
 namespace braid::security {
@@ -14,6 +15,7 @@ namespace {
 
 struct Ldap : SharedLibrary {
   Ldap() : SharedLibrary({"libldap.so.2", "libldap-2.5.so.0"}) {}
+  BRAID_SYMBOL(ber_sockbuf_ctrl);
   BRAID_SYMBOL(ldap_err2string);
   BRAID_SYMBOL(ldap_first_entry);
   BRAID_SYMBOL(ldap_get_values_len);
@@ -44,7 +46,16 @@ std::string in_filter(std::string_view value) {
   return text;
 }
 
-int configure(LDAP* directory, const SourceSettings& settings) {
+/// Between the connection and the handshake of TLS, in which libldap, if it has this timeout, spins instead of waiting.
+int watch_directory(LDAP* directory, Sockbuf* connection, LDAPURLDesc*, sockaddr*, ldap_conncb* callbacks) {
+  ber_socket_t socket = -1;
+  libldap().ber_sockbuf_ctrl(connection, LBER_SB_OPT_GET_FD, &socket);
+  static_cast<Cutoff*>(callbacks->lc_arg)->watch(socket);
+  const timeval none{-1, 0};
+  return libldap().ldap_set_option(directory, LDAP_OPT_NETWORK_TIMEOUT, &none);
+}
+
+int configure(LDAP* directory, const SourceSettings& settings, const ldap_conncb& callbacks) {
   const int version = LDAP_VERSION3, demand = LDAP_OPT_X_TLS_DEMAND, as_client = 0;
   const timeval timeout{settings.timeout_ms / 1000, settings.timeout_ms % 1000 * 1000};
   int error = LDAP_SUCCESS;
@@ -54,7 +65,7 @@ int configure(LDAP* directory, const SourceSettings& settings) {
   set(LDAP_OPT_PROTOCOL_VERSION, &version);
   set(LDAP_OPT_REFERRALS, nullptr);
   set(LDAP_OPT_NETWORK_TIMEOUT, &timeout);
-  set(LDAP_OPT_TIMEOUT, &timeout);
+  set(LDAP_OPT_CONNECT_CB, &callbacks);
   set(LDAP_OPT_X_TLS_REQUIRE_CERT, &demand);
   if (settings.ca.empty()) return error;
   set(LDAP_OPT_X_TLS_CACERTFILE, settings.ca.c_str());
@@ -86,14 +97,17 @@ SourceAnswer ask_directory(const SourceSettings& settings, const std::string& us
   // A bind without a password succeeds, as nobody (RFC 4513, 5.1.2).
   if (password.empty() || password.find('\0') != std::string::npos || !has_one_spelling(user)) return {std::nullopt};
   if (!libldap().is_whole()) return Unexpected{"security.ldap.url: OpenLDAP's libldap is not installed"};
-  const auto away = [](int error) {
-    return Unexpected{std::string("security.ldap.url: ") + libldap().ldap_err2string(error)};
+  Cutoff cutoff(settings.timeout_ms);
+  ldap_conncb callbacks{watch_directory, [](LDAP*, Sockbuf*, ldap_conncb*) {}, &cutoff};
+  const auto away = [&cutoff](int error) {
+    return Unexpected{std::string("security.ldap.url: ") +
+                      (cutoff.has_cut() ? "no answer in time" : libldap().ldap_err2string(error))};
   };
 
   LDAP* directory = nullptr;
   if (const int error = libldap().ldap_initialize(&directory, settings.ldap_url.c_str())) return away(error);
   const std::shared_ptr<LDAP> owned(directory, [](LDAP* open) { libldap().ldap_unbind_ext(open, nullptr, nullptr); });
-  if (const int error = configure(directory, settings)) return away(error);
+  if (const int error = configure(directory, settings, callbacks)) return away(error);
 
   std::string dn = settings.ldap_user_dn, secret = password;
   dn.replace(dn.find("%u"), 2, user);

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Others who know users. Each call blocks, for about `security.sources.timeout` at most.
+// Others who know users. Each call blocks: to connect, and then for `security.sources.timeout` at most (cutoff.hpp).
 #pragma once
 
 #include "config/settings.hpp"
