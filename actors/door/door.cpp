@@ -152,7 +152,8 @@ void Door::consult(const Attempt& attempt) {
   house_.waiting_threads.run([this, verifier = house_.verifier.load(), &home = services_.loop,
                               weak = std::weak_ptr(attempt), trace = trace_of(*attempt),
                               question = question_of(*attempt)] {
-    home.post([this, weak, trace, verdict = weak.expired() ? Verdict() : verifier->consult(question)] {
+    const auto present_ms = [&home] { return home.wall_clock().value; };
+    home.post([this, weak, trace, verdict = weak.expired() ? Verdict() : verifier->consult(question, present_ms)] {
       const Attempt still = weak.lock();
       if (!still && verdict.is != Verdict::Is::accepted) count_given_up(trace);
       if (!still) return;

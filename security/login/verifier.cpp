@@ -138,19 +138,20 @@ std::optional<Verdict> Verifier::compute(const Question& question) {
   return verdict;
 }
 
-Verdict Verifier::consult(const Question& question) {
-  if (!is_jwt(question.claim)) return ask_sources(question);
+Verdict Verifier::consult(const Question& question, const Clock& present_ms) {
+  if (!is_jwt(question.claim)) return ask_sources(question, present_ms);
   // The issuer may have a new key. Who comes meanwhile waits for it too.
   std::unique_lock lock(refresh_mutex_);
-  if (!is_within(kLookForKeyEveryMs, looked_for_key_ms_, question.now_ms)) {
-    looked_for_key_ms_ = question.now_ms;
-    if (const auto read = refresh_keys(); !read) return {Verdict::Is::unavailable, read.error()};
+  if (!is_within(kLookForKeyEveryMs, looked_for_key_ms_, present_ms())) {
+    const auto read = refresh_keys();
+    looked_for_key_ms_ = present_ms();
+    if (!read) return {Verdict::Is::unavailable, read.error()};
   }
   lock.unlock();
   return check_jwt(question);
 }
 
-Verdict Verifier::ask_sources(const Question& question) {
+Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms) {
   const auto& [claim, accounts, now_ms] = question;
   if (auto meanwhile = recall(question)) return *meanwhile;
   if (!is_utf8(claim.secret)) return refused("the password is no text");
@@ -160,8 +161,8 @@ Verdict Verifier::ask_sources(const Question& question) {
   std::string away;
   for (std::size_t i = 0; i < std::size(all); ++i) {
     if (all[i].first.empty()) continue;
-    // By when the question came: those that queued up behind one that hung do not wait their own time as well.
-    if (is_within(kLeftAloneMs, failed_ms_[i], now_ms)) {
+    // All that have queued up behind one that hung get by here meanwhile, and do not wait their own time as well.
+    if (is_within(kLeftAloneMs, failed_ms_[i], present_ms())) {
       away = "a source did not answer a moment ago";
       continue;
     }
@@ -169,7 +170,7 @@ Verdict Verifier::ask_sources(const Question& question) {
     if (!answer) {
       away = answer.error();
       // One that stumbles over a name is still there for all others.
-      if (!away.ends_with(kUnclearAnswer)) failed_ms_[i] = now_ms;
+      if (!away.ends_with(kUnclearAnswer)) failed_ms_[i] = present_ms();
     } else if (*answer) {
       passwords_.put(both_of(claim), {**answer, now_ms, all[i].first});
       return vouched(**answer, *accounts);

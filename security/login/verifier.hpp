@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 
 #include "security/login/claim.hpp"
 #include "security/login/jwt.hpp"
@@ -37,7 +38,9 @@ class Verifier {
   };
   std::optional<Verdict> recall(const Question& question);
   std::optional<Verdict> compute(const Question& question);
-  Verdict consult(const Question& question);
+  /// The wall clock, for a question that waits: in line, and then for a source.
+  using Clock = std::function<std::int64_t()>;
+  Verdict consult(const Question& question, const Clock& present_ms);
 
   /// Whether anybody could know what the claim names.
   bool can_judge(const Claim& claim, const Accounts& accounts) const;
@@ -54,7 +57,7 @@ class Verifier {
   bool is_jwt(const Claim& claim) const { return !settings_.jwt.keys.empty() && looks_like_jwt(claim.secret); }
   std::shared_ptr<const KeySet> keys() const;
   Verdict check_jwt(const Question& question) const;
-  Verdict ask_sources(const Question& question);
+  Verdict ask_sources(const Question& question, const Clock& present_ms);
 
   const SecuritySettings settings_;
   Remembered passwords_{100'000}, sessions_{10'000, 100};
