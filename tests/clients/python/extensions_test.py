@@ -86,13 +86,14 @@ class Failing(ProbeCase):
     def test_one_that_throws_is_stopped_and_the_broker_goes_on(self):
         self.start()
         device = self.device(subscribed="t")
-        self.assertEqual(self.listed()["state"], "running")
+        self.assertEqual((self.listed()["state"], self.http("GET", "/healthz")[0]), ("running", 200))
         for value in ("throw", "drop"):
             device.publish("t", value)
             self.assertEqual(device.next(), ("t", value))
         self.assertRegex(self.braid("extension", "list").stdout, r"probe +stopped .*it has thrown: as it was told")
         self.assertEqual(self.metrics()['extensions_stopped{extension="probe"}'], 1)
-        self.assertEqual(self.ask("")[0], 503)
+        self.assertEqual([self.ask("")[0], self.http("GET", "/readyz")[0]], [503, 200])
+        self.assertIn("the extension probe is stopped", str(self.http("GET", "/healthz")))
         self.assertIn("not called any more", self.broker.text())
 
     def test_one_that_is_slow_again_and_again_is_stopped_and_may_fail_closed(self):
