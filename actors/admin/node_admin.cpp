@@ -12,6 +12,7 @@
 #include "actors/admin/group_lag.hpp"
 #include "actors/admin/topic_page.hpp"
 #include "actors/door/caller.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/metrics/table.hpp"
@@ -326,6 +327,12 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
                                                 "one of the two nodes has to be emptied");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
+  }
+  if (probe == Probe::healthy && services_.hooks) {
+    report.checks.push_back({"extensions", {}});
+    for (const auto& each : services_.hooks->extensions())
+      if (each->is_stopped())
+        report.checks.back().problems.push_back("the extension " + each->name + " is stopped: " + each->why_stopped());
   }
   reply(report);
 }
