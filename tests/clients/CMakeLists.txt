@@ -129,7 +129,7 @@ endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
 # The commands, and what the broker tells other tools; likewise.
-foreach(part commands_test.Table commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
+foreach(part commands_table_test commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
     standstill_test)
   string(REGEX REPLACE "_test\\.?" " " name ${part})
   string(STRIP ${name} name)

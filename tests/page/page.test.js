@@ -10,50 +10,11 @@ const fs = require('node:fs');
 const { after, afterEach, before, describe, test } = require('node:test');
 const { eventually, order } = require('support');
 const { api, launch, Tab, ORIGIN } = require('./browser');
+const { staysQuickWithMany } = require('./many');
 const { threeNodes } = require('./nodes');
 const { device, plant, sender } = require('./plant');
+const { SECTIONS, VIEWS } = require('./views');
 
-const SECTIONS = [
-  'overview',
-  'data',
-  'topics',
-  'groups',
-  'queues',
-  'exchanges',
-  'connectors',
-  'connectors?view=new',
-  'rules',
-  'rules?view=new',
-  'clients',
-  'clients?view=sessions',
-  'cluster',
-  'access',
-  'access?view=rules',
-  'diagnosis',
-  'diagnosis?view=settings',
-];
-// Each view of the plant, and something that it has to show.
-const VIEWS = {
-  overview: 'billing',
-  'data?topic=orders': 'order-119',
-  'data?queue=resize.dead': '{"image":3}',
-  topics: 'sensors',
-  'topics?name=orders': 'retention.ms',
-  groups: 'billing',
-  'groups?name=billing': '100',
-  queues: 'resize.dead',
-  'queues?name=resize': 'uploaded',
-  exchanges: 'images',
-  'exchanges?name=images': 'resize',
-  clients: 'sensor-0412',
-  'clients?view=sessions': 'display-hall',
-  'clients?session=display-hall': 'sensors/hall/#',
-  cluster: 'alone',
-  access: 'watcher',
-  'access?view=rules': 'topic:orders',
-  diagnosis: 'All components',
-  'diagnosis?view=settings': 'topic_defaults.retention',
-};
 const IS_LONG = 'BRAID_LONG' in process.env;
 
 describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
@@ -475,41 +436,8 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.logIn('admin');
   });
 
-  test(
-    '100,000 topics and queues: a list, a search and the tree each take under a second',
-    { skip: !IS_LONG },
-    async (t) => {
-      const names = (from) => Array.from({ length: 1000 }, (_, at) => `many-${String(from + at).padStart(6, '0')}`);
-      for (let from = 0; from < 100_000; from += 1000) {
-        await clients.admin.createTopics({
-          topics: names(from).map((topic) => ({ topic, numPartitions: 1 })),
-          waitForLeaders: false,
-          timeout: 60000,
-        });
-        await api('POST', '/api/definitions', {
-          queues: names(from).map((name) => ({ name, vhost: '/', durable: true, auto_delete: false, arguments: {} })),
-        });
-      }
-      async function timed(what, act) {
-        const began = performance.now();
-        await act();
-        const ms = Math.round(performance.now() - began);
-        t.diagnostic(`${what}: ${ms} ms`);
-        assert.ok(ms < 1000, `${what}: ${ms} ms`);
-      }
-      for (const section of SECTIONS) {
-        await timed(section, () => tab.visit(section));
-        await tab.isSound(`many ${section}`);
-        assert.ok((await tab.page.locator('*').count()) < 2000);
-      }
-      for (const things of ['topics', 'queues']) {
-        await tab.visit(things);
-        await timed(`next ${things}`, () => tab.press('Next').then(() => tab.sees(/51 to 100 of 100,0/)));
-        await timed(`find ${things}`, () =>
-          tab.enter({ [`Find ${things}`]: '099999' }).then(() => tab.sees('many-099999')),
-        );
-      }
-    },
+  test('100,000 topics and queues: a list, a search and the tree each take under a second', { skip: !IS_LONG }, (t) =>
+    staysQuickWithMany(t, tab, clients),
   );
 
   test('errors: what is not there, a broker that is away, a session that has ended', async () => {

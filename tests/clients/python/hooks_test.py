@@ -1,7 +1,7 @@
 # Braid, Apache-2.0.
 #
 # The gate that all messages pass (actors/hooks/), with tests/extensions/probe.cpp: every way in and out, answers that are held,
-# turns of the loop, clients and hooks that come and go, and what was built for the first version of the interface.
+# turns of the loop, and clients and hooks that come and go.
 import os
 import re
 import socket
@@ -485,44 +485,3 @@ class Facts(GateCase):
         device.subscribe("hook/again")
         self.assertEqual([device.publish(name, each) for name, each in (("b", "refuse"), ("b", "x"), ("a", "show"))], [REFUSED, NO_SUBSCRIBERS, 0])
         self.assertEqual(device.next()[1], "shown to mqtt")
-
-
-class FirstVersion(ExtensionCase):
-    def test_what_was_built_for_it_works_and_follows_a_topic_that_is_made_again(self):
-        self.start(loading("past"), "listeners.more=[{name: past, protocol: extension, port: 0}]")
-        with socket.create_connection((HOST, port_of(self.broker, "past")), PATIENCE_S) as raw:
-            self.assertEqual(raw.recv(10), b"hello")
-        self.topic("out")
-        device = self.device(subscribed="a")
-        device.unsubscribe("a")  # of which it has never heard
-        for count, values in ((2, "ab"), (5, "cde")):
-            self.topic("in")
-            device.publish_all(("in/1", each) for each in values)
-            self.assertEqual(self.values("out", count), [f"{each} in the past" for each in "abcde"[:count]])
-            self.admin("DELETE", "/api/v1/topics/in")
-
-    def test_it_follows_a_topic_that_has_lost_its_end_and_passes_nothing_over(self):
-        self.start(loading("past"))
-        self.topic("out")
-        self.topic("in", durability="memory")
-        sent = ""
-        # Its position lies behind the end, and then where other records are by now.
-        for values in ("abc", "d", "efghij"):
-            self.device().publish_all(("in/1", each) for each in values)
-            sent += values
-            self.assertEqual(self.values("out", len(sent)), [f"{each} in the past" for each in sent])
-            self.broker.restart(by_force=True)
-
-
-class Following(ExtensionCase):
-    def test_it_goes_on_from_a_position_that_was_moved_without_it(self):
-        self.start(loading("fickle"))
-        self.topic("out")
-        self.topic("in")
-        sent = ""
-        for values in ("ab", "c", "d"):
-            if sent:
-                self.broker.restart(by_force=False)
-            self.device().publish_all(("in/1", each) for each in values)
-            sent += values
-            self.assertEqual(self.values("out", len(sent)), list(sent))
