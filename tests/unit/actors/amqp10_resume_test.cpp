@@ -94,6 +94,10 @@ class ResumingClient final : public StreamHandler {
   bool hears(amqp10::Descriptor kind) {
     return world_.run_until([&] { return heard_.contains(kind); }, 5000);
   }
+  /// The one reason for a close upon which Proton connects again.
+  bool is_told_to_come_back() {
+    return hears(amqp10::Descriptor::close) && last_heard_.find("amqp:connection:forced") != std::string::npos;
+  }
 
  private:
   void ask_coordinator(std::uint32_t id, std::string_view request) {
@@ -109,6 +113,7 @@ class ResumingClient final : public StreamHandler {
       const amqp10::FrameStep step = amqp10::decode_frame(buffer.readable(), 1u << 20, frame);
       if (step.status != amqp10::FrameStep::Status::frame) return;
       heard_.insert(frame.performative.descriptor());
+      last_heard_ = frame.performative.encoded();
       buffer.skip(step.bytes);
     }
   }
@@ -119,6 +124,7 @@ class ResumingClient final : public StreamHandler {
   Loop& loop_;
   std::unique_ptr<Stream> stream_;
   std::set<amqp10::Descriptor> heard_;
+  std::string last_heard_;
   bool has_header_ = false;
 };
 
@@ -203,8 +209,39 @@ TEST_CASE("a receiver that resumes is not told that its outcomes hold while thei
   amqp10::encode(to.binary(amqp10::DeliveryTag{}.view()), amqp10::State{amqp10::Descriptor::accepted});
   to.close(entries);
   receiver.attach(true, amqp10::Value::of(unsettled.view()));
-  CHECK(receiver.hears(amqp10::Descriptor::close));
+  CHECK(receiver.is_told_to_come_back());
   CHECK_FALSE(receiver.hears(amqp10::Descriptor::attach));
+}
+
+TEST_CASE("a receiver of AMQP 1.0 whose outcomes could not be stored is told to come back") {
+  const bool is_in_transaction = GENERATE(true, false);
+  CAPTURE(is_in_transaction);
+  KafkaWorld world([](Settings& settings) { settings.amqp_protocol.bare_addresses = true; });
+  Loop& clients = world.world().add_node("clients").loop();
+  ResumingClient sender(world.world(), clients), receiver(world.world(), clients);
+  sender.attach(false);
+  REQUIRE(sender.hears(amqp10::Descriptor::flow));
+  amqp10::Transfer transfer;
+  transfer.delivery_id = 0u;
+  transfer.tag = "tag";
+  sender.say(transfer, std::string_view("\0\x53\x70\xc0\2\1\x41\0\x53\x77\xa1\1x", 13));
+  REQUIRE(sender.hears(amqp10::Descriptor::disposition));
+  receiver.attach(true);
+  amqp10::Flow credit;
+  credit.incoming_window = 1;
+  credit.handle = 0u;
+  credit.link_credit = 1u;
+  receiver.say(credit);
+  REQUIRE(receiver.hears(amqp10::Descriptor::transfer));
+  amqp10::State state{amqp10::Descriptor::accepted};
+  if (is_in_transaction) {
+    receiver.declare();
+    state.transaction = ResumingClient::kTransaction;
+  }
+  world.machine().disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  receiver.say(amqp10::Disposition{true, 0, 0, is_in_transaction, state});
+  if (is_in_transaction) receiver.discharge(false);
+  CHECK(receiver.is_told_to_come_back());
 }
 
 TEST_CASE("a connection is not listened to while the links that it has detached wait for the disk") {
