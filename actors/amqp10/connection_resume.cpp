@@ -45,7 +45,7 @@ void Connection::apply_outcomes(const std::shared_ptr<Outcomes>& outcomes) {
     return await<SettlementsSynced>(access_.queue_host(link.out.loop), SyncSettlements{},
                                     [this, &link](const SettlementsSynced& synced) {
                                       if (synced.error != QueueErrc::none)
-                                        return fail({condition::internal_error, "outcomes could not be stored"});
+                                        return give_no_answer("outcomes could not be stored");
                                       link.out.is_resuming = false;
                                       accept_attach(Link::Kind::messages);
                                     });
@@ -54,7 +54,7 @@ void Connection::apply_outcomes(const std::shared_ptr<Outcomes>& outcomes) {
   await<QueuePeeked>((*hosts_)[link.out.loop], request, [this, &link, outcomes, first](const QueuePeeked& peeked) {
     if (peeked.error == QueueErrc::unknown_queue)
       return refuse_attach({condition::resource_deleted, "the queue is deleted"});
-    if (peeked.error != QueueErrc::none) return fail({condition::internal_error, "outcomes could not be stored"});
+    if (peeked.error != QueueErrc::none) return give_no_answer("outcomes could not be stored");
     claim_and_settle(link, peeked.runs, *outcomes);
     // What was not found has gone, or is somebody else's by now.
     const std::int64_t next = peeked.next >= peeked.end ? INT64_MAX : std::max(peeked.next.value, first.offset + 1);

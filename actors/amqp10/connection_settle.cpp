@@ -140,7 +140,7 @@ void Connection::confirm_settlements() {
   sync_settlements(hosts, [this, retirements, bytes](bool are_stored) {
     in_flight_bytes_ -= bytes;
     --confirmations_;
-    if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
+    if (!are_stored) return give_no_answer("outcomes could not be stored");
     for (const Transaction::Retirement& each : *retirements) confirm(each);
   });
 }
@@ -236,7 +236,7 @@ void Connection::commit_outcomes() {
     ++waits_;
     sync_settlements(commit_->hosts, [this](bool are_stored) {
       --waits_;
-      if (!are_stored) return fail({condition::internal_error, "outcomes could not be stored"});
+      if (!are_stored) return give_no_answer("outcomes could not be stored");
       in_portions([this] {
         return take_retirements(commit_->unconfirmed, runs_left_,
                                 [this](const Transaction::Retirement& each) { confirm(each); });
