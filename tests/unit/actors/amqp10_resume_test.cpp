@@ -47,11 +47,7 @@ class ResumingClient final : public StreamHandler {
   template <class Performative>
   void say(const Performative& performative, std::string_view payload = {}) {
     ByteWriter out;
-    const std::size_t begun = amqp10::begin_frame(out, amqp10::FrameType::amqp, 0);
-    amqp10::Writer to(out);
-    amqp10::encode(to, performative);
-    if (!payload.empty()) out.raw(payload);
-    amqp10::end_frame(out, begun);
+    add_frame(out, performative, payload);
     world_.on(loop_, [&] { stream_->write(out.finish()); });
   }
   /// To the queue "q".
@@ -83,14 +79,19 @@ class ResumingClient final : public StreamHandler {
     heard_.clear();
     say(request);
     REQUIRE(hears(amqp10::Descriptor::flow));
-    ask_coordinator(0, std::string_view("\0\x53\x77\0\x53\x31\x45", 7));
+    ask_coordinator(0, {kDeclare});
     REQUIRE(hears(amqp10::Descriptor::disposition));
   }
-  void discharge(bool fails) {
-    const std::string request("\0\x53\x77\0\x53\x32\xc0\5\2\xa0\1", 11);
+  /// `declares`: so many next ones, in the same write.
+  void discharge(bool fails, std::size_t declares = 0) {
+    const std::string request =
+        std::string("\0\x53\x77\0\x53\x32\xc0\5\2\xa0\1", 11) + std::string(kTransaction) + (fails ? '\x41' : '\x42');
+    std::vector<std::string_view> requests(1 + declares, kDeclare);
+    requests.front() = request;
     heard_.clear();
-    ask_coordinator(1, request + std::string(kTransaction) + (fails ? '\x41' : '\x42'));
+    ask_coordinator(1, requests);
   }
+  std::size_t times_heard(amqp10::Descriptor kind) const { return heard_.count(kind); }
   bool hears(amqp10::Descriptor kind) {
     return world_.run_until([&] { return heard_.contains(kind); }, 5000);
   }
@@ -100,11 +101,25 @@ class ResumingClient final : public StreamHandler {
   }
 
  private:
-  void ask_coordinator(std::uint32_t id, std::string_view request) {
+  static constexpr std::string_view kDeclare{"\0\x53\x77\0\x53\x31\x45", 7};
+
+  template <class Performative>
+  static void add_frame(ByteWriter& out, const Performative& performative, std::string_view payload) {
+    const std::size_t begun = amqp10::begin_frame(out, amqp10::FrameType::amqp, 0);
+    amqp10::Writer to(out);
+    amqp10::encode(to, performative);
+    if (!payload.empty()) out.raw(payload);
+    amqp10::end_frame(out, begun);
+  }
+  void ask_coordinator(std::uint32_t id, const std::vector<std::string_view>& requests) {
+    ByteWriter out;
     amqp10::Transfer transfer;
     transfer.handle = 1;
-    transfer.delivery_id = id;
-    say(transfer, request);
+    for (const std::string_view request : requests) {
+      transfer.delivery_id = id++;
+      add_frame(out, transfer, request);
+    }
+    world_.on(loop_, [&] { stream_->write(out.finish()); });
   }
   void on_read(ReceiveBuffer& buffer) override {
     if (!has_header_ && buffer.size() < amqp10::amqp_header.size()) return;
@@ -123,7 +138,7 @@ class ResumingClient final : public StreamHandler {
   SimWorld& world_;
   Loop& loop_;
   std::unique_ptr<Stream> stream_;
-  std::set<amqp10::Descriptor> heard_;
+  std::multiset<amqp10::Descriptor> heard_;
   std::string last_heard_;
   bool has_header_ = false;
 };
@@ -458,6 +473,24 @@ TEST_CASE("a commit of AMQP 1.0 that has begun is finished, though its client go
   it.world().run_for(10000);
   CHECK(it.accepted() == 2 * kSeparate);
   CHECK(it.node().services(0).metrics.amqp_channels + it.node().services(1).metrics.amqp_channels == 0);
+}
+
+// Qpid JMS reports a rollback unless both are answered.
+TEST_CASE("an ordered stop answers the declare that came with a commit of AMQP 1.0, and no more") {
+  SeparateDeliveries it(1000, false);
+  it.accept_in_transaction(1999);
+  hang_disk(it.machine(), true);
+  it.receiver->discharge(false, 2);
+  it.world().run_for(100);
+  for (std::size_t loop = 0; loop < it.node().loops(); ++loop) {
+    auto& services = it.node().services(loop);
+    it.world().on(services.loop, [&] { services.sessions.end_all(); });
+  }
+  it.world().run_for(100);
+  REQUIRE(it.receiver->times_heard(amqp10::Descriptor::disposition) == 0);
+  hang_disk(it.machine(), false);
+  CHECK(it.receiver->is_told_to_come_back());
+  CHECK(it.receiver->times_heard(amqp10::Descriptor::disposition) == 2);
 }
 
 TEST_CASE("the rest of a disposition does not get the default outcome when the broker closes the connection") {
