@@ -123,6 +123,8 @@ void Connection::received(ReceiveBuffer& buffer) {
     take_frames(buffer);
     services_.metrics.amqp_bytes_received += before - buffer.size();
     if (has_published_) charge(Direction::produce, before - buffer.size());
+    is_commit_followed_ = commit_ && buffer.size() > 0 && !is_draining_;
+    if (is_draining_ && is_open()) drain();
   });
 }
 
@@ -145,6 +147,7 @@ void Connection::take_frames(ReceiveBuffer& buffer) {
       take_frame(frame);
     }
     buffer.skip(step.bytes);
+    if (is_draining_ && is_open()) return;
   }
 }
 
@@ -328,7 +331,7 @@ void Connection::put_back_pressure() {
                        confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||
                        access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
                        stream().unsent_bytes() > limits.max_send_buffer_bytes;
-  const bool pauses = waits_ > 0 || !tasks_.empty() || (is_open() && (is_full || is_draining_));
+  const bool pauses = waits_ > 0 || !tasks_.empty() || (is_open() && (is_draining_ ? !is_commit_followed_ : is_full));
   if (pauses == std::exchange(is_paused_, pauses)) return;
   last_received_ms_ = loop().now_ms();  // who is not listened to is not silent
   pauses ? stream().pause_reading() : stream().resume_reading();

@@ -386,6 +386,9 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::map<std::string, Transaction, std::less<>> transactions_;
   std::unique_ptr<Commit> commit_;
   bool commit_failed_ = false;
+  /// Something was read with the commit, and an ordered stop takes one frame of it: Qpid JMS sends the next `declare`
+  /// at once, and reports a rollback unless that is answered too.
+  bool is_commit_followed_ = false;
 };
 
 }  // namespace braid::amqp10

@@ -263,7 +263,8 @@ void Connection::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, and so does half a
   // disposition or commit.
   send_what_waits();
-  if (flights_ == 0 && tasks_.empty() && !commit_) fail({condition::connection_forced, "the broker shuts down"});
+  if (flights_ == 0 && tasks_.empty() && !commit_ && !is_commit_followed_)
+    fail({condition::connection_forced, "the broker shuts down"});
 }
 
 void Connection::give_no_answer(std::string why) {
