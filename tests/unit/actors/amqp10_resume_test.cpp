@@ -450,6 +450,21 @@ TEST_CASE("a transaction of AMQP 1.0 with very many separate deliveries ends wit
   CHECK(it.world().run_until([&] { return it.delivered() == 3 * kSeparate; }, 10000) == fails);
 }
 
+TEST_CASE("a transaction of AMQP 1.0 counts as its client's memory until it is rolled back") {
+  SeparateDeliveries it(1000, false);
+  it.accept_in_transaction(1999);
+  const TinyPortions tiny;
+  it.accept(0, 0);  // as above
+  it.world().run_for(100);
+  const MemoryBudget& budget = it.node().services(0).budget;
+  const std::uint64_t before = budget.kept_bytes();
+  it.receiver->discharge(true);
+  REQUIRE(it.world().run_until([&] { return budget.kept_bytes() < before; }, 10000));
+  CHECK(budget.kept_bytes() > before / 2);
+  REQUIRE(it.receiver->hears(amqp10::Descriptor::disposition));
+  CHECK(budget.kept_bytes() < before / 2);
+}
+
 TEST_CASE("a commit of AMQP 1.0 that has begun is finished, though its client goes or the node stops") {
   constexpr std::uint32_t kSeparate = 1000;
   const bool is_lost = GENERATE(true, false);
