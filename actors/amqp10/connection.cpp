@@ -3,6 +3,8 @@
 // The frames of a read, the end of each turn, and the bounds of what a client makes us keep.
 #include "actors/amqp10/connection.hpp"
 
+#include <tuple>
+
 #include "actors/amqp10/spawn.hpp"
 #include "actors/vhosts/traffic/reader_limits.hpp"
 #include "runtime/log.hpp"
@@ -94,14 +96,15 @@ void Connection::free_elsewhere() {
   std::size_t runs = 0;
   for (const auto& [channel, session] : sessions_) runs += session->unsettled.runs() + session->taken_back.runs();
   for (const auto& [name, each] : transactions_) runs += each.retirements.size();
+  for (const Transaction& each : undone_) runs += each.retirements.size();
   if (runs <= amqp::runs_in_turn && !commit_) return;
   auto all = std::make_shared<std::vector<amqp::Unacknowledged>>();
   for (const auto& [channel, session] : sessions_) {
     all->push_back(std::exchange(session->unsettled, {}));
     all->push_back(std::exchange(session->taken_back, {}));
   }
-  auto more = std::make_shared<std::pair<decltype(transactions_), decltype(commit_)>>(std::exchange(transactions_, {}),
-                                                                                      std::move(commit_));
+  auto more = std::make_shared<std::tuple<decltype(transactions_), decltype(undone_), decltype(commit_)>>(
+      std::exchange(transactions_, {}), std::exchange(undone_, {}), std::move(commit_));
   loop().offload([gone = std::move(all), more = std::move(more)]() mutable { gone.reset(), more.reset(); }, [] {});
 }
 
@@ -314,6 +317,7 @@ void Connection::put_back_pressure() {
   budget_.set(in_flight_bytes_);
   std::uint64_t kept = kept_bytes_ + sessions_.size() * (sizeof(Session) + kEntryBytes) + scratch_.capacity();
   for (const auto& [name, each] : transactions_) kept += each.memory_bytes();
+  for (const Transaction& each : undone_) kept += each.memory_bytes();
   if (commit_) kept += commit_->transaction.memory_bytes();
   kept_.set(this, kept, [this] {
     turn([this] {

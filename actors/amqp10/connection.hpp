@@ -389,6 +389,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   /// Something was read with the commit, and an ordered stop takes one frame of it: Qpid JMS sends the next `declare`
   /// at once, and reports a rollback unless that is answered too.
   bool is_commit_followed_ = false;
+  std::list<Transaction> undone_;  ///< what is left of those that are rolled back
 };
 
 }  // namespace braid::amqp10

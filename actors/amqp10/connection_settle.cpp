@@ -263,12 +263,13 @@ void Connection::roll_back(Transaction transaction) {
     link->out.unsettled += each.held.count;
     touch(*link);
   };
-  in_portions([this, undo, rest = std::make_shared<Transaction>(std::move(transaction))] {
+  in_portions([this, undo, rest = undone_.insert(undone_.end(), std::move(transaction))] {
     if (!take_retirements(rest->retirements, runs_left_, undo)) return false;
     for (; !rest->acquired.empty(); rest->acquired.pop_front()) {
       if (runs_left_ == 0 || !give_back_acquired(rest->acquired.front())) return false;
       if (runs_left_ > 0) --runs_left_;  // also for one that was settled since
     }
+    undone_.erase(rest);
     return true;
   });
 }
