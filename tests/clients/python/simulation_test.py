@@ -153,6 +153,22 @@ faults: [{at: 8s, do: crash, node: leader}]
         self.assertEqual((leaders(1, "kill"), leaders(1, "pause")), ([1, 1], [1]))
         self.assertIn(leaders(3, "transfer"), ([1, 2], [1, 3]))
 
+    def test_two_keepers_are_healthy_only_while_the_second_has_all(self):
+        events = self.events("""
+shards: 8
+duration: 18s
+topics: {orders: 1}
+clients: [{name: shop, protocol: kafka, publish: orders}]
+faults:
+  - {at: 4s, do: request, node: 1, line: GET /api/v1/cluster}
+  - {at: 5s, do: hang_disk, node: 2, for: 9s}
+  - {at: 13s, do: request, node: 1, line: GET /api/v1/cluster}
+  - {at: 17s, do: request, node: 2, line: GET /api/v1/cluster}
+""", "--nodes=2")
+        said = [json.loads(event["value"]) for event in events if event.get("to") == "GET /api/v1/cluster"]
+        self.assertEqual([(each["state"], each["nodes"][1]["shards"]) for each in said],
+                         [("healthy", "in sync"), ("degraded", "behind"), ("healthy", "in sync")])
+
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
         self.assertEqual(first, again)

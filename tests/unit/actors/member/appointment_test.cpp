@@ -151,6 +151,16 @@ TEST_CASE("a drain is not done while the catalog needs the node for its majority
   CHECK_FALSE(status.is_drained_empty(NodeId{3}));
 }
 
+TEST_CASE("a keeper that is behind is a problem also when the cluster has shrunk to two", "[member]") {
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2}), nodes_of({2}));
+  status.data = cluster::DataNode{replica_of(1), false, 7, nodes_of({1, 2}), nodes_of({1, 2})};
+  CHECK(status.problems().empty());
+  status.data->in_sync = nodes_of({1});
+  REQUIRE(status.problems().size() == 1);
+  CHECK(status.problems().front().ends_with("1 of 2 nodes have all of them and are in sync; node 2 is behind"));
+}
+
 TEST_CASE("a keeper that is behind is a problem also when one of the three has given up the role", "[member]") {
   cluster::MemberStatus status;
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
