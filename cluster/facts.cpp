@@ -144,17 +144,17 @@ std::optional<DataNode> Facts::data_node() const {
                   number_in<std::uint64_t>(*it, "generation"),
                   nodes_in(*it, "copies"),
                   nodes_in(*it, "in sync"),
-                  nodes_in(*it, "moving")};
+                  nodes_in(*it, "moving"),
+                  number_in<bool>(*it, "second behind")};
 }
 Bytes Facts::note(const DataNode& it) const {
-  return replace_fact(texts_, data_node_key,
-                      {{"node", it.replica.node.value},
-                       {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
-                       {"heir", std::int32_t{it.is_heir}},
-                       {"generation", static_cast<std::int64_t>(it.generation)},
-                       {"copies", fact_of(it.copies)},
-                       {"in sync", fact_of(it.in_sync)},
-                       {"moving", fact_of(it.moving)}});
+  Json::Object fact{
+      {"node", it.replica.node.value},    {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
+      {"heir", std::int32_t{it.is_heir}}, {"generation", static_cast<std::int64_t>(it.generation)},
+      {"copies", fact_of(it.copies)},     {"in sync", fact_of(it.in_sync)},
+      {"moving", fact_of(it.moving)}};
+  if (it.is_second_behind) fact.emplace_back("second behind", 1);
+  return replace_fact(texts_, data_node_key, std::move(fact));
 }
 
 std::optional<KafkaEndpoints> Facts::kafka() const {

@@ -21,6 +21,8 @@ struct DataNode {
   std::set<NodeId> copies{};
   std::set<NodeId> in_sync{};  ///< of these
   std::set<NodeId> moving{};   ///< others that are members of some shard: they come, go, or do not vote
+  /// The one of two keepers that does not vote. An older data node does not say it, and older nodes pass it over.
+  bool is_second_behind = false;
   bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
   friend bool operator==(const DataNode&, const DataNode&) = default;
 };

@@ -22,6 +22,12 @@ std::size_t MemberStatus::shards_led_by(NodeId node) const {
   return loans->count_of(node) + (node == data_node() ? shards - static_cast<std::size_t>(lent) : 0);
 }
 
+bool MemberStatus::is_in_sync(NodeId node) const {
+  if (!data) return false;
+  const bool is_second = wanted_copies() == 2 && data->copies.size() == 1 && data->moving == std::set{node};
+  return is_second ? !data->is_second_behind : data->in_sync.contains(node);
+}
+
 std::vector<NodeId> MemberStatus::possible_keepers() const {
   auto nodes = replica.roster.with_role(&Traits::is_journal);
   std::erase_if(nodes, [&](NodeId node) { return wishes.drained.contains(node); });
@@ -69,12 +75,15 @@ std::vector<std::string> MemberStatus::problems() const {
   const auto is_enrolled = [this](NodeId node) { return replica.roster.card_of(node) != nullptr; };
   const bool has_three = data && std::ranges::count_if(data->copies, is_enrolled) >= 3;
   const std::size_t wanted = std::max<std::size_t>(wanted_copies(), has_three ? 3 : 0);
-  if (data && wanted >= 3 && data->in_sync.size() < wanted) {
-    all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync",
-                              data->in_sync.size(), wanted));
+  if (data && wanted >= 2) {
+    std::size_t in_sync = 0;
+    std::string behind;
     for (const auto* nodes : {&data->copies, &data->moving})
       for (const NodeId node : *nodes)
-        if (!data->in_sync.contains(node)) all.back() += fmt::format("; node {} is behind", node.value);
+        is_in_sync(node) ? void(++in_sync) : void(behind += fmt::format("; node {} is behind", node.value));
+    if (in_sync < wanted)
+      all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync{}",
+                                in_sync, wanted, behind));
   }
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {

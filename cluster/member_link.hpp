@@ -109,6 +109,8 @@ struct MemberStatus {
   bool reaches_majority() const;
   /// So many nodes are to keep the shards.
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
+  /// A voter of the shards that is in sync; or the second of two keepers, which does not vote, while it has as much.
+  bool is_in_sync(NodeId node) const;
   /// Those with the role that are not drained.
   std::vector<NodeId> possible_keepers() const;
   /// It neither leads nor keeps anything that another node could, and the shards can do without it.

@@ -371,9 +371,8 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       if (status) add_certificates_of_nodes(node.loops.front().counted, status->certificates);
       if (status && status->data) {
         node.catalog_term = status->replica.term.value;
-        for (const NodeId id : status->data->copies)
-          node.is_behind.emplace_back(id, !status->data->in_sync.contains(id));
-        for (const NodeId id : status->data->moving) node.is_behind.emplace_back(id, true);
+        for (const auto* keepers : {&status->data->copies, &status->data->moving})
+          for (const NodeId id : *keepers) node.is_behind.emplace_back(id, !status->is_in_sync(id));
       }
       node.leaderless_shards = count_leaderless_shards(services_);
       probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });

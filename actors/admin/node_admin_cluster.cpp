@@ -33,12 +33,11 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
                       {"role", role},
                       {"state", state},
                       {"has_messages", has_copy},
-                      {"shards", leads                        ? "leader"
-                                 : !has_copy                  ? (is_guest                      ? "guest"
-                                                                 : data && data->keeps_any(id) ? "behind"
-                                                                                               : "none")
-                                 : data->in_sync.contains(id) ? "in sync"
-                                                              : "behind"},
+                      {"shards", leads                                           ? "leader"
+                                 : status->is_in_sync(id) && !status->lacks_data ? "in sync"
+                                 : !has_copy && is_guest                         ? "guest"
+                                 : data && data->keeps_any(id)                   ? "behind"
+                                                                                 : "none"},
                       {"leads", status ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
                       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
                       {"roles", roles_of(traits)},

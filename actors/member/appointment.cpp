@@ -68,6 +68,7 @@ DataNode as_data_node(const Situation& now) {
     next.in_sync = std::move(all.in_sync);
     next.moving = std::move(all.members);
     std::erase_if(next.moving, [&](NodeId node) { return next.copies.contains(node); });
+    next.is_second_behind = now.lanes->is_second_behind;
   }
   const auto successor = find_successor(now, next.in_sync);
   if (!successor) return next;
@@ -144,7 +145,9 @@ bool is_only_copy_gone(const cluster::Roster& roster, const DataNode& noted) {
 
 std::optional<DataNode> as_follower_knows(std::optional<DataNode> noted, NodeId own,
                                           const std::optional<cluster::LaneStatus>& lanes) {
-  if (noted && (!lanes || lanes->without_copy > 0)) noted->in_sync.erase(own);
+  if (!noted || (lanes && lanes->without_copy == 0)) return noted;
+  noted->in_sync.erase(own);
+  noted->is_second_behind |= noted->moving.contains(own);
   return noted;
 }
 

@@ -66,7 +66,7 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
     if (!card->traits.is_journal) return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
     if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
       return facts.note(passed_to(card->replica, *noted));
-    return Unexpected{fmt::format("node {} is drained, or not in sync", node.value)};
+    return Unexpected{fmt::format("node {} is drained, does not vote in the shards, or is not in sync", node.value)};
   }
   if (direction.kind == undrain) {
     wishes.drained.erase(node);

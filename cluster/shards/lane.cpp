@@ -67,6 +67,7 @@ void LaneStatus::add(const LaneStatus& other) {
   has_disk_failed |= other.has_disk_failed;
   is_disk_low |= other.is_disk_low;
   if (ending.empty()) ending = other.ending;
+  is_second_behind |= other.is_second_behind;
 }
 
 Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)

@@ -44,6 +44,8 @@ struct LaneStatus {
   bool has_disk_failed = false, is_disk_low = false;
   /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.
   std::string ending{};
+  /// Of two keepers, that which does not vote has not caught up in some shard that this node leads.
+  bool is_second_behind = false;
 
   /// Two lanes as one.
   void add(const LaneStatus& other);

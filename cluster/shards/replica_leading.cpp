@@ -264,12 +264,16 @@ void ShardReplica::add_status_to(LaneStatus& all) const {
     led->in_sync = led->voters;
   }
   for (const auto voter : voters) led->members.insert(voter.node);
+  bool is_second_behind = lane_.order().keepers.size() == 2 && voters.size() == 1;
   for (const auto learner : mark_.members.learners) {
+    const bool has_all = has_caught_up(learner) && is_in_sync(learner);
     if (learner.node != guest_)
       led->members.insert(learner.node);
-    else if (has_caught_up(learner) && is_in_sync(learner))
+    else if (has_all)
       all.guests_in_sync.emplace(shard(), learner.node);
+    if (has_all && lane_.order().keepers.contains(learner.node)) is_second_behind = false;
   }
+  all.is_second_behind |= is_second_behind;
   const auto voter_on = [&](NodeId node) { return std::ranges::find(voters, node, &raft::ReplicaId::node); };
   std::erase_if(led->voters, [&](NodeId node) { return voter_on(node) == voters.end(); });
   std::erase_if(led->in_sync, [&](NodeId node) { return !led->voters.contains(node) || !is_in_sync(*voter_on(node)); });
