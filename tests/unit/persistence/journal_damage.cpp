@@ -256,6 +256,31 @@ TEST_CASE("A damaged checkpoint is reported and the older one is used") {
   CHECK(fixture->read_all(kFirst).size() == 7);
 }
 
+TEST_CASE("A start that finds no checkpoint says so, if a file has gone that may have told of deletions") {
+  auto fixture = ten_batches();
+  const bool is_reclaimed = GENERATE(true, false);
+  fixture->journal->rewritable_end(kFirst, true);  // ends the file
+  REQUIRE(fixture->checkpoint() == Errc::none);
+  // Nothing lives in the second file, but only it says what has gone from the first.
+  REQUIRE(fixture->set_log_start(kFirst, 3) == Errc::none);
+  REQUIRE(fixture->append(kThird, plain_batch(10, 2 << 20)) == Errc::none);
+  REQUIRE(fixture->drop(kThird) == Errc::none);
+  if (is_reclaimed) fixture->journal->reclaim(0);
+  fixture->loop.run();
+  REQUIRE(fixture->append(kFirst, plain_batch(11)) == Errc::none);
+  fixture->crash();
+  for (const std::string& path : fixture->disk.paths())
+    if (parse_checkpoint_name(path.substr(path.rfind('/') + 1))) fixture->disk.erase(path);
+
+  const RecoveryReport report = fixture->open();
+  CHECK(fixture->journal->state(kFirst).log_start == Offset(is_reclaimed ? 0 : 3));
+  REQUIRE(report.damages.size() == (is_reclaimed ? 1 : 0));
+  if (is_reclaimed) CHECK(report.damages[0].ends_with("records that were deleted may be back"));
+  REQUIRE(fixture->checkpoint() == Errc::none);
+  fixture->crash();
+  CHECK(fixture->open().damages.empty());
+}
+
 TEST_CASE("A start keeps a dead file that the older checkpoint needs, and it goes later") {
   const bool is_followed = GENERATE(true, false);  // if not, no other file would miss it
   CAPTURE(is_followed);
