@@ -30,6 +30,7 @@ class Recovery {
     chain_ = std::move(*chain);
     report_.is_whole = chain_.damages.empty();
     for (std::string& damage : chain_.damages) report_.damages.push_back(std::move(damage));
+    if (checkpoints_.empty() && chain_.reclaimed != 0) report_.damages.push_back(no_checkpoint_text(chain_.reclaimed));
     for (const std::uint32_t id : chain_.unused) remove_file(id);
     find_lost_end();
     if (auto failed = replay()) return Unexpected{*failed};

@@ -85,6 +85,8 @@ Result<Chain, std::string> build_chain(Disk& disk, const std::string& directory,
         candidates.back().known_synced = file.header->previous_synced;
       } else if (previous >= expected.first && previous != 0 && !expected.ends.contains(previous)) {
         chain.damages.push_back(file_name(previous) + " is missing, though " + file_name(file.id) + " follows it");
+      } else if (previous != 0 && previous < expected.first) {
+        chain.reclaimed = previous;
       }
     }
     chain.files.push_back(std::move(file));

@@ -34,6 +34,7 @@ struct Chain {
   std::vector<ChainFile> files;       ///< ascending
   std::vector<std::uint32_t> unused;  ///< given up, or never begun
   std::vector<std::string> damages;
+  std::uint32_t reclaimed = 0;  ///< one that the next names, and that is neither there nor expected; or 0
 };
 
 /// Before anything is changed: what is not ours to read is not ours to cut or remove either.

@@ -24,6 +24,11 @@ inline std::string unnoted_loss_text(const IoError& error) {
   return "a journal has lost entries and cannot note that (" + to_text(error) +
          "): start again when the disk takes a new file";
 }
+/// No file is reclaimed before there is a checkpoint.
+inline std::string no_checkpoint_text(std::uint32_t gone) {
+  return file_name(gone) + " is missing, and there is no checkpoint: either that file is lost, or the checkpoints " +
+         "are, and records that were deleted may be back";
+}
 inline std::string range_text(std::uint32_t id, std::uint32_t begin, std::uint32_t end) {
   return file_name(id) + ": bytes " + std::to_string(begin) + " to " + std::to_string(end);
 }
