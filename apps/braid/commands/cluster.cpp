@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "actors/node/broker.hpp"
+#include "apps/braid/awaited_transfer.hpp"
 #include "apps/braid/commands.hpp"
 #include "config/units.hpp"
 
@@ -188,15 +189,12 @@ void partition_transfer(Call& call) {
   call.confirm("Make " + node + " the data node? Clients have to connect again.");
   const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
   if (call.has("no-wait")) return call.say(begun, node + " is appointed");
-  // The request holds for the data node of its moment, and for eight seconds (actors/member/relief.hpp).
-  const std::int64_t forgotten_at_us = monotonic_us() + 15'000'000;
-  std::optional<std::int64_t> former;
+  AwaitedTransfer transfer(id, monotonic_us());
   const auto leads = [&](const Json& cluster) {
     const auto leaders = nodes_whose_shards(cluster, {"leader"});
     if (leaders.empty() || !is_up_to_date(cluster)) return false;
     const std::int64_t leader = *leaders.begin();
-    if (!former) former = leader;
-    if (leader != id && (leader != *former || monotonic_us() >= forgotten_at_us))
+    if (transfer.is_overruled(leader, monotonic_us()))
       fail("node " + std::to_string(leader) + " is the data node: another request or a failure has come between");
     // A drained node is never ready.
     return leader == id && (node_in_cluster(cluster, number_of(cluster, "asked")).text("drain") != "no" ||

@@ -8,6 +8,7 @@
 #include <regex>
 #include <sstream>
 
+#include "apps/braid/awaited_transfer.hpp"
 #include "apps/braid/client.hpp"
 #include "apps/braid/run.hpp"
 #include "support/admin_server.hpp"
@@ -271,4 +272,14 @@ TEST_CASE("names are escaped in paths") {
   CHECK(escape_path("a.b_c-D9") == "a.b_c-D9");
   CHECK(escape_path("a/b c?") == "a%2Fb%20c%3F");
   CHECK(escape_path("\xc3\xa4") == "%C3%A4");
+}
+
+TEST_CASE("a transfer is given up when a third node leads, or the former one still does after 15 seconds") {
+  constexpr std::int64_t kAskedAtUs = 100'000'000, kOverAtUs = 115'000'000;
+  cli::AwaitedTransfer transfer(2, kAskedAtUs);
+  CHECK(!transfer.is_overruled(1, kAskedAtUs + 5'000'000));
+  CHECK(transfer.is_overruled(3, kAskedAtUs + 6'000'000));
+  CHECK(!transfer.is_overruled(1, kOverAtUs - 1));
+  CHECK(transfer.is_overruled(1, kOverAtUs));
+  CHECK(!transfer.is_overruled(2, kOverAtUs));  // it is appointed, and may take long to be ready
 }
