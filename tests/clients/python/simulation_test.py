@@ -169,6 +169,21 @@ faults:
         self.assertEqual([(each["state"], each["nodes"][1]["shards"]) for each in said],
                          [("healthy", "in sync"), ("degraded", "behind"), ("healthy", "in sync")])
 
+    def test_a_data_node_whose_disk_fails_while_it_makes_way_answers_on_its_admin_port(self):
+        """The seed chooses what fails, and when it is found. A node that cannot open its journals ends."""
+        for seed in range(1, 7):
+            events = self.events("""
+shards: 8
+duration: 9s
+topics: {orders: 1}
+clients: [{name: shop, protocol: kafka, publish: orders, count: 1, node: 1}]
+faults:
+  - {at: 5s, do: transfer, node: 2}
+  - {at: 5025ms, do: fail_disk, node: 1, for: 4s}
+  - {at: 8s, do: request, node: 1, line: GET /healthz}
+""", f"--seed={seed}")
+            self.assertTrue(any(event.get("to") == "GET /healthz" or event["event"] == "ended" for event in events), seed)
+
     def test_a_seed_gives_the_same_bytes_and_another_does_not(self):
         first, again, other = (self.simulate(CHAOS, f"--seed={seed}") for seed in (2, 2, 3))
         self.assertEqual(first, again)
