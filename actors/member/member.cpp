@@ -82,8 +82,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!change.facts.empty() || change.is_whole) follow_facts();
     const bool heeds_requests = noted_ && options_.duty != Duty::waiting;
     relief_.follow(change, heeds_requests ? std::optional(noted_->replica) : std::nullopt, loop().now_ms());
-    if (change.settings) put_in_force(shared_ = change.settings->shared, own_, in_force_);
-    if (change.settings) login_.follow(shared_, state_.applied_index);
+    if (change.settings) put_in_force((settings_ = *change.settings).shared, own_, in_force_);
+    if (change.settings) login_.follow(settings_.shared, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();
     if (options_.duty != Duty::waiting) return;
     if (const auto read = accounts_.follow(change, options_); !read) end(read.error());
@@ -132,14 +132,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool cannot_start() const {
     if (status_.phase == cluster::Phase::member || status_.phase == cluster::Phase::stopped) return waits_for_disk();
     const auto told = options_.link->lanes();
-    return waits_for_disk() || (told && !told->ending.empty());
+    return waits_for_disk() || relief_.has_begun() || (told && !told->ending.empty());
   }
 
   std::string awaited() const {
     if (waits_for_disk()) return "this node has to start again from its journals, and still reads the catalog";
     if (options_.duty == Duty::catalog && is_noted_for_data()) return awaited_for_promotion(*noted_, lanes());
-    if (options_.duty != Duty::waiting) return {};
-    return awaited_for_start(status_, is_start_due() || is_founder() ? std::nullopt : data_node());
+    if (options_.duty != Duty::waiting && !has_stand_in_) return {};
+    return awaited_for_start(status_, has_stand_in_ || is_start_due() || is_founder() ? std::nullopt : data_node());
   }
 
   void end(const std::string& why) {
@@ -179,8 +179,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Bytes owed_command() {
     const bool takes = is_noted_for_data() || is_founder();
     if (!takes && !noted_) return {};
-    if (Bytes command = takes ? share_settings(own_, shared_, status_.roster.version()) : Bytes(); !command.empty())
-      return command;
+    if (takes)
+      if (Bytes it = share_settings(own_, settings_.shared, status_.roster.version()); !it.empty()) return it;
     if (!has_authority_) return facts_.note(network_.drafted_authority());
     if (const auto command = accounts_.owed_command(options_, in_force_)) return *command;
     if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
@@ -285,6 +285,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void look() {
+    // A relief closes all ports, and the next node needs the catalog. Until then one that waits tells why.
+    if (options_.ended && relief_.has_begun() && cannot_start() && !std::exchange(has_stand_in_, true))
+      replace_node(Duty::waiting, {{{}, {}, std::make_shared<ClusterSettings>(settings_), {}}, state_});
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
@@ -345,19 +348,22 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void hand_over(CatalogContents contents) {
     options_.duty = Duty::catalog;
-    is_confirmed_ = has_new_epoch_ = false;
+    is_confirmed_ = has_new_epoch_ = has_stand_in_ = false;
     starting_.reset();
     relief_.note_new_start();
     order_lanes();  // so that residents do not wait for answers
     suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
-    options_.link->release();
-    options_.link = options_.link->successor();
     accounts_ = {};
     dues_.note_endpoints(std::nullopt);
     started_node_at_ms_ = loop().now_ms();
+    replace_node(Duty::catalog, std::move(contents));
+  }
+  void replace_node(Duty duty, CatalogContents contents) {
+    options_.link->release();
+    options_.link = options_.link->successor();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
-    options_.hand_over({Duty::catalog, options_.link, std::move(contents)});
+    options_.hand_over({duty, options_.link, std::move(contents)});
   }
 
   void connect_link() {
@@ -458,7 +464,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   // Of the catalog, as far as this node has applied it.
   CatalogState state_;
-  SharedSettings shared_;
+  ClusterSettings settings_;
   cluster::Facts facts_;
   TenureMark tenure_;
   CommonLogin login_;
@@ -471,7 +477,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Succession succession_;
   Relief relief_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
+  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false, has_stand_in_ = false;
   std::int64_t started_node_at_ms_ = 0, starting_since_ms_ = 0;
   Absences absences_{loop().now_ms()};
   std::weak_ptr<void> round_, starting_;
