@@ -83,6 +83,82 @@ class RulesTest(SecuredCase):
         self.paho("ada", client_id="own").publish("pay/own", "own")
         self.assertEqual([self.records("admin", each) for each in ("stream", "pay")], [[], ["own"]])
 
+    def test_no_delay_and_no_dead_letter_leads_through_the_exchanges_of_others_into_a_topic(self):
+        for name in ("pay", "open"):
+            self.topic(name)
+        self.user("ada", "all queue:*", "all exchange:*", "write topic:*")
+        self.rules("deny user:ada write topic:pay", "deny user:ada write topic:stream")
+        self.root.subscribe("#")
+        late = pika.BasicProperties(headers={"x-delay": 1})
+        with self.pika("admin") as admin, self.pika("ada") as ada:
+            channel = admin.channel()
+            channel.queue_declare("stream", durable=True, arguments={"x-queue-type": "stream"})
+            for name in ("to-topics", "to-stream", "harmless"):
+                channel.exchange_declare(name, "fanout")
+                channel.exchange_declare("else-" + name, arguments={"alternate-exchange": name})
+                for way, to in (("late-", name), ("later-", "late-" + name)):
+                    channel.exchange_declare(way + name, "x-delayed-message", arguments={"x-delayed-type": "fanout"})
+                    channel.exchange_bind(to, way + name)
+            channel.exchange_bind("amq.topic", "to-topics")
+            channel.queue_bind("stream", "to-stream")
+            channel.exchange_bind("later-harmless", "harmless")  # a circle
+
+            def detours(to):
+                return {"delay": lambda c: c.basic_publish(to, "pay.x", "forged", late),
+                        "dead letters": lambda c: c.queue_declare("", arguments={"x-dead-letter-exchange": to}),
+                        "alternate": lambda c: c.exchange_declare("own-" + to, arguments={"alternate-exchange": to}),
+                        "binding": lambda c: c.exchange_bind(to, "amq.direct", "own")}
+            for way in ("", "else-", "late-", "later-"):
+                for to in (way + "to-topics", way + "to-stream"):
+                    for name, call in detours(to).items():
+                        with self.subTest(f"{name} to {to}"):
+                            self.assert_refused(ada, call)
+                for call in detours(way + "harmless").values():
+                    call(ada.channel())
+            ada.channel().basic_publish("later-to-topics", "open.x", "allowed", late)
+            self.assertEqual(self.root.until("open/x"), [])
+
+    def test_no_second_key_leads_to_those_who_are_bound_to_a_topic(self):
+        self.topic("pay")
+        self.user("ada", "write exchange:*")
+        self.rules("deny user:ada write mqtt:chat/closed")
+        with self.pika("admin") as admin, self.pika("ada") as ada:
+            channel = admin.channel()
+            channel.exchange_bind("amq.topic", "amq.fanout")
+            channel.queue_declare("q")
+            for key in ("pay.#", "chat.#"):
+                channel.queue_bind("q", "amq.topic", key)
+            for exchange in ("amq.topic", "amq.fanout"):
+                for key, headers in (("x", {"CC": ["y", "pay.x"]}), ("", {"BCC": ["pay.x"]}), ("x", {"CC": ["chat.closed"]}),
+                                     ("pay.no/name", None), ("x", {"CC": ["pay.+"]})):
+                    with self.subTest(f"{exchange} {key} {headers}"):
+                        self.assert_refused(ada, lambda c: c.basic_publish(exchange, key, "forged", pika.BasicProperties(headers=headers)))
+            many = ada.channel()
+            many.confirm_delivery()
+            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", many.basic_publish, "amq.topic", "x", "",
+                                   pika.BasicProperties(headers={"CC": ["k"] * 1001}))
+            ada.channel().basic_publish("amq.topic", "no/name", "allowed", pika.BasicProperties(headers={"CC": ["chat.open"]}))
+            self.assertEqual(next(channel.consume("q", inactivity_timeout=PATIENCE_S))[2], b"allowed")
+
+    def test_a_deny_for_a_topic_holds_before_it_is_there_and_when_it_is_gone(self):
+        self.admin("PATCH", "/api/v1/settings", {"settings": {"routes": "[{filter: 'plant/vault/#', topic: vault}]"}})
+        self.user("ada", "all mqtt:#")
+        self.rules(*(f"deny user:ada all topic:{name}" for name in ("pay", "vault", "later")))
+        for topic, name in (("pay", "pay/x"), ("vault", "plant/vault/x")):
+            self.topic(topic)
+            self.root.publish(name, "secret", retain=True)
+            self.admin("DELETE", "/api/v1/topics/" + topic)
+        ada = self.paho("ada")
+        ada.publish("later/x", "forged", retain=True)
+        ada.publish("plant/hall", "open", retain=True)
+        self.assertEqual([ada.subscribe(each) for each in ("pay/#", "plant/vault/x", "#")], [0x87, 0x87, 1])
+        self.assertEqual(ada.until("plant/hall"), [])
+        self.root.publish("end")
+        self.assertEqual(ada.until("end"), [])
+        self.assertEqual([self.braid("acl", "test", "ada", "read", "mqtt:" + name).stdout for name in ("pay/x", "plant/vault/x")],
+                         [f"denied: deny user:ada all topic:{name}\n" for name in ("pay", "vault")])
+        self.assertNotIn("later/x", str(self.admin("GET", "/api/v1/mqtt/retained")))
+
     def test_the_rules_are_not_asked_about_more_keys_than_a_message_may_have(self):
         self.user("ada", "write exchange:amq.default")
         self.rules("deny user:ada write queue:closed")

@@ -360,4 +360,6 @@ TEST_CASE_METHOD(Fixture, "a message with a delay waits at a delayed exchange, a
   declare("front", "fanout");
   vhost.bind_exchange("d", "front", "", no_arguments);
   CHECK(vhost.route(*vhost.publishable("front"), {"a.b", properties}).delayed.size() == 1);
+  // It waits once, at however many exchanges it could.
+  CHECK(names(vhost.route_after_delay(*vhost.publishable("front"), {"a.b", properties})) == "q");
 }
