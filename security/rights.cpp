@@ -2,6 +2,7 @@
 #include "security/rights.hpp"
 
 #include "codecs/mqtt/topic.hpp"
+#include "model/names.hpp"
 
 namespace braid::security {
 
@@ -168,6 +169,11 @@ Decision Rights::decide_kept(Verb verb, std::string_view names, std::string_view
     return rule.allows && is_about(rule, verb) && rule.names.overlap(all_names, values(asked)) != Overlap::none;
   });
   return narrowed ? Decision{} : by_topic;
+}
+
+Decision Rights::decide_live(Verb verb, std::string_view names, std::string_view topic) const {
+  const Decision by_topic = by_rules(verb, {Kind::topic, topic}, Overlap::all, Overlap::some);
+  return by_topic.is_forbidden() && is_valid_topic_name(topic) ? by_topic : decide(verb, {Kind::mqtt, names});
 }
 
 Decision Rights::decide_some(Verb verb, std::string_view filter) const {

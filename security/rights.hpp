@@ -53,6 +53,8 @@ class Rights {
   Decision decide(Verb verb, const Resource& resource) const;
   /// For MQTT names that `topic` keeps, whose rules count as well (docs/security.md).
   Decision decide_kept(Verb verb, std::string_view names, std::string_view topic) const;
+  /// For those that `topic` would keep if it were there. A deny for it holds: messages outlive it, and wait for it.
+  Decision decide_live(Verb verb, std::string_view names, std::string_view topic) const;
   /// Whether rules of MQTT allow any name of the filter; forbidden when one denies them all.
   Decision decide_some(Verb verb, std::string_view filter) const;
   /// Whether every topic is allowed, those to come too; forbidden when any is denied.

@@ -19,9 +19,10 @@ std::int64_t ConnectionAccess::draw_ms(Direction direction, std::size_t bytes) {
   return bucket ? bucket->draw_us(static_cast<double>(bytes), services_.loop.now_us()) / 1000 : 0;
 }
 
-security::Decision ConnectionAccess::decide_names(Verb verb, std::string_view names, const TopicRef& topic) const {
-  if (!topic) return rights().decide(verb, {Kind::mqtt, names});
-  const auto said = name_within(tenant(), topic->name);  // a route may lead out of the tenant
+security::Decision ConnectionAccess::decide_names(Verb verb, std::string_view names, std::string_view whole) const {
+  const auto said = name_within(tenant(), services_.routes.home_of(whole));  // a route may lead out of the tenant
+  if (!services_.routes.topic_for(whole, services_.directory))
+    return rights().decide_live(verb, names, said.value_or(""));
   return said ? rights().decide_kept(verb, names, *said) : security::Decision{};
 }
 

@@ -39,8 +39,8 @@ class ConnectionAccess : public Caller {
  protected:
   /// Null while the cluster has none. Without a client id only those of users count.
   const SessionQuotas* quotas_for(std::optional<std::string_view> client_id);
-  /// Of MQTT names that are kept in `topic`, or in none.
-  security::Decision decide_names(Verb verb, std::string_view names, const TopicRef& topic) const;
+  /// Of MQTT names as the client says them, and as they are `whole`.
+  security::Decision decide_names(Verb verb, std::string_view names, std::string_view whole) const;
 
   Services& services_;
 

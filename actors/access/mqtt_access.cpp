@@ -55,8 +55,7 @@ bool Access::allow_publish(std::string_view& name) {
     last.said = name;
     last.whole = whole_mqtt_name(tenant(), name);
     last.decision = {};
-    if (last.whole.size() <= max_string_bytes)
-      last.decision = decide_names(Verb::write, name, services_.routes.topic_for(last.whole, services_.directory));
+    if (last.whole.size() <= max_string_bytes) last.decision = decide_names(Verb::write, name, last.whole);
   }
   name = last.whole;
   return note(Verb::write, {Kind::mqtt, last.said}, last.decision);
@@ -91,8 +90,7 @@ bool Access::may_receive(std::string_view& name) {
     last.whole = name;
     last.said = mqtt_name_within(tenant(), name).value_or("");
     last.decision = {};
-    if (!last.said.empty())
-      last.decision = decide_names(Verb::read, last.said, services_.routes.topic_for(name, services_.directory));
+    if (!last.said.empty()) last.decision = decide_names(Verb::read, last.said, name);
   }
   name = last.said;
   return last.decision.allowed;
@@ -102,7 +100,8 @@ security::Decision Access::decide_filter(std::string_view filter, bool shared) c
   const bool any_topic = is_for_any_topic(filter);
   const std::string whole = any_topic ? std::string() : whole_mqtt_name(tenant(), filter);
   const TopicRef topic = any_topic ? nullptr : services_.routes.topic_for(whole, services_.directory);
-  const security::Decision wholly = decide_names(Verb::read, filter, topic);
+  const security::Decision wholly =
+      any_topic ? rights().decide(Verb::read, {Kind::mqtt, filter}) : decide_names(Verb::read, filter, whole);
   if (shared && any_topic)
     if (const auto topics = rights().decide_all_topics(Verb::read); topics.is_forbidden()) return topics;
   if (shared && !any_topic && wholly)

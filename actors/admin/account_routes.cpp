@@ -201,13 +201,15 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
                             : !tenant.empty()    ? tenant
                             : body.find("vhost") ? body.text("vhost")
                                                  : "/";
-  const std::string topic = *kind == Kind::mqtt ? api.topic_keeping(whole_mqtt_name(tenant, name)) : "";
+  const auto [topic, is_kept] =
+      *kind == Kind::mqtt ? api.topic_keeping(whole_mqtt_name(tenant, name)) : std::pair<std::string, bool>();
   const auto said = name_within(tenant, topic);
-  const security::Decision decision = topic.empty() ? rights.decide(*verb, {*kind, name, vhost, exchange})
-                                      : said        ? rights.decide_kept(*verb, name, *said)
-                                                    : security::Decision{};
+  const security::Decision decision = *kind != Kind::mqtt ? rights.decide(*verb, {*kind, name, vhost, exchange})
+                                      : !is_kept          ? rights.decide_live(*verb, name, said.value_or(""))
+                                      : said              ? rights.decide_kept(*verb, name, *said)
+                                                          : security::Decision{};
   std::string why = decision.why();
-  if (!topic.empty()) why += "; the topic " + topic + " keeps that name, so its rules count too";
+  if (is_kept) why += "; the topic " + topic + " keeps that name, so its rules count too";
   if (!request.accounts->find_user(user) && user != security::kAnonymous) why += "; there is no user " + user + " here";
   reply({200, Json::Object{{"allowed", decision.allowed}, {"why", why}}, {}});
 }

@@ -133,8 +133,8 @@ class AdminApi {
   virtual void list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
                            AdminReply<TopicPage> reply) = 0;
   virtual void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) = 0;
-  /// Of an MQTT name; empty: none.
-  virtual std::string topic_keeping(std::string_view name) = 0;
+  /// Of an MQTT name, and whether it is there.
+  virtual std::pair<std::string, bool> topic_keeping(std::string_view name) = 0;
   /// AMQP's virtual hosts, by name.
   virtual void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) = 0;
   /// Makes it, or changes what is said of it. True when there was none of that name.

@@ -56,7 +56,7 @@ void add_rights(ext::Request& asked, const security::Rights& given) {
     return !is_of_tenant && rights->decide(Verb::write, {Kind::topic, topic}).allowed;
   };
   asked.may_publish = [=](std::string_view name, std::string_view topic) {
-    return !is_of_tenant && (topic.empty() ? rights->decide(Verb::write, {Kind::mqtt, name})
+    return !is_of_tenant && (topic.empty() ? rights->decide_live(Verb::write, name, name.substr(0, name.find('/')))
                                            : rights->decide_kept(Verb::write, name, topic))
                                 .allowed;
   };

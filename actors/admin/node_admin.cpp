@@ -204,9 +204,9 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
   });
 }
 
-std::string NodeAdmin::topic_keeping(std::string_view name) {
-  const TopicRef topic = services_.routes.topic_for(name, services_.directory);
-  return topic ? topic->name : std::string();
+std::pair<std::string, bool> NodeAdmin::topic_keeping(std::string_view name) {
+  return {std::string(services_.routes.home_of(name)),
+          services_.routes.topic_for(name, services_.directory) != nullptr};
 }
 
 void NodeAdmin::list_vhosts(AdminReply<std::vector<VhostInfo>> reply) {

@@ -33,7 +33,7 @@ class NodeAdmin : public AdminApi {
   void list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
                    AdminReply<TopicPage> reply) override;
   void describe_topic(const std::string& name, AdminReply<TopicDescription> reply) override;
-  std::string topic_keeping(std::string_view name) override;
+  std::pair<std::string, bool> topic_keeping(std::string_view name) override;
   void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) override;
   void set_vhost(const VhostInfo& vhost, AdminReply<bool> reply) override;
   void delete_vhost(const std::string& name, AdminReply<bool> reply) override;

@@ -7,21 +7,19 @@ namespace braid {
 
 RouteTable::RouteTable(const std::vector<RouteSetting>& routes) : routes_(routes) {}
 
-const RouteSetting* RouteTable::match(std::string_view name) const {
+std::string_view RouteTable::home_of(std::string_view name) const {
   for (const auto& route : routes_)
-    if (mqtt::matches(route.filter, name)) return &route;
-  return nullptr;
+    if (mqtt::matches(route.filter, name)) return route.topic;
+  return mqtt::first_level(name);
 }
 
 TopicRef RouteTable::topic_for(std::string_view name, const Directory& directory) const {
-  const auto* route = match(name);
-  auto topic = directory.find(route ? std::string_view(route->topic) : mqtt::first_level(name));
+  auto topic = directory.find(home_of(name));
   return topic && topic->internal ? nullptr : topic;
 }
 
 bool RouteTable::belongs(std::string_view name, const Topic& topic) const {
-  const auto* route = match(name);
-  return topic.name == (route ? std::string_view(route->topic) : mqtt::first_level(name));
+  return topic.name == home_of(name);
 }
 
 bool RouteTable::belongs_within(std::string_view said, const Topic& topic) const {

@@ -25,6 +25,8 @@ class RouteTable {
   explicit RouteTable(const std::vector<RouteSetting>& routes);
   bool empty() const { return routes_.empty(); }
 
+  /// The name of the topic that stores `name` whenever it is there.
+  std::string_view home_of(std::string_view name) const;
   /// The topic that stores `name`, or null. Internal topics are never published to.
   TopicRef topic_for(std::string_view name, const Directory& directory) const;
   /// Whether `topic` stores the name. A record has its key for a name then; otherwise that of `belongs_within`, or else
@@ -37,7 +39,6 @@ class RouteTable {
   void first_levels(const Topic& topic, std::vector<std::string_view>& levels, bool& wildcard) const;
 
  private:
-  const RouteSetting* match(std::string_view name) const;
   std::vector<RouteSetting> routes_;
 };
 

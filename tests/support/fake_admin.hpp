@@ -34,7 +34,7 @@ class FakeAdmin final : public AdminApi {
     if (topics.erase(name) == 0) return reply(Unexpected{unknown(name)});
     reply(ok);
   }
-  std::string topic_keeping(std::string_view) override { return {}; }
+  std::pair<std::string, bool> topic_keeping(std::string_view) override { return {}; }
   void list_topics(const security::Rights&, const PageWish& wish, bool, AdminReply<TopicPage> reply) override {
     const std::scoped_lock lock(mutex);
     if (failing) return reply(Unexpected{AdminError{Errc::shutting_down, "the broker is stopping"}});
