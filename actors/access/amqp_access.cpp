@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/access/amqp_access.hpp"
 
+#include <fmt/format.h>
+
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "actors/vhosts/topology/vhost.hpp"
@@ -11,6 +13,10 @@ namespace {
 
 /// What rules call the exchange without a name, and a queue that the broker is yet to name.
 constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
+/// Of the bindings behind an exchange, which are looked at in one turn. More count as leading to every topic.
+constexpr std::size_t kMostBindingsAhead = 100'000;
+/// Of "CC" and "BCC" at amq.topic, where several rules are asked about each.
+constexpr std::size_t kMostKeysAtBridge = 1000;
 
 /// As definitions take it: "pay\nroll" is "payroll" there, and must be so here.
 std::string as_defined(std::string_view name) {
@@ -22,6 +28,17 @@ std::string as_defined(std::string_view name) {
 std::optional<std::string_view> text_argument(const Bytes& arguments, std::string_view name) {
   const auto value = Table(arguments.view()).find(name);
   return value && value->is_bytes() ? std::optional(value->as_text()) : std::nullopt;
+}
+
+/// Whether `test(key)` holds for all keys in "CC" and "BCC".
+template <class Test>
+bool all_further_keys(const BasicProperties& properties, Test test) {
+  if (!properties.has(PropertyFlag::headers)) return true;
+  for (const std::string_view header : {"CC", "BCC"})
+    if (const auto keys = properties.headers.find(header))
+      for (const Field each : keys->as_array())
+        if (each.value.is_text() && !test(each.value.as_text())) return false;
+  return true;
 }
 
 }  // namespace
@@ -90,7 +107,51 @@ bool Access::need_names(Verb verb, std::string_view filter) {
 }
 
 bool Access::need_onward(std::string_view exchange) {
-  return need(Verb::write, Kind::exchange, exchange) && (!is_bridge(exchange) || need_names(Verb::write, "#"));
+  if (!need(Verb::write, Kind::exchange, exchange)) return false;
+  const Vhost& topology = vhost_->topology();
+  const auto first = topology.find_exchange(as_defined(exchange));
+  if (!first || is_unlimited()) return true;
+  std::vector<bool> seen(topology.exchange_numbers());
+  std::vector<ExchangeNumber> ahead{*first};
+  bool allowed = true;
+  for (std::size_t bindings = 0; allowed && !ahead.empty();) {
+    const ExchangeNumber at = ahead.back();
+    ahead.pop_back();
+    if (seen[static_cast<std::uint32_t>(at)]) continue;
+    seen[static_cast<std::uint32_t>(at)] = true;
+    const Vhost::ExchangeInfo info = topology.info(at);
+    if (is_bridge(info.name)) return need(Verb::write, Kind::exchange, bridge_exchange) && need_names(Verb::write, "#");
+    if ((bindings += info.bindings) > kMostBindingsAhead) return need_names(Verb::write, "#");
+    if (const auto alternate = topology.find_alternate(at)) ahead.push_back(*alternate);
+    topology.each_binding(at, [&](const Binding& binding) {
+      const Destination to = binding.destination;
+      if (to.is_exchange())
+        ahead.push_back(to.exchange());
+      else if (allowed && vhost_->place(to.queue()).type == QueueType::stream)
+        allowed = need_topic(Verb::write, topology.queue_name(to.queue()));
+    });
+  }
+  return allowed;
+}
+
+bool Access::need_bridge(const Publication& publication) {
+  const std::string_view key = publication.routing_key;
+  // Also for who names the bridge's queue to the default exchange.
+  if (to_topic_name(key) &&
+      !(need(Verb::write, Kind::exchange, bridge_exchange) && need_key(Verb::write, bridge_exchange, key)))
+    return false;
+  if (std::size_t keys = 0;
+      !all_further_keys(publication.properties, [&keys](std::string_view) { return ++keys <= kMostKeysAtBridge; })) {
+    refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for amq.topic"};
+    return false;
+  }
+  // Only a routing key that stands for a name leads into a topic. But any key reaches the queues that are bound to one.
+  const auto need_name = [this](std::string_view each) {
+    auto name = to_topic_name(each);
+    if (!name) name = to_topic_name(each.substr(0, each.find('.')));
+    return !name || need_names(Verb::write, *name);
+  };
+  return need_name(key) && all_further_keys(publication.properties, need_name);
 }
 
 bool Access::is_bridge(std::string_view exchange) const {
@@ -215,11 +276,11 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     refusal_ = *refused;
     return false;
   }
-  for (const std::string_view header : {"CC", "BCC"})
-    if (const auto keys = properties.headers.find(header))
-      for (const Field each : keys->as_array())
-        if (each.value.is_text() && !need_way(exchange, each.value.as_text())) return false;
-  return true;
+  if (!all_further_keys(properties, [&](std::string_view each) { return need_way(exchange, each); })) return false;
+  // When it has waited there is nobody to ask.
+  const auto delayed_from = delay_ms(properties) > 0 ? vhost_->topology().find_exchange(exchange) : std::nullopt;
+  const Publication publication{key, properties};
+  return !delayed_from || check_routed(publication, vhost_->topology().route_after_delay(*delayed_from, publication));
 }
 
 Routed Access::route(ExchangeNumber exchange, const Publication& publication) {
@@ -227,14 +288,11 @@ Routed Access::route(ExchangeNumber exchange, const Publication& publication) {
   return without_own_stream(services_, *vhost_, publication.routing_key, routed);
 }
 
-bool Access::check_routed(std::string_view key, const Routed& routed) {
+bool Access::check_routed(const Publication& publication, const Routed& routed) {
   return std::all_of(routed.queues.begin(), routed.queues.end(), [&](QueueNumber queue) {
     const QueuePlace& place = vhost_->place(queue);
     if (place.type == QueueType::stream) return need_topic(Verb::write, vhost_->topology().queue_name(queue));
-    const auto name = place.exclusive_to == bridge_owner ? to_topic_name(key) : std::nullopt;
-    // Also for who names the bridge's queue to the default exchange.
-    return !name || (need(Verb::write, Kind::exchange, bridge_exchange) &&
-                     need_key(Verb::write, bridge_exchange, key) && need_names(Verb::write, *name));
+    return place.exclusive_to != bridge_owner || need_bridge(publication);
   });
 }
 

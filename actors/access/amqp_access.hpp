@@ -51,12 +51,12 @@ class Access final : public ConnectionAccess {
 
   /// As the topology does, but by one way into each topic.
   Routed route(ExchangeNumber exchange, const Publication& publication);
-  /// Before a message is routed, and behind that. False, or null: `refusal` says why.
+  /// Before a message is routed (the first may route it too), and behind that. False, or null: `refusal` says why.
   bool allow_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
     return is_unlimited() || check_exchange(exchange, key, properties);
   }
-  const PublishWays* publish(std::string_view key, const Routed& routed) {
-    return is_unlimited() || check_routed(key, routed) ? &ways_ : nullptr;
+  const PublishWays* publish(const Publication& publication, const Routed& routed) {
+    return is_unlimited() || check_routed(publication, routed) ? &ways_ : nullptr;
   }
   const TopologyError& refusal() const { return refusal_; }
 
@@ -77,15 +77,18 @@ class Access final : public ConnectionAccess {
   bool need_key(Verb verb, std::string_view exchange, std::string_view key);
   bool need_topic(Verb verb, std::string_view queue);
   bool need_names(Verb verb, std::string_view filter);
-  /// For an exchange that the broker will pass messages on to.
+  /// For an exchange that the broker will pass messages on to, dead or delayed ones too, which have no client to ask:
+  /// so for every topic that it leads to, by whichever key.
   bool need_onward(std::string_view exchange);
+  /// For a message that passes amq.topic.
+  bool need_bridge(const Publication& publication);
   bool is_bridge(std::string_view exchange) const;
   bool is_stream(std::string_view queue) const;
   std::string topic_of(std::string_view queue) const;
   bool check_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties);
   /// `need_key`; and through the default exchange a key names a queue, whose deny wins.
   bool need_way(std::string_view exchange, std::string_view key);
-  bool check_routed(std::string_view key, const Routed& routed);
+  bool check_routed(const Publication& publication, const Routed& routed);
 
   std::string vhost_name_;
   std::shared_ptr<VhostView> vhost_;

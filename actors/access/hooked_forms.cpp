@@ -88,22 +88,16 @@ Destinations find_destinations(Services& services, const HookedMessage& message)
   const auto exchange = vhost->topology().publishable(message.exchange());
   if (!exchange) return found;
   const std::string_view key = message.is_routed() ? message.topic() : message.parts().topic;
-  const auto add_queues = [&](const amqp::Routed& routed) {
-    for (const amqp::QueueNumber number : amqp::without_own_stream(services, *vhost, key, routed).queues) {
-      const amqp::QueuePlace& place = vhost->place(number);
-      if (place.exclusive_to == amqp::bridge_owner) {
-        if (const auto name = amqp::to_topic_name(key)) add_topic_of(*name);
-        continue;
-      }
-      const std::string& queue = found.queues.emplace_back(vhost->topology().queue_name(number));
-      if (place.type == amqp::QueueType::stream) found.topics.push_back(amqp::stream_topic(vhost->name(), queue));
+  const amqp::Routed routed = vhost->topology().route_after_delay(*exchange, {key, properties});
+  for (const amqp::QueueNumber number : amqp::without_own_stream(services, *vhost, key, routed).queues) {
+    const amqp::QueuePlace& place = vhost->place(number);
+    if (place.exclusive_to == amqp::bridge_owner) {
+      if (const auto name = amqp::to_topic_name(key)) add_topic_of(*name);
+      continue;
     }
-  };
-  const amqp::Routed routed = vhost->topology().route(*exchange, {key, properties});
-  const std::vector<amqp::ExchangeNumber> delayed(routed.delayed.begin(), routed.delayed.end());
-  add_queues(routed);
-  for (const amqp::ExchangeNumber each : delayed)
-    add_queues(vhost->topology().route_after_delay(each, {key, properties}));
+    const std::string& queue = found.queues.emplace_back(vhost->topology().queue_name(number));
+    if (place.type == amqp::QueueType::stream) found.topics.push_back(amqp::stream_topic(vhost->name(), queue));
+  }
   return found;
 }
 

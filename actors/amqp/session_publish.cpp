@@ -111,7 +111,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
   };
   if (channel.publish.exchange.empty() && publish_reply(channel, header)) return conclude();
   const Routed routed = access_.route(*exchange, {channel.publish.routing_key, properties});
-  const PublishWays* ways = access_.publish(channel.publish.routing_key, routed);
+  const PublishWays* ways = access_.publish({channel.publish.routing_key, properties}, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
   ways_ = ways;
   bool unroutable = routed.queues.empty() && routed.delayed.empty();

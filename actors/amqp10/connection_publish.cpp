@@ -149,7 +149,7 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
   if (const Value user = message.property(Property::user_id); !user.bytes().empty() && user.bytes() != user_)
     return Error{condition::unauthorized_access, fmt::format("user-id is not that of the user '{}'", user_)};
   const amqp::Routed routed = access_.route(*exchange, {node.key, properties});
-  const amqp::PublishWays* ways = access_.publish(node.key, routed);
+  const amqp::PublishWays* ways = access_.publish({node.key, properties}, routed);
   if (!ways) return error_of(access_.refusal());
   ways_ = ways;
   if (services_.spans) [[unlikely]]

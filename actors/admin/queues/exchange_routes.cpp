@@ -255,7 +255,7 @@ void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost,
   const auto exchange = vhost.topology().publishable(judged.exchange());
   if (!exchange) return refuse(call, exchange.error());
   const amqp::Routed routed = access.route(*exchange, {key, properties});
-  if (!access.publish(key, routed)) return refuse(call, access.refusal());
+  if (!access.publish({key, properties}, routed)) return refuse(call, access.refusal());
   amqp::MessageRecordEncoder::Publish message{
       judged.exchange(), key, encoded.view(), properties.expiration, {&body, 1}};
   std::string scratch;

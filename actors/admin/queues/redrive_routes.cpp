@@ -108,7 +108,7 @@ class Redrive {
         parcels_, [&](const Parcel& each) { return each.queue == queue && each.priority == priority; });
     if (parcel == parcels_.end()) {
       // As if a client sent it there through the default exchange.
-      if (!access_.allow_exchange("", queue, {}) || !access_.publish(queue, {{&*number, 1}, {}})) {
+      if (!access_.allow_exchange("", queue, {}) || !access_.publish({queue, one.properties}, {{&*number, 1}, {}})) {
         refuse(call_, access_.refusal());
         return false;
       }

@@ -192,18 +192,12 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.dead_lettered = true;
       std::vector<Target> targets;
       Vhost& topology = vhost->topology();
-      const auto add = [&](const Routed& routed) {
+      with_bcc(history_.properties(), publish.bcc, [&](const BasicProperties& properties) {
+        // A dead letter does not wait, wherever it is sent.
+        const Routed routed = topology.route_after_delay(*exchange, {publish.routing_key, properties});
         for (const QueueNumber number : without_own_stream(services_, *vhost, publish.routing_key, routed).queues)
           if (!history_.is_cycle(topology.queue_name(number)) && !is_barred(vhost->place(number)))
             targets.push_back(target_at(vhost->place(number)));
-      };
-      with_bcc(history_.properties(), publish.bcc, [&](const BasicProperties& properties) {
-        const Publication publication{publish.routing_key, properties};
-        const Routed routed = topology.route(*exchange, publication);
-        // A dead letter does not wait, wherever it is sent.
-        const std::vector<ExchangeNumber> delayed(routed.delayed.begin(), routed.delayed.end());
-        add(routed);
-        for (const ExchangeNumber each : delayed) add(topology.route_after_delay(each, publication));
       });
       sort_uniquely(targets);
       const auto onward = static_cast<std::size_t>(std::ranges::count_if(targets, &Target::passes_on));

@@ -75,6 +75,8 @@ class Vhost {
     exchange(number).default_alternate = std::move(alternate);
   }
   std::string_view default_alternate(ExchangeNumber number) const { return exchange(number).default_alternate; }
+  /// Where a message goes that no binding of the exchange takes.
+  std::optional<ExchangeNumber> find_alternate(ExchangeNumber) const;
   std::optional<ExchangeNumber> find_exchange(std::string_view name) const;
   /// Numbers of exchanges are below; not every one is in use.
   std::uint32_t exchange_numbers() const { return static_cast<std::uint32_t>(exchanges_.size()); }
@@ -120,7 +122,7 @@ class Vhost {
   /// The exchange of a basic.publish, by name.
   Result<ExchangeNumber, TopologyError> publishable(std::string_view exchange) const;
   Routed route(ExchangeNumber exchange, const Publication& publication) { return route(exchange, publication, false); }
-  /// Goes on where a delayed message waited.
+  /// Waits nowhere: from where a delayed message has waited, or to learn where one will end.
   Routed route_after_delay(ExchangeNumber exchange, const Publication& publication) {
     return route(exchange, publication, true);
   }

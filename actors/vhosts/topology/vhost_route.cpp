@@ -81,7 +81,7 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
     const ExchangeNumber number = pending_.back();
     pending_.pop_back();
     Exchange& at = exchange(number);
-    if (at.type == ExchangeType::delayed && !(first && after_delay) && delay_ms(publication.properties) > 0) {
+    if (at.type == ExchangeType::delayed && !after_delay && delay_ms(publication.properties) > 0) {
       delayed_.push_back(number);
       continue;
     }
@@ -136,9 +136,13 @@ void Vhost::route_through(Exchange& at, ExchangeNumber number, const Publication
       break;
   }
   if (found_ > 0 || by_first_word) return;
+  if (const auto alternate = find_alternate(number)) deliver(*alternate);
+}
+
+std::optional<ExchangeNumber> Vhost::find_alternate(ExchangeNumber number) const {
+  const Exchange& at = exchange(number);
   const std::string& name = at.alternate.empty() ? at.default_alternate : at.alternate;
-  if (name.empty()) return;
-  if (const auto alternate = find_exchange(name)) deliver(*alternate);
+  return name.empty() ? std::nullopt : find_exchange(name);
 }
 
 void Vhost::to_ring(Exchange& at, ExchangeNumber number, const Publication& publication) {
