@@ -117,6 +117,12 @@ class RulesTest(SecuredCase):
                     call(ada.channel())
             ada.channel().basic_publish("later-to-topics", "open.x", "allowed", late)
             self.assertEqual(self.root.until("open/x"), [])
+            channel.queue_bind("stream", "amq.topic", "stream.#")
+        with self.pika(self.user("bob", "write exchange:amq.topic", "write topic:stream", "write mqtt:stream/bob/#")) as bob:
+            channel = bob.channel()
+            channel.confirm_delivery()
+            for properties in (None, late):  # he could not write to the stream, which is left out of either's way
+                channel.basic_publish("amq.topic", "stream.bob.x", "own", properties)
 
     def test_no_second_key_leads_to_those_who_are_bound_to_a_topic(self):
         self.topic("pay")
