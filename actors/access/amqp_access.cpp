@@ -279,8 +279,10 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
   if (!all_further_keys(properties, [&](std::string_view each) { return need_way(exchange, each); })) return false;
   // When it has waited there is nobody to ask.
   const auto delayed_from = delay_ms(properties) > 0 ? vhost_->topology().find_exchange(exchange) : std::nullopt;
+  if (!delayed_from) return true;
   const Publication publication{key, properties};
-  return !delayed_from || check_routed(publication, vhost_->topology().route_after_delay(*delayed_from, publication));
+  const Routed routed = vhost_->topology().route_after_delay(*delayed_from, publication);
+  return check_routed(publication, without_own_stream(services_, *vhost_, key, routed));
 }
 
 Routed Access::route(ExchangeNumber exchange, const Publication& publication) {
