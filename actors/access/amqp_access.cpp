@@ -111,7 +111,7 @@ bool Access::need_onward(std::string_view exchange) {
   const Vhost& topology = vhost_->topology();
   const auto first = topology.find_exchange(as_defined(exchange));
   if (!first || is_unlimited()) return true;
-  std::vector<bool> seen(topology.exchange_numbers());
+  std::vector<bool> seen(topology.exchange_numbers()), asked(vhost_->queue_numbers());
   std::vector<ExchangeNumber> ahead{*first};
   bool allowed = true;
   for (std::size_t bindings = 0; allowed && !ahead.empty();) {
@@ -125,10 +125,11 @@ bool Access::need_onward(std::string_view exchange) {
     if (const auto alternate = topology.find_alternate(at)) ahead.push_back(*alternate);
     topology.each_binding(at, [&](const Binding& binding) {
       const Destination to = binding.destination;
-      if (to.is_exchange())
-        ahead.push_back(to.exchange());
-      else if (allowed && vhost_->place(to.queue()).type == QueueType::stream)
-        allowed = need_topic(Verb::write, topology.queue_name(to.queue()));
+      if (to.is_exchange()) return ahead.push_back(to.exchange());
+      const auto queue = static_cast<std::uint32_t>(to.queue());
+      if (!allowed || vhost_->place(to.queue()).type != QueueType::stream || asked[queue]) return;
+      asked[queue] = true;
+      allowed = need_topic(Verb::write, topology.queue_name(to.queue()));
     });
   }
   return allowed;
