@@ -4,6 +4,7 @@
 import http.server
 import json
 import signal
+import socket
 import ssl
 import subprocess
 import threading
@@ -152,6 +153,13 @@ class SourcesTest(SecuredCase):
         asked = []
         self.start("security.http.url=" + self.serve(lambda question: asked.append(question) or (200, {"result": "allow"}), "elsewhere"))
         self.assertEqual((self.status("ada"), asked), (503, []))
+
+    def test_behind_a_directory_that_hangs_the_next_has_a_timeout_too(self):
+        mute, full = (self.enterContext(socket.create_server((HOST, 0), backlog=0)) for _ in range(2))
+        self.enterContext(socket.create_connection(full.getsockname()))  # its kernel answers no other
+        addresses = " ".join(f"ldaps://{HOST}:{each.getsockname()[1]}" for each in (mute, full))
+        self.start(f"security.ldap.url={addresses}", "security.ldap.user_dn=cn=%u,o=us", "security.sources.timeout=200ms")
+        self.assertEqual(self.status("ada", "theirs"), 503)
 
     def test_a_directory_with_groups_and_a_time_of_grace(self):
         here, identity, ports = self.broker.directory, self.authority.issue("directory", address=HOST), launch.Ports()
