@@ -58,6 +58,7 @@ int watch_directory(LDAP* directory, Sockbuf* connection, LDAPURLDesc*, sockaddr
 int configure(LDAP* directory, const SourceSettings& settings, const ldap_conncb& callbacks) {
   const int version = LDAP_VERSION3, demand = LDAP_OPT_X_TLS_DEMAND, as_client = 0;
   const timeval timeout{settings.timeout_ms / 1000, settings.timeout_ms % 1000 * 1000};
+  const auto timeout_ms = static_cast<unsigned>(settings.timeout_ms);
   int error = LDAP_SUCCESS;
   const auto set = [&](int option, const void* value) {
     if (libldap().ldap_set_option(directory, option, value) != LDAP_OPT_SUCCESS) error = LDAP_PARAM_ERROR;
@@ -65,6 +66,7 @@ int configure(LDAP* directory, const SourceSettings& settings, const ldap_conncb
   set(LDAP_OPT_PROTOCOL_VERSION, &version);
   set(LDAP_OPT_REFERRALS, nullptr);
   set(LDAP_OPT_NETWORK_TIMEOUT, &timeout);
+  set(LDAP_OPT_TCP_USER_TIMEOUT, &timeout_ms);  // for connecting to the next of several, behind watch_directory
   set(LDAP_OPT_CONNECT_CB, &callbacks);
   set(LDAP_OPT_X_TLS_REQUIRE_CERT, &demand);
   if (settings.ca.empty()) return error;
