@@ -30,11 +30,22 @@ class Sink(SqlSinkTests, DatabaseCase):
                              ("c", '{"n": 2}')], table="narrow", keys="id")
         self.assertCountEqual(self.numbers("narrow"), [1, 2])
 
+    def test_collations_that_clash_for_every_row_are_waited_out(self):
+        self.sql("CREATE TABLE counted (id VARCHAR(9) COLLATE utf8mb4_unicode_ci, n INT); INSERT INTO counted VALUES ('a', 0);"
+                 "CREATE PROCEDURE count_up(k VARCHAR(9) CHARSET utf8mb4 COLLATE utf8mb4_general_ci) UPDATE counted SET n = n + 1 WHERE id = k")
+        self.produce(self.topic("counted", 1), ['{"id": "a"}'])
+        self.apply(self.sink_settings("counted", statement="CALL count_up(${payload.id})"))
+        self.await_complaint("counted", "collations")
+        self.sql("ALTER TABLE counted MODIFY id VARCHAR(9) COLLATE utf8mb4_general_ci")
+        self.drained("counted")
+        self.assertEqual(self.numbers("counted"), [1])
+
     def test_bits_and_years_are_numbers(self):
         self.sql("CREATE TABLE bits (id BIT(8), y YEAR, ok BIT(1), PRIMARY KEY (id, y)); INSERT INTO bits VALUES (0, 0, 0)")
         row = lambda id, ok: json.dumps({"id": id, "y": 2030, "ok": ok})
         self.sink("bits", [row(1, False), row(200, 0), row(3, 1), ('{"id": 3, "y": 2030}', None), row(1, True),
-                           ('{"id": "none", "y": 0}', None), ('{"id": 0, "y": "none"}', None)], table="bits", keys="id, y")
+                           ('{"id": "none", "y": 0}', None), ('{"id": 0, "y": "none"}', None),
+                           ('{"id": 0, "y": "nan"}', None), ('{"id": 1.5, "y": 2030}', None)], table="bits", keys="id, y")
         self.assertEqual(self.sql("SELECT id + 0, ok + 0 FROM bits ORDER BY id"), [("0", "0"), ("1", "1"), ("200", "0")])
 
     def test_a_procedure_may_answer_with_rows(self):
