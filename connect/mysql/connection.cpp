@@ -58,7 +58,7 @@ const Library& client() {
   return library;
 }
 
-constexpr unsigned kNoSuchTable = 1146, kOutOfRange = 1690;
+constexpr unsigned kNoSuchTable = 1146, kMixedCollations = 1267, kOutOfRange = 1690;
 
 /// A row is to blame for a value (22), a constraint (23) and a trigger's SIGNAL (45); and, though their state is a
 /// general one, for a value that was cut, is missing or of the wrong kind, has no partition, is for a generated column,
@@ -68,8 +68,10 @@ constexpr unsigned kNoSuchTable = 1146, kOutOfRange = 1690;
   if (number == kOutOfRange && reason.find("'cot(") != reason.npos && reason.find("<=>") != reason.npos)
     throw Refused("the row of another key has the same in a unique index");  // mysql_update of table_target.cpp
   bool blames_row = state.starts_with("22") || state.starts_with("23") || state.starts_with("45");
-  for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1267, 1300})
+  for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1300})
     blames_row |= number == each;
+  // Only a value is coercible. Two columns, or one and a procedure's parameter, clash for every row.
+  blames_row |= number == kMixedCollations && reason.find(",COERCIBLE)") != reason.npos;
   if (blames_row) throw Refused(reason);
   throw Unavailable(reason);
 }
