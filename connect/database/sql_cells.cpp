@@ -2,6 +2,7 @@
 #include "connect/database/sql_cells.hpp"
 
 #include <charconv>
+#include <cmath>
 #include <ctime>
 
 #include "connect/database/values.hpp"
@@ -45,12 +46,14 @@ std::string array_text(const Json& value) {
   return '"' + text + '"';
 }
 
-/// MySQL compares a text that is no number as 0, and would delete that row.
+/// MySQL compares a text that is no number as 0, and would delete that row. For bits it stops at a point.
 void require_number(const std::string& text, const Column& column) {
   double number;
   const char* const end = text.data() + text.size();
   const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end) throw Refused("'" + column.name + "' takes a number");
+  if (read.ec != std::errc() || read.ptr != end || !std::isfinite(number) ||
+      (column.is_bits && text.find_first_not_of("0123456789") != text.npos))
+    throw Refused("'" + column.name + "' takes a number");
 }
 
 std::string plain_cell(const Json& value, Origin origin, const Column& column, Dialect dialect) {
