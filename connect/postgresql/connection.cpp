@@ -47,6 +47,7 @@ struct Library : SharedLibrary {
   BRAID_SYMBOL(PQsendQuery);
   BRAID_SYMBOL(PQsendQueryParams);
   BRAID_SYMBOL(PQsendQueryPrepared);
+  BRAID_SYMBOL(PQserverVersion);
   BRAID_SYMBOL(PQsetNoticeProcessor);
   BRAID_SYMBOL(PQsetSingleRowMode);
   BRAID_SYMBOL(PQsetnonblocking);
@@ -284,7 +285,8 @@ std::vector<Cells> Connection::ask(const Statement& query) {
 /// From the catalog, which a user may read who may only insert. A domain counts as what it is made of.
 std::vector<Column> Connection::columns_of(const std::string& table) {
   // COPY refuses views, row security and generated columns, and passes over rules and GENERATED ALWAYS AS IDENTITY.
-  const std::string may_be_copied = task_.options.flag("copy")
+  const bool catalog_tells = pq().PQserverVersion(handle_.get()) >= 12'00'00;
+  const std::string may_be_copied = task_.options.flag("copy") && catalog_tells
                                         ? "attgenerated = '' AND attidentity <> 'a' AND (SELECT NOT (relkind = 'v' OR "
                                           "relhasrules OR row_security_active(c.oid))"
                                           " FROM pg_class c WHERE c.oid = attrelid)"
