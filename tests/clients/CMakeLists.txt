@@ -122,7 +122,7 @@ foreach(part clients certificates stream)
     ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 # Log-in and rules, likewise. The table is walked with the clients of all three languages.
-foreach(part login login_sources rules access_table)
+foreach(part login login_sources rules detours access_table)
   braid_python_suite("security ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 endforeach()

@@ -123,6 +123,11 @@ class SecuredCase(TlsCase):
             pika.PlainCredentials(user, password) if user else pika.credentials.ExternalCredentials(),
             heartbeat=0, ssl_options=tls and pika.SSLOptions(tls, "localhost")))
 
+    def assert_refused(self, connection, call):
+        channel = connection.channel()
+        channel.confirm_delivery()
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "403", call, channel)
+
     def kafka(self, user):
         connection = self.tcp(self.broker.ports["kafka"])
         self.assertEqual(kafka_requests.log_in(connection, f"\0{user}\0{PASSWORD}").error_code, 0)
