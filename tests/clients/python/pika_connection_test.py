@@ -80,7 +80,7 @@ class Connections(AmqpTest):
         self.until_counts(there, queue, 1)
         self.channel_refuses(404, f"no queue '{queue}' in vhost '/'", lambda channel: self.counts(channel, queue), here)
         order("restart")
-        there = self.channel(self.connect(virtual_host=vhost))
+        there = self.channel(self.connect(virtual_host=vhost, heartbeat=10))  # it is told at its next half beat
         self.assertEqual(self.wait_get(there, queue).body, b"there")
         self.assertIn(vhost, [each["name"] for each in http("GET", "/api/vhosts")[1]])
         self.assertEqual(http("DELETE", "/api/vhosts/" + vhost), (204, None))
