@@ -3,6 +3,7 @@
 # What a hook decides before a message is stored or delivered, as the clients of each protocol see it.
 import base64
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import struct
@@ -183,9 +184,9 @@ class BeforeDelivery(ProbeCase):
         self.assertEqual([each.value().decode() for each in records], shown("kafka"))
         self.assertEqual((records[1].offset(), records[1].headers()), (4, [("shown", b"yes")]))
         sharer, shared = confluent_kafka.ShareConsumer(self.librdkafka("admin") | {"group.id": "g"}), []
-        self.addCleanup(sharer.close)
-        sharer.subscribe(["out"])
-        eventually(lambda: shared.extend(each.value().decode() for each in sharer.poll(0.1)) or len(shared) >= 5)
+        with contextlib.closing(sharer):  # a cleanup comes behind the broker's end, and would wait for it
+            sharer.subscribe(["out"])
+            eventually(lambda: shared.extend(each.value().decode() for each in sharer.poll(0.1)) or len(shared) >= 5)
         self.assertEqual(shared, shown("kafka"))
 
         # What is withheld takes no room of a prefetch, and is gone.
