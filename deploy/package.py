@@ -106,7 +106,13 @@ class Build:
         libraries = self.libraries()
         for name, path in libraries.items():
             put(folder / name, path, 0o755)
-        owners = output("dpkg-query", "--search", *(f"*-linux-gnu/{name}" for name in libraries if name.startswith("lib")))
+        # One pattern for all: dpkg walks through every file of the machine for each.
+        found = output("dpkg-query", "--search", "*-linux-gnu/lib*").splitlines()
+        lines = {name: [line for line in found if line.endswith(f"-linux-gnu/{name}")]
+                 for name in libraries if name.startswith("lib")}
+        if strays := [name for name in lines if not lines[name]]:
+            raise SystemExit(f"no package of Debian has {', '.join(strays)}")
+        owners = "\n".join(sum(lines.values(), []))
         native = output("dpkg", "--print-architecture").strip()
         packages = sorted(set(re.findall(rf"^([^:\s]+)(?::{native})?: ", owners, re.M)))
         for package in packages:
