@@ -5,7 +5,8 @@
 # container daemon, and runs nothing of the architecture that it packs for: man pages, completion and the list of Debian's
 # packages come from this machine's own build.
 #
-#   package.py --braid BINARY --into DIRECTORY [--foreign ARCHITECTURE BINARY ROOT] [--revision N] [deb] [tar] [image]
+#   package.py --braid BINARY --into DIRECTORY [--foreign ARCHITECTURE BINARY ROOT] [--revision N] [--compression 1..9]
+#              [deb] [tar] [image]
 import argparse
 import gzip
 import hashlib
@@ -62,8 +63,8 @@ def archive(tree, owners={}):
     return packed.getvalue()
 
 
-def zipped(content):
-    return gzip.compress(content, 6, mtime=0)
+def zipped(content, level=6):
+    return gzip.compress(content, level, mtime=0)
 
 
 class Build:
@@ -138,7 +139,7 @@ def make_deb(build, tree, options):
     for script in ("postinst", "prerm", "postrm"):
         put(tree / "DEBIAN" / script, HERE / "debian" / script, 0o755)
     made = options.into / f"braid_{version}_{build.architecture}.deb"
-    output("dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", tree, made,
+    output("dpkg-deb", "--root-owner-group", "-Zgzip", f"-z{options.compression}", "--build", tree, made,
            env=dict(os.environ, SOURCE_DATE_EPOCH=str(MODIFIED)))
     return made
 
@@ -156,7 +157,7 @@ exec "$top/lib/{os.path.basename(build.loader)}" --library-path "$top/lib" "$top
     for name in ("braid.yaml", "braid.service"):
         put(top / "share/braid" / name, HERE / "debian" / name)
     made = options.into / f"braid-{build.version}-linux-{build.architecture}.tar.gz"
-    put(made, zipped(archive(tree)))
+    put(made, zipped(archive(tree), options.compression))
     return made
 
 
@@ -201,7 +202,7 @@ def make_image(build, tree, options):
     platform = {"os": "linux", "architecture": build.architecture}
     # Loopback is of no use in a container. So clients have to log in.
     binds = [f"BRAID_LISTENERS__{name}__BIND=0.0.0.0" for name in ("MQTT", "KAFKA", "AMQP", "HTTP")]
-    layer = blob("layer.v1.tar+gzip", zipped(files))
+    layer = blob("layer.v1.tar+gzip", zipped(files, options.compression))
     config = blob("config.v1+json", {
         **platform,
         "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(files).hexdigest()]},
@@ -235,6 +236,7 @@ def main():
     parser.add_argument("--into", required=True, type=absolute)
     parser.add_argument("--foreign", nargs=3, metavar=("ARCHITECTURE", "BINARY", "ROOT"))
     parser.add_argument("--revision", default=1, type=int, help="of the .deb")
+    parser.add_argument("--compression", default=6, type=int, choices=range(1, 10), help="gzip's level")
     parser.add_argument("kinds", nargs="*", choices=[[], *KINDS])
     options = parser.parse_args()
     architecture, binary, root = options.foreign or (output("dpkg", "--print-architecture").strip(), options.braid, "/")

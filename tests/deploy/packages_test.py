@@ -36,7 +36,7 @@ def run(*command, **options):
 
 
 def package(*arguments):
-    return run(DEPLOY / "package.py", "--braid", BINARY, "--into", scratch, *arguments).split()
+    return run(DEPLOY / "package.py", "--braid", BINARY, "--into", scratch, "--compression", 1, *arguments).split()
 
 
 def setUpModule():
