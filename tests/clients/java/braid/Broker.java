@@ -33,6 +33,8 @@ final class Broker {
   static final String HOST = System.getenv("BRAID_HOST");
   static final int PORT = Integer.parseInt(System.getenv("BRAID_KAFKA"));
   static final String BOOTSTRAP = HOST + ":" + PORT;
+  /** A consumer that closes waits for the fetch that is parked, by default for half a second. */
+  static final int FETCH_WAIT_MS = 50;
   private static final Duration PATIENCE = Duration.ofSeconds(120);
 
   private Broker() {}
@@ -67,7 +69,7 @@ final class Broker {
 
   static KafkaConsumer<byte[], byte[]> consumer(Object... pairs) {
     Properties properties = properties("auto.offset.reset", "earliest", "heartbeat.interval.ms", 300,
-        "session.timeout.ms", 10000);
+        "session.timeout.ms", 10000, "fetch.max.wait.ms", FETCH_WAIT_MS);
     properties.putAll(properties(pairs));
     return new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }

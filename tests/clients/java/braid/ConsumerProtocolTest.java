@@ -52,6 +52,7 @@ class ConsumerProtocolTest implements ConsumerRebalanceListener {
   static KafkaConsumer<byte[], byte[]> consumer(String group, boolean classic, Object... pairs) {
     Properties settings = Broker.properties(pairs);
     settings.putAll(Map.of("group.id", group, "auto.offset.reset", "earliest", "enable.auto.commit", "false"));
+    settings.putIfAbsent("fetch.max.wait.ms", "" + Broker.FETCH_WAIT_MS);
     settings.putAll(classic ? Map.of("heartbeat.interval.ms", "200") : Map.of("group.protocol", "consumer"));
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
