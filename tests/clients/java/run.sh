@@ -9,7 +9,7 @@ shift
 source=$(dirname "$0")/braid
 classes=$(mktemp -d)
 trap 'rm -rf "$classes"' EXIT
-javac -nowarn -Xlint:-options -cp "$jars" -d "$classes" "$source"/*.java
+javac -J-XX:+UseSerialGC -J-XX:TieredStopAtLevel=1 -proc:none -nowarn -Xlint:-options -cp "$jars" -d "$classes" "$source"/*.java
 select="" options=""
 for word in "$@"; do
   case "$word" in
