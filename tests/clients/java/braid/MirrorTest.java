@@ -42,7 +42,8 @@ class MirrorTest {
     String settings = Program.file(directory, "kafka", Map.of("process.roles", "broker,controller", "node.id", 1,
         "controller.quorum.voters", "1@127.0.0.1:" + controller, "controller.listener.names", "CONTROLLER", "listeners",
         "PLAINTEXT://" + address + ",CONTROLLER://127.0.0.1:" + controller, "log.dirs", directory.resolve("logs"),
-        "offsets.topic.replication.factor", 1, "offsets.topic.num.partitions", 1));
+        "offsets.topic.replication.factor", 1, "offsets.topic.num.partitions", 1,
+        "group.initial.rebalance.delay.ms", 0));
     assertEquals(0, StorageTool.execute(
         new String[] {"format", "--cluster-id", Uuid.randomUuid().toString(), "--config", settings},
         new PrintStream(OutputStream.nullOutputStream())));
@@ -76,7 +77,9 @@ class MirrorTest {
         try (Admin ours = Broker.admin()) {
           awaitPlace(ours, "billing", OURS);
         }
+        mirror.kill();  // their orderly ends take many seconds, and nothing is asked behind them
       }
+      source.kill();
     }
   }
 
