@@ -19,6 +19,8 @@ CHAOS = ROOT / "tests/simulation/chaos.yaml"
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
              "leftovers": 0.05, "groups": 0.15}.items()}
+# These have tests of their own, with more seeds.
+IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
 PAGE = (ROOT / "docs/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
@@ -87,7 +89,7 @@ class Simulation(unittest.TestCase):
                     self.assertGreater(sum(verdict["led_by_guests"] > 0 for verdict in verdicts), seeds / 2)
 
     def test_faults_that_were_found_stay_mended(self):
-        for scenario in set(CHAOS.parent.glob("*.yaml")) - set(MIXTURES):
+        for scenario in set(CHAOS.parent.glob("*.yaml")) - {*MIXTURES, IN_TURN, AT_PROMOTION}:
             with self.subTest(scenario.name):
                 self.simulate(scenario, f"--seeds=1..{min(SEEDS // 3 + 1, 12)}")
 
@@ -228,10 +230,10 @@ faults:
                 self.simulate(CHAOS.with_stem("cut_off_and_asked").read_text().replace("isolate", kind), "--seeds=1..4")
 
     def test_a_data_node_whose_links_fail_in_turn_acknowledges_nothing_that_its_successor_would_keep(self):
-        self.simulate(CHAOS.with_stem("cut_off_in_turn"), "--seeds=1..16")
+        self.simulate(IN_TURN, "--seeds=1..16")
 
     def test_a_data_node_that_is_cut_off_as_it_begins_acknowledges_nothing_that_its_successor_would_keep(self):
-        self.simulate(CHAOS.with_stem("cut_off_at_promotion"), "--seeds=1..40")
+        self.simulate(AT_PROMOTION, "--seeds=1..40")
 
     def test_the_loss_of_one_follower_does_not_hold_up_the_data_nodes_clients(self):
         """Neither when its lanes rest, as they do here, nor when the catalog has to elect."""
