@@ -164,8 +164,10 @@ endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+# No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
+set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
 set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000
-  ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_OPTIMIZED=$<CONFIG:Release>")
+  ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_OPTIMIZED=$<CONFIG:Release>;GLIBC_TUNABLES=${allocator}")
 # Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
 braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
