@@ -248,3 +248,4 @@ class Places(ShardsCase):
         Mqtt(broker.ports["mqtt"]).publish("plant/pump", "mqtt")
         self.assertEqual((drained(amqp_channel(broker), "work"), self.records(broker, "plant")), (["kept"], ["kafka", "mqtt"]))
         self.assertIn("braid_shards_followed 0\n", broker.metrics())
+        self.assertIn("too few are in reach", broker.tries("node", "remove", voters[1].id).stderr, "no other can take its vote")
