@@ -41,9 +41,11 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
                                 "another node goes on with what it has of them, and the rest is lost",
                                 node.value)});
     if (!can_do_without(node))
-      return reply({Errc::invalid_setting,
-                    fmt::format("without node {} too few are in reach for a majority: first remove those that are gone",
-                                node.value)});
+      return reply(
+          {Errc::invalid_setting,
+           fmt::format("without node {} too few are in reach for a majority: first remove those that are gone, "
+                       "or add one with the role meta",
+                       node.value)});
     if (!by_force && would_halt_shards(node))
       return reply({Errc::invalid_setting,
                     fmt::format("without node {} too few copies of the shards are in sync for a majority: wait for "
@@ -97,11 +99,17 @@ bool Errands::would_halt_shards(NodeId node) const {
                              [&](NodeId each) { return !noted->copies.contains(each); });
 }
 
+/// A learner in reach counts if it may be given a vote.
 bool Errands::can_do_without(NodeId node) const {
   int lead = 0;  // of the living
-  for (const auto each : status_.roster.enrolled())
-    if (each.node != node)
-      lead += each == status_.replica || status_.peers.contains(each.node) ? 1 : -status_.members.is_voter(each);
+  for (const auto each : status_.roster.enrolled()) {
+    if (each.node == node) continue;
+    const bool votes = status_.members.is_voter(each);
+    if (each == status_.replica || status_.peers.contains(each.node))
+      lead += votes || status_.roster.find(each)->card.traits.is_meta;
+    else
+      lead -= votes;
+  }
   return lead > 0;
 }
 
