@@ -6,6 +6,7 @@
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "actors/log/lending.hpp"
 
 namespace braid::kafka {
 namespace {
@@ -33,6 +34,13 @@ struct Reassignment {
     has_two_for_a_shard |= orders->try_emplace(partition->shard, nodes).first->second != nodes;
   }
 };
+
+/// Also while all shards are at home for a time, as behind a backup.
+bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
+  if (!brokers.status || !brokers.status->wishes.replicas.empty()) return false;
+  return !brokers.loans->borrowers().empty() ||
+         (!brokers.loans->shards.empty() && takes_part_in_loans(settings) && brokers.replicas.size() >= 3);
+}
 
 /// For all partitions that have no error of their own.
 void conclude(Session& session, const Call& call, std::shared_ptr<Reassignment> work, ErrorCode error,
@@ -86,7 +94,7 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
   if (!session.access().allow(Verb::alter, kCluster))
     work->response.error_code = ErrorCode::cluster_authorization_failed;
   const auto brokers = std::make_shared<const Brokers>(session);
-  if (!brokers->loans->borrowers().empty() && brokers->status->wishes.replicas.empty()) work->orders.emplace();
+  if (are_leaders_spread(*brokers, session.services().settings)) work->orders.emplace();
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {
