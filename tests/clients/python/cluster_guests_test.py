@@ -9,7 +9,7 @@ import confluent_kafka.admin
 import kafka_requests
 from broker import HOST, eventually
 from cluster_clients import kafka_settings
-from cluster_spread_test import INVALID_ASSIGNMENT, PARTITIONS, SOON, SpreadCase
+from cluster_spread_test import INVALID_ASSIGNMENT, INVALID_FACTOR, PARTITIONS, SOON, SpreadCase
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
@@ -100,11 +100,11 @@ class Guests(SpreadCase):
         self.fill(one, topic, ["x" * 100_000] * 30, "-p", at)
         Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
 
-        def reassign(wish):
+        def reassign(wish, **options):
             Topic = Request.fields["topics"].data_class
             place = Topic.fields["partitions"].data_class(partition_index=at, replicas=wish)
             with socket.create_connection((HOST, three.ports["kafka"]), PATIENCE_S) as connection:
-                answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 0, Request(topics=[Topic(name=topic, partitions=[place])]))
+                answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 1, Request(topics=[Topic(name=topic, partitions=[place])], **options))
             return answer.responses[0].partitions[0].error_code
 
         def moving():
@@ -115,6 +115,7 @@ class Guests(SpreadCase):
             told = lambda each: (each.leader, each.replicas, sorted(each.isrs))
             eventually(lambda: told(self.partitions([two], topic)[at]) == (wish[0], wish, sorted(wish)) and not moving())
 
+        self.assertEqual((reassign([4, 3, 1, 2], allow_replication_factor_change=False), moving()), (INVALID_FACTOR, []))
         self.assertEqual((reassign([9, 1, 2, 3]), reassign([4, 3, 1, 2]), moving()), (INVALID_ASSIGNMENT, 0, [(at, [4])]))
         self.assertEqual((reassign(None), moving()), (0, []))
         for wish in ([4, 3, 1, 2], [2, 4, 1, 3], [3, 2, 1]):

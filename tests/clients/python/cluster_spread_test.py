@@ -21,7 +21,7 @@ from tls_case import PATIENCE_S, run
 
 PARTITIONS = 6
 SOON = "cluster.spread_after=2s"
-INVALID_ASSIGNMENT, NOT_AVAILABLE, NOT_NEEDED = 39, 80, 84
+INVALID_FACTOR, INVALID_ASSIGNMENT, NOT_AVAILABLE, NOT_NEEDED, NONE_IN_PROGRESS = 38, 39, 80, 84, 85
 
 
 class SpreadCase(ShardsCase):
@@ -203,7 +203,7 @@ class Lending(SpreadCase):
             return [each.error_code for each in answer.responses[0].partitions]
 
         self.assertEqual(reassign({0: wish, 128: wish[::-1]}), [INVALID_ASSIGNMENT] * 2)
-        self.assertEqual(reassign({0: wish, 1: wish[::-1]}), [0, 0])
+        self.assertEqual(reassign({0: wish, 1: wish[::-1], 2: None}), [0, 0, NONE_IN_PROGRESS])
         elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="wide", partitions=[0]), "error_code")[-1]
         self.assertTrue(any(elect() in (0, NOT_NEEDED) for _ in range(3)), "each waits 4 s, and a stall begins the lender's 3 s anew")
         wanted = [{0: wish[0], 1: wish[-1]}.get(at % 128, leader) for at, leader in enumerate(before)]
