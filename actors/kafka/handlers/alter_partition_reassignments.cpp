@@ -42,6 +42,20 @@ bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
          (!brokers.loans->shards.empty() && takes_part_in_loans(settings) && brokers.replicas.size() >= 3);
 }
 
+/// What is wrong with one partition's wish, whatever the others are.
+ErrorCode own_error(const Brokers& brokers, const PartitionPlacement* partition, const Reassignment::Wish& wish,
+                    bool may_change_factor) {
+  if (!wish)
+    return brokers.is_reassigning || (partition && brokers.awaited_guest_of(partition->shard))
+               ? ErrorCode::none
+               : ErrorCode::no_reassignment_in_progress;
+  const std::size_t factor =
+      (partition ? brokers.replicas_of(partition->shard) : brokers.replicas).size() - brokers.removing.size();
+  return may_change_factor || wish->size() == factor || !brokers.can_hold(*wish)
+             ? ErrorCode::none
+             : ErrorCode::invalid_replication_factor;
+}
+
 /// For all partitions that have no error of their own.
 void conclude(Session& session, const Call& call, std::shared_ptr<Reassignment> work, ErrorCode error,
               std::string text) {
@@ -109,12 +123,15 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
                            : !known.partition(asked.partition_index) && !known.is_denied() ? known.error()
                                                                                            : ErrorCode::none;
         if (place.error_code != ErrorCode::none) return;
-        if (!work->wish) work->wish.emplace(asked.replicas);
-        work->has_other_wishes |= *work->wish != asked.replicas;
         const Access& access = session.access();
         const TopicRef topic = access.find_marked_topic(access.whole_topic(work->response.responses[t].name.view()));
-        work->note_order(*brokers, topic ? topic->partition(PartitionIndex{asked.partition_index}) : nullptr,
-                         asked.replicas);
+        const PartitionPlacement* partition = topic ? topic->partition(PartitionIndex{asked.partition_index}) : nullptr;
+        place.error_code =
+            own_error(*brokers, partition, asked.replicas, work->response.allow_replication_factor_change);
+        if (place.error_code != ErrorCode::none) return;
+        if (!work->wish) work->wish.emplace(asked.replicas);
+        work->has_other_wishes |= *work->wish != asked.replicas;
+        work->note_order(*brokers, partition, asked.replicas);
       },
       [work, &session, call] { reassign(session, call, work); });
 }
