@@ -166,6 +166,23 @@ class StandIns(WebCase):
             self.assert_dead(self.run_example(preset, url=server.url), 3, "an_exception: no")
             self.assertEqual(documents, {("readings", f"sensors+0+{n}"): READINGS[n] for n in range(40) if n != 3})
 
+    def test_only_what_a_message_is_to_blame_for_makes_it_a_dead_letter(self):
+        self.begin(readings=1)
+        item = lambda status, kind, reason: {"items": [{"index": {"status": status, "error": {"type": kind + "_exception", "reason": reason}}}]}
+        # As OpenSearch 2.19 and Elasticsearch say them. The last of each is the message's.
+        for name, preset, answers in (
+                ("pipeline", "opensearch", [item(400, "validation", "Validation Failed: 1: this action would add [2] total shards"),
+                                            item(400, "illegal_argument", "no write index is defined for alias [readings]."),
+                                            item(400, "illegal_argument", "pipeline with id [gone] does not exist"),
+                                            item(400, "illegal_argument", "only write ops with an op_type of create are allowed in data streams"),
+                                            item(400, "routing_missing", "routing is required"), item(500, "not_x_content", "its own")]),
+                ("failed", "opensearch", [item(500, "fail_processor", "its own")]),
+                ("quoted", "opensearch", [item(400, "illegal_argument", "mapper [no write index is defined] is its own")]),
+                ("splunk", "splunk", [(400, {"text": "Data channel is missing", "code": 10}), (400, {"text": "its own", "code": 6})])):
+            with self.subTest(name):
+                server = StandIn(self, lambda request: answers.pop(0) if request.body else {})
+                self.assert_dead(self.run_example(preset, name=name, url=server.url, **{"retry.first": "1ms"}), 0, "its own")
+
     def test_doris(self):
         self.begin(readings=40)
         rows = []
