@@ -10,6 +10,17 @@ namespace {
 
 using formats::number_in;
 
+/// The status does not tell: an index that takes nothing may say 400, and a pipeline says 500 to what is no object.
+bool blames_document(std::int64_t status, const Json& error) {
+  const std::string type = error.text("type"), reason = error.text("reason");
+  if (type == "not_x_content_exception" || type == "fail_processor_exception") return true;
+  // These have no type of their own. Only the beginning counts: further on a reason may quote the document.
+  for (const std::string_view start : {"Validation Failed: 1: this action would add", "no write index is defined",
+                                       "pipeline with id [", "only write ops with an op_type of create"})
+    if (reason.starts_with(start)) return false;
+  return status == 400 && type != "index_closed_exception" && type != "routing_missing_exception";
+}
+
 /// Elasticsearch's and OpenSearch's _bulk.
 Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
   const Json said = json_of(answer);
@@ -23,7 +34,7 @@ Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
     if (status / 100 == 2 || (status == 409 && action == "create")) continue;  // an earlier try has made it
     const Json error = result.find("error") ? *result.find("error") : Json();
     const std::string reason = error.text("type") + ": " + error.text("reason").substr(0, 400);
-    if (status == 400 && error.text("type") != "index_closed_exception")
+    if (blames_document(status, error))
       left.rejected.push_back({i, reason});
     else if (status == 429)
       left.put_off_from(i, count, reason);
@@ -77,9 +88,11 @@ Leftover read_doris(const HttpAnswer& answer) {
 
 /// The collector has taken all before the event that it names, and none behind it.
 std::optional<Leftover> read_splunk(const HttpAnswer& answer, std::size_t count) {
-  constexpr std::int64_t kIncorrectIndex = 7;
+  // No data, a wrong format, no event, a blank one, wrong fields. The others are of the token, its index or channel.
+  constexpr std::int64_t kOfEvents[] = {5, 6, 12, 13, 15};
   const Json said = json_of(answer);
-  if (number_in(said, "code") == kIncorrectIndex) throw Unavailable(summary_of(answer));
+  if (const std::int64_t code = number_in(said, "code"); code >= 0 && std::ranges::count(kOfEvents, code) == 0)
+    throw Unavailable(summary_of(answer));
   const auto place = static_cast<std::size_t>(number_in(said, "invalid-event-number"));
   if (place >= count) return std::nullopt;
   Leftover left{{{place, said.text("text").substr(0, 400)}}};
