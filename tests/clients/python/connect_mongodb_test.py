@@ -73,6 +73,12 @@ class Sink(DatabaseCase):
                             ("c", '{"after": {"n": 4}}'), ("c", '{"after": null}')], id="${key}", document="${payload.after}")
         self.assertEqual(self.documents("stock"), [{"_id": "a", "n": 3}])
 
+    def test_a_payload_that_is_no_object_deletes_nothing(self):
+        odd = ['{"after": {"n": 2', "21.5", ""]
+        self.sink("kept", [("a", each) for each in ['{"after": {"n": 1}}', *odd]], id="${key}", document="${payload.after}")
+        self.assertEqual(self.documents("kept"), [{"_id": "a", "n": 1}])
+        self.assertEqual([value.decode() for value, _ in self.dead_letters("kept", 3)], odd)
+
     def test_a_publisher_gets_no_operator_in(self):
         self.sink("hostile", map(json.dumps, [{"id": 1, "doc": {"n": 1}}, {"id": {"$ne": None}}, {"id": 1, "doc": {"$set": {"n": 2}}}]),
                   id="${payload.id}", document="${payload.doc}")
