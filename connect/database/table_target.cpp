@@ -54,7 +54,10 @@ class TableTarget final : public SqlTarget {
 
   Change change_of(const Item& item) override {
     const ItemView view(item);
-    Json row = !item.value ? Json() : row_ ? row_->value(view) : patterns_.empty() ? Json(*item.value) : Json::Object();
+    Json row = !item.value         ? Json()
+               : row_              ? row_of(*row_, view)
+               : patterns_.empty() ? Json(*item.value)
+                                   : Json::Object();
     Change change{.is_delete = row.get<std::nullptr_t>() != nullptr};
     if (change.is_delete && keys_.empty()) throw Refused("it has no row, and without `keys` none can be deleted");
     given_.assign(columns_.size(), std::nullopt);

@@ -28,6 +28,16 @@ Json::Object fields_of(Json value) {
   return std::move(*const_cast<Json::Object*>(fields));  // `value` is ours
 }
 
+Json row_of(const Pattern& pattern, const ItemView& view) {
+  Json row = pattern.value(view);
+  if (!row.get<std::nullptr_t>() || !view.item().value) return row;
+  constexpr std::size_t kDeepest = 128;
+  const auto payload = parse_json(*view.item().value, kDeepest);
+  if (!payload || !(payload->get<Json::Object>() || payload->get<std::nullptr_t>()))
+    throw Refused("it is no JSON object");
+  return row;
+}
+
 std::vector<std::string> parts_of(std::string_view list, char separator) {
   std::vector<std::string> parts;
   while (!list.empty()) {

@@ -13,6 +13,10 @@ std::string text_of(const Json& value);
 /// The fields of an object, which may still be a text. Throws Refused for anything else.
 Json::Object fields_of(Json value);
 
+/// What the pattern picks from a message; null asks for a deletion. Throws Refused if it is null only because the
+/// payload cannot be read.
+Json row_of(const Pattern& pattern, const ItemView& view);
+
 /// The parts between the separators, without blanks around them, and without the empty ones.
 std::vector<std::string> parts_of(std::string_view list, char separator = ',');
 

@@ -138,7 +138,7 @@ class MongoSink final : public Sink {
     Write write{index, {}, {}};
     if (id_) write.filter.emplace("_id", id);
     Json body = !item.value       ? Json()
-                : document_       ? document_->value(view)
+                : document_       ? database::row_of(*document_, view)
                 : fields_.empty() ? Json(*item.value)
                                   : Json::Object();
     if (body.get<std::nullptr_t>() && id_) return write;
