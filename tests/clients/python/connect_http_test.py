@@ -40,14 +40,14 @@ class Templates(WebCase):
         self.assertEqual(json.loads(last.body)["reading"], {"t": 12345678901234567890123})
         self.assertEqual([value for value, _ in self.dead_letters(name, 2)], [b"{}", b"\xff"])
 
-    def test_a_message_that_would_leave_a_segment_of_its_path_empty_is_a_dead_letter(self):
+    def test_a_message_that_would_leave_a_segment_of_its_path_empty_or_rounded_is_a_dead_letter(self):
         self.begin()
-        refused = ["{}", '{"id": ""}', '{"id": null}']
+        refused = ["{}", '{"id": ""}', '{"id": null}', '{"id": 18446744073709551615}']
         self.produce("sensors", [("k", each) for each in [*refused, '{"id": 7}']])
         server = StandIn(self)
         name = self.run_example("webhook", url=server.url, path="/things/${payload.id}?note=${payload.note}")
         self.assertEqual([each.path for each in server.requests], ["/things/7?note="])
-        self.assertEqual([value.decode() for value, _ in self.dead_letters(name, 3)], refused)
+        self.assertEqual([value.decode() for value, _ in self.dead_letters(name, 4)], refused)
 
     def test_batches_are_cut_by_path_and_count_and_a_refused_one_is_halved(self):
         self.begin(readings=40)

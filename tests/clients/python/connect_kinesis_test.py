@@ -122,12 +122,13 @@ class PartialFailures(WebCase):
             failed = failures([(id, asked[name[:-2] + "Message"]) for name, id in asked.items() if name.endswith(".Id")], is_first)
             return "<PublishBatchResult><Failed>%s</Failed></PublishBatchResult>" % "".join(f"<member><Code>{code}</Code><Id>{id}</Id></member>" for id, code in failed.items())
         for preset, take in (("sqs", to_queue), ("sns", to_topic)):
-            self.assertEqual(self.dead_letters(self.run_against(preset, take, filter=None, value=None), 1)[0][0].decode(), VALUES[3])
+            self.assertEqual(self.dead_letters(self.run_against(preset, take, filter="offset < 16", value=None), 1)[0][0].decode(), VALUES[3])
             self.assertCountEqual(got, VALUES[:3] + VALUES[4:16])
             got.clear()
         def to_table(asked, is_first):
             puts = asked["RequestItems"]["devices"]
             got.extend(int(each["PutRequest"]["Item"]["n"]["N"]) for each in puts[is_first:])
             return {"UnprocessedItems": {"devices": puts[:1]} if is_first else {}}
+        self.produce("sensors", ['{"id": 18446744073709551615, "n": 16}'])  # it would be rounded to another's key
         self.run_against("dynamodb", to_table, {"Table": {"KeySchema": [{"AttributeName": "id"}]}})
         self.assertCountEqual(got, range(16))

@@ -79,6 +79,10 @@ class Sink(DatabaseCase):
         self.assertEqual(self.documents("kept"), [{"_id": "a", "n": 1}])
         self.assertEqual([value.decode() for value, _ in self.dead_letters("kept", 3)], odd)
 
+    def test_ids_that_would_be_rounded_to_one_are_dead_letters(self):
+        self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, {"of": 2**64}, 2**63 - 1)], id="${payload.id}")
+        self.assertEqual([each["_id"] for each in self.documents("wide")], [2**63 - 1])
+
     def test_a_publisher_gets_no_operator_in(self):
         self.sink("hostile", map(json.dumps, [{"id": 1, "doc": {"n": 1}}, {"id": {"$ne": None}}, {"id": 1, "doc": {"$set": {"n": 2}}}]),
                   id="${payload.id}", document="${payload.doc}")

@@ -82,6 +82,10 @@ class Sink(DatabaseCase):
         self.assertEqual(self.ask("LRANGE", "l", "0", "-1"), ["1", "4"])
         self.assertCountEqual([value for value, _ in self.dead_letters("mixed", 4)], [b"2", b"3"] * 2)
 
+    def test_keys_that_would_be_rounded_to_one_are_dead_letters(self):
+        self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, 2**63 - 1)], into="hash", key="h:${payload.id}")
+        self.assertEqual(self.ask("KEYS", "*"), [f"h:{2**63 - 1}"])
+
     def test_a_full_server_is_waited_for(self):
         self.sink("full", ["a"], into="list")
         self.ask("CONFIG", "SET", "maxmemory", "1")
