@@ -114,8 +114,9 @@ class TableTarget final : public SqlTarget {
 
   /// The first value for a column counts.
   void give(std::size_t column, const Json& value, Origin origin) {
-    if (column < columns_.size() && !given_[column])
-      given_[column].emplace(cell_of(value, origin, columns_[column], dialect_));
+    if (column >= columns_.size() || given_[column]) return;
+    if (is_key(column)) expect_exact_key(value);
+    given_[column].emplace(cell_of(value, origin, columns_[column], dialect_));
   }
 
   /// What the row does not say of its key is in the message's: a field of it, or all of it.

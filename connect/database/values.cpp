@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 namespace braid::connect::database {
 
@@ -36,6 +37,13 @@ Json row_of(const Pattern& pattern, const ItemView& view) {
   if (!payload || !(payload->get<Json::Object>() || payload->get<std::nullptr_t>()))
     throw Refused("it is no JSON object");
   return row;
+}
+
+void expect_exact_key(const Json& key) {
+  if (const auto* real = key.get<double>(); real && std::abs(*real) >= 0x1p63)
+    throw Refused("a number of its key is too large to be exact: send it as a text");
+  if (const auto* fields = key.get<Json::Object>())
+    for (const auto& field : *fields) expect_exact_key(field.second);
 }
 
 std::vector<std::string> parts_of(std::string_view list, char separator) {

@@ -17,6 +17,10 @@ Json::Object fields_of(Json value);
 /// payload cannot be read.
 Json row_of(const Pattern& pattern, const ItemView& view);
 
+/// For what says where a message goes. Throws Refused for a number beyond 2^63: it was rounded when it was read, and
+/// would name the place of its neighbours too.
+void expect_exact_key(const Json& key);
+
 /// The parts between the separators, without blanks around them, and without the empty ones.
 std::vector<std::string> parts_of(std::string_view list, char separator = ',');
 

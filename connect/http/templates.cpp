@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/http/templates.hpp"
 
+#include "connect/database/values.hpp"
 #include "connect/formats/record.hpp"
 #include "model/utf8.hpp"
 #include "objects/http.hpp"
@@ -58,6 +59,7 @@ std::string path_of(const Pattern& pattern, const ItemView& item) {
   std::string path = pattern.literals()[0];
   std::vector<std::size_t> places;
   for (const Json& value : pattern.placeholders(item)) {
+    if (path.find('?') == path.npos) database::expect_exact_key(value);
     const std::string text = formats::plain_text_of(value);
     places.push_back(path.size());
     path += objects::percent_encoded(text) + pattern.literals()[places.size()];

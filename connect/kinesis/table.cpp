@@ -3,6 +3,7 @@
 // BatchWriteItem of DynamoDB. A request may have a key once, so the table is asked which attributes make it.
 #include <algorithm>
 
+#include "connect/database/values.hpp"
 #include "connect/kinesis/service.hpp"
 
 namespace braid::connect::kinesis {
@@ -50,6 +51,7 @@ class TableSink final : public ServiceSink {
     http::Piece piece{R"({"PutRequest":{"Item":)" + attributes_of(*row.get<Json::Object>()) + "}}"};
     for (const std::string& name : key_names_) {
       if (!row.find(name)) throw Refused("it has no '" + name + "', which is of the table's key");
+      database::expect_exact_key(*row.find(name));
       piece.key += attribute_of(*row.find(name));
     }
     return piece;

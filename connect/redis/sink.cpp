@@ -23,6 +23,7 @@ class Commands {
     const ItemView view(item);
     const std::string key = key_.text(view);
     if (key.empty()) throw Refused("its key in Redis would be empty");
+    for (const Json& part : key_.placeholders(view)) database::expect_exact_key(part);
     if (!item.value && (into_ == "hash" || into_ == "string")) return {{"DEL", key}};
     std::vector<Command> commands{writing(key, view)};
     if (into_ == "list" && max_length_ > 0) commands.push_back({"LTRIM", key, std::to_string(-max_length_), "-1"});
