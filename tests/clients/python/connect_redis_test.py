@@ -86,6 +86,17 @@ class Sink(DatabaseCase):
         self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, 2**63 - 1)], into="hash", key="h:${payload.id}")
         self.assertEqual(self.ask("KEYS", "*"), [f"h:{2**63 - 1}"])
 
+    def test_a_key_of_another_type_gets_no_end_and_is_not_deleted(self):
+        self.ask("SET", "taken", "x")
+        self.sink("ending", [("taken", "1"), ("l", "2")], into="list", key="${key}", ttl="1h")
+        self.assertEqual((self.ask("TTL", "taken"), self.ask("TTL", "l") > 0), (-1, True))
+        self.sink("deleting", [("taken", None)], into="hash", key="${key}")
+        self.assertEqual(self.ask("GET", "taken"), "x")
+
+    def test_no_message_writes_a_position(self):
+        self.sink("forged", [("at:forged:forged:1", "999 9999999999999")], into="string", key="${key}", positions="at")
+        self.assertEqual(self.ask("KEYS", "*"), ["at:forged:forged:0"])
+
     def test_a_full_server_is_waited_for(self):
         self.sink("full", ["a"], into="list")
         self.ask("CONFIG", "SET", "maxmemory", "1")
