@@ -7,11 +7,17 @@
 namespace braid::connect::redis {
 namespace {
 
+/// What the keys of a connector's positions begin with; empty if it keeps none.
+std::string start_of_positions(const Options& options) {
+  return options.text("positions").empty() ? "" : options.text("positions") + ":" + options.text("name") + ":";
+}
+
 /// What a message becomes.
 class Commands {
  public:
   explicit Commands(const Options& options)
       : into_(options.text("into")),
+        positions_(start_of_positions(options)),
         key_(options.text("key")),
         value_(database::pattern_if_given(options, "value")),
         fields_(database::patterns_below(options, "fields")),
@@ -23,6 +29,7 @@ class Commands {
     const ItemView view(item);
     const std::string key = key_.text(view);
     if (key.empty()) throw Refused("its key in Redis would be empty");
+    if (!positions_.empty() && key.starts_with(positions_)) throw Refused("its key in Redis is that of a position");
     for (const Json& part : key_.placeholders(view)) database::expect_exact_key(part);
     if (!item.value && (into_ == "hash" || into_ == "string")) return {{"DEL", key}};
     std::vector<Command> commands{writing(key, view)};
@@ -58,7 +65,7 @@ class Commands {
     return command;
   }
 
-  std::string into_;
+  std::string into_, positions_;
   Pattern key_;
   std::optional<Pattern> value_;
   database::NamedPatterns fields_;
@@ -74,19 +81,20 @@ class RedisSink final : public Sink {
     database::Position position = position_key.empty() ? database::Position() : watch_position(position_key);
     const std::size_t written = position.count_written(items);
     std::vector<Rejection> rejections;
-    std::vector<std::size_t> items_of_commands;
-    connection_.send({"MULTI"});
+    std::vector<std::vector<Command>> commands(items.size());
     for (std::size_t index = 0; index < items.size(); ++index) {
       try {
-        std::vector<Command> commands = commands_.of(items[index]);
-        // Its dead letter may have been lost with a crash: it is asked whether the key is one that takes no such
-        // message.
-        if (index < written) commands = {{"TYPE", commands[0][1]}};
-        for (const Command& each : commands) connection_.send(each);
-        items_of_commands.insert(items_of_commands.end(), commands.size(), index);
+        commands[index] = commands_.of(items[index]);
       } catch (const Refused& error) {
         rejections.push_back({index, error.what()});
       }
+    }
+    reject_wrong_types(commands, written, rejections);
+    std::vector<std::size_t> items_of_commands;
+    connection_.send({"MULTI"});
+    for (std::size_t index = written; index < items.size(); ++index) {
+      for (const Command& each : commands[index]) connection_.send(each);
+      items_of_commands.insert(items_of_commands.end(), commands[index].size(), index);
     }
     position.pass(items.subspan(written));
     if (!position_key.empty())
@@ -95,8 +103,7 @@ class RedisSink final : public Sink {
     for (std::size_t i = 0; i < items_of_commands.size(); ++i) {
       const std::size_t index = items_of_commands[i];
       const bool is_first = i == 0 || items_of_commands[i - 1] != index;
-      if (is_first && (index < written ? is_wrong_type(replies[i].text) : replies[i].is_error))
-        rejections.push_back({index, index < written ? "its key is a " + replies[i].text : replies[i].text});
+      if (is_first && replies[i].is_error) rejections.push_back({index, replies[i].text});
     }
     return rejections;
   }
@@ -104,8 +111,7 @@ class RedisSink final : public Sink {
  private:
   std::string position_key_of(const Item& item) const {
     if (options_.text("positions").empty()) return {};
-    return options_.text("positions") + ":" + options_.text("name") + ":" + item.topic + ":" +
-           std::to_string(item.partition);
+    return start_of_positions(options_) + item.topic + ":" + std::to_string(item.partition);
   }
 
   database::Position watch_position(const std::string& key) {
@@ -116,9 +122,25 @@ class RedisSink final : public Sink {
     return {std::stoll(numbers[0]), std::stoll(numbers.at(1))};
   }
 
-  bool is_wrong_type(const std::string& type) const {
+  /// Asks beforehand where the transaction would not tell: DEL and PEXPIRE take a key of any type, and what was written
+  /// before is not sent again, though its dead letter may have been lost with a crash.
+  void reject_wrong_types(std::vector<std::vector<Command>>& commands, std::size_t written,
+                          std::vector<Rejection>& rejections) {
     const std::string& into = options_.text("into");
-    return into != "string" && into != "channel" && type != "none" && type != into;
+    if (into == "string" || into == "channel") return;
+    std::vector<std::size_t> asked;
+    for (std::size_t index = 0; index < commands.size(); ++index) {
+      if (commands[index].empty()) continue;
+      const Command& last = commands[index].back();
+      if (index >= written && last[0] != "DEL" && last[0] != "PEXPIRE") continue;
+      connection_.send({"TYPE", last[1]});
+      asked.push_back(index);
+    }
+    for (const std::size_t index : asked)
+      if (const std::string type = connection_.next_reply().text; type != "none" && type != into) {
+        rejections.push_back({index, "its key is a " + type});
+        commands[index].clear();
+      }
   }
 
   /// The answers to so many commands behind MULTI. A key of another type is the only error that a message can be blamed
