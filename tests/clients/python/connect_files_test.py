@@ -136,6 +136,13 @@ class Sinks(FilesCase):
         self.assertEqual([types_found[each] for each in ("t", "ok", "text", "deep", "mixed", "c17")], ["DOUBLE", "BOOLEAN", "VARCHAR", "JSON", "VARCHAR", "BIGINT"])
         self.assertEqual(query(f"SELECT count(*), sum(n), count(c3), sum(c17) FROM '{self.out}/found/*.parquet'"), [(20, 76.5, 15, 17)])
 
+    def test_sqlite_gets_what_is_no_text_as_a_blob(self):
+        self.begin()
+        self.produce("sensors", ["é", b"\xff"])
+        self.run_example("sqlite", columns=None, fields=None)
+        with contextlib.closing(sqlite3.connect(self.out / "plant.db")) as database:
+            self.assertEqual(database.execute("SELECT value FROM readings").fetchall(), [("é",), (b"\xff",)])
+
     def test_csv_and_json_lines_keep_what_is_odd(self):
         self.begin()
         self.produce("sensors", [("k", '{"id": "a,\\"b\\"\\nc",\n"t": 1.5}'), ("k", "no JSON")])
