@@ -7,6 +7,7 @@
 
 #include "connect/files/folder.hpp"
 #include "connect/formats/columns.hpp"
+#include "model/utf8.hpp"
 
 namespace braid::connect::files {
 namespace {
@@ -26,7 +27,9 @@ std::string sql_name(std::string_view name) {
 }
 
 void bind_cell(sqlite3_stmt* statement, int place, const Json& cell) {
-  if (const auto* text = cell.get<std::string>())
+  if (const auto* text = cell.get<std::string>(); text && !is_utf8(*text))
+    sqlite3_bind_blob64(statement, place, text->data(), text->size(), SQLITE_TRANSIENT);
+  else if (text)
     sqlite3_bind_text64(statement, place, text->data(), text->size(), SQLITE_TRANSIENT, SQLITE_UTF8);
   else if (const auto* real = cell.get<double>())
     sqlite3_bind_double(statement, place, *real);
