@@ -148,6 +148,7 @@ class StandIns(WebCase):
 
     def test_elasticsearch_and_opensearch(self):
         self.begin(readings=40)
+        times = [each.timestamp()[1] for each in self.records("sensors", 40)]  # they tell a topic that was made anew
         for preset, login in (("elasticsearch", "ApiKey a-token"), ("opensearch", BASIC)):
             documents = {}
             def answer(request):
@@ -164,7 +165,7 @@ class StandIns(WebCase):
                 return {"items": items}
             server = StandIn(self, answer)
             self.assert_dead(self.run_example(preset, url=server.url), 3, "an_exception: no")
-            self.assertEqual(documents, {("readings", f"sensors+0+{n}"): READINGS[n] for n in range(40) if n != 3})
+            self.assertEqual(documents, {("readings", f"sensors+0+{n}+{times[n]}"): READINGS[n] for n in range(40) if n != 3})
 
     def test_only_what_a_message_is_to_blame_for_makes_it_a_dead_letter(self):
         self.begin(readings=1)
