@@ -7,23 +7,23 @@ namespace {
 
 Preset search_preset(std::string_view name, std::string_view about, Preset::Tried tried) {
   using enum Option::Kind;
-  return {
-      name,
-      about,
-      &http::sink_driver(),
-      {{"path", "/_bulk?filter_path=items.*.status,items.*.error"},
-       {"content_type", "application/x-ndjson"},
-       {"request", "lines"},
-       {"body", R"({"{{action}}":{"_index":"{{index}}","_id":"{{id}}"}})"
-                "\n{{document}}"},
-       {"answers", "elasticsearch"},
-       {"probe", "/"}},
-      {{"index", pattern, "${topic}", "The index or data stream."},
-       {"id", pattern, "${topic}+${partition}+${offset}", "Of a document. With `${key}` it is the latest of each key."},
-       {"document", pattern, "${payload}", "JSON on one line, with placeholders."},
-       {"action", choice, "index", "A data stream needs `create`.", "index create"}},
-      tried,
-      "OpenSearch 2.19"};
+  return {name,
+          about,
+          &http::sink_driver(),
+          {{"path", "/_bulk?filter_path=items.*.status,items.*.error"},
+           {"content_type", "application/x-ndjson"},
+           {"request", "lines"},
+           {"body", R"({"{{action}}":{"_index":"{{index}}","_id":"{{id}}"}})"
+                    "\n{{document}}"},
+           {"answers", "elasticsearch"},
+           {"probe", "/"}},
+          {{"index", pattern, "${topic}", "The index or data stream."},
+           {"id", pattern, "${topic}+${partition}+${offset}+${timestamp}",
+            "Of a document. With `${key}` it is the latest of each key."},
+           {"document", pattern, "${payload}", "JSON on one line, with placeholders."},
+           {"action", choice, "index", "A data stream needs `create`.", "index create"}},
+          tried,
+          "OpenSearch 2.19"};
 }
 
 }  // namespace
@@ -123,7 +123,7 @@ std::vector<Preset> http_presets() {
                       {"probe", "/bigquery/v2/projects/{{project}}/datasets/{{dataset}}/tables/{{table}}"},
                       {"request", "array"},
                       {"envelope", R"({"skipInvalidRows":true,"rows":$messages})"},
-                      {"body", R"({"insertId":"${md5(topic)}+${partition}+${offset}","json":${payload}})"},
+                      {"body", R"({"insertId":"${md5(topic)}+${partition}+${offset}+${timestamp}","json":${payload}})"},
                       {"answers", "bigquery"},
                       {"most_messages", "500"}},
                      {kProject, {"dataset", text, nullptr, "The table's."}, kTable},
