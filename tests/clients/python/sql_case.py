@@ -59,6 +59,12 @@ class SqlSinkTests:
                          [("0", "0", "NULL"), ("1", "5", "kept"), ("2", "4", "NULL"), ("4", "8", "NULL"), ("5", "9", "NULL")])
         self.assertCountEqual([value for value, _ in self.dead_letters("stock", 2)], [None, b'{"n": 10}'])
 
+    def test_a_damaged_payload_deletes_no_row_and_a_rounded_key_takes_none(self):
+        self.sql("CREATE TABLE wide (id DECIMAL(30) PRIMARY KEY)")
+        self.sink("wide", [("1", '{"after": {}}'), ("1", '{"after": {'), (None, '{"after": {"id": 18446744073709551615}}')],
+                  table="wide", keys="id", row="${payload.after}")
+        self.assertEqual(self.sql("SELECT * FROM wide"), [("1",)])
+
     def test_an_upsert_never_takes_the_row_of_another_key(self):
         self.sql("CREATE TABLE people (site INT, id INT, mail VARCHAR(9) UNIQUE, PRIMARY KEY (site, id))")
         rows = [json.dumps({"site": 1, "id": id, "mail": mail}) for id, mail in ((1, "a"), (2, "a"), (3, "b"))]
