@@ -26,7 +26,8 @@ class CancellingClient final : public StreamHandler {
  public:
   static constexpr std::uint16_t kChannels = 128;
 
-  CancellingClient(SimWorld& world, Loop& loop, std::uint16_t heartbeat_s = 0) : world_(world), loop_(loop) {
+  CancellingClient(SimWorld& world, Loop& loop, std::uint16_t heartbeat_s = 0, std::string_view vhost = "/")
+      : world_(world), loop_(loop) {
     world_.on(loop_, [this] {
       loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
         REQUIRE(made);
@@ -43,7 +44,7 @@ class CancellingClient final : public StreamHandler {
     say(start, 0);
     REQUIRE(hears("connection.tune", 1));
     say(amqp::ConnectionTuneOk{kChannels, 131072, heartbeat_s}, 0);
-    say(amqp::ConnectionOpen{}, 0);
+    say(amqp::ConnectionOpen{vhost, {}}, 0);
     open_channel();
     REQUIRE(hears("basic.qos-ok", 1));
   }
@@ -382,6 +383,21 @@ TEST_CASE("a transaction has its limit also for what goes to no queue") {
   CancellingClient client(it.world(), it.world().add_node("clients").loop());
   client.say(amqp::TxSelect{});
   client.publish(3000);
+  CHECK(client.hears("connection.close", 1));
+}
+
+TEST_CASE("a client that says nothing is told that its virtual host is deleted, with whichever heartbeat") {
+  const auto heartbeat_s = GENERATE(as<std::uint16_t>{}, 0, 600);
+  KafkaWorld it({}, test_seed());
+  const auto define = [&](auto request) {
+    auto& services = it.node().services(0);
+    it.world().on(services.loop, [&] { tell_from_outside(services.amqp_definitions, std::move(request)); });
+    it.world().run_for(1000);
+  };
+  define(amqp::DefineVhost{"other"});
+  CancellingClient client(it.world(), it.world().add_node("clients").loop(), heartbeat_s, "other");
+  define(amqp::DropVhost{"other"});
+  it.world().run_for(30'000);
   CHECK(client.hears("connection.close", 1));
 }
 
