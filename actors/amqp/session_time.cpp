@@ -14,6 +14,8 @@ namespace braid::amqp {
 
 namespace {
 constexpr std::int64_t kShortageCheckMs = 100;
+/// Only a tick notices that the virtual host is deleted.
+constexpr std::int64_t kLongestTickMs = 30'000;
 }  // namespace
 
 void Session::watch_handshake() {
@@ -25,16 +27,10 @@ void Session::watch_handshake() {
 }
 
 void Session::watch() {
+  std::int64_t period_ms = kLongestTickMs;
   // Half of the heartbeat's interval: a frame comes in each, and two of them missing are the end.
-  std::int64_t period_ms = heartbeat_s_ * std::int64_t{1000} / 2;
-  if (shortest_timeout_ms_ > 0) {
-    const std::int64_t check_ms = std::clamp<std::int64_t>(shortest_timeout_ms_ / 4, 100, 60'000);
-    period_ms = period_ms == 0 ? check_ms : std::min(period_ms, check_ms);
-  }
-  if (period_ms == 0) {
-    timer_.cancel();
-    return;
-  }
+  if (heartbeat_s_ > 0) period_ms = std::min(period_ms, heartbeat_s_ * std::int64_t{1000} / 2);
+  if (shortest_timeout_ms_ > 0) period_ms = std::min(period_ms, std::max<std::int64_t>(shortest_timeout_ms_ / 4, 100));
   timer_ = after(period_ms, [this] { turn([this] { tick(); }); });
 }
 
