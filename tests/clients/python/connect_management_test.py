@@ -86,6 +86,19 @@ class Settings(RuntimeCase):
         for path in ("/in/connect/out", "/in/connect/v1/apply", "/in/connect/v1/connectors/hook/pause?shard=1"):
             self.assertEqual(self.http("POST", path, file, basic("shop"))[0], 404)
 
+    def test_a_webhook_heeds_the_deny_for_a_topic_that_a_route_leads_to_before_it_is_there(self):
+        self.as_admin = basic("admin")
+        self.start("security.authentication=required", f"security.admin_password={PASSWORD}",
+                   "routes=[{filter: 'plant/vault/#', topic: vault}]")
+        rules = [rule("allow user:shop write mqtt:#"), rule("deny user:shop write topic:vault")]
+        hook = {"name": "hook", "type": "webhook-source", "to.name": "plant/${topic}"}
+        for path, body in (("/api/v1/users", {"name": "shop", "password": PASSWORD}), ("/api/v1/rules", {"add": rules}),
+                           ("/ext/connect/v1/apply", {"connectors": [hook]})):
+            self.assertLess(self.http("POST", path, body, self.as_admin)[0], 300)
+        call = lambda place: self.http("POST", "/in/connect/hook/" + place, "x", basic("shop"))[0]
+        eventually(lambda: call("hall") == 200)
+        self.assertEqual(call("vault"), 403)
+
     def test_the_commands_say_how_to_turn_it_on(self):
         self.EXTENSIONS, self.await_connect = "", lambda: None
         self.start()
