@@ -3,6 +3,7 @@
 
 #include "actors/admin/routes.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "actors/log/routes.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 #include "codecs/http/request_parser.hpp"
 #include "config/units.hpp"
@@ -48,15 +49,16 @@ AdminResponse response_of(ext::Response given) {
           given.is_json ? "application/json" : "text/plain; charset=utf-8"};
 }
 
-void add_rights(ext::Request& asked, const security::Rights& given) {
+void add_rights(ext::Request& asked, const security::Rights& given, const Settings& settings) {
   const auto rights = std::make_shared<const security::Rights>(given);
   // An extension's names are whole ones, and a tenant's rules are about its own.
   const bool is_of_tenant = !given.principal().tenant.empty();
   asked.may_append = [=](std::string_view topic) {
     return !is_of_tenant && rights->decide(Verb::write, {Kind::topic, topic}).allowed;
   };
-  asked.may_publish = [=](std::string_view name, std::string_view topic) {
-    return !is_of_tenant && (topic.empty() ? rights->decide_live(Verb::write, name, name.substr(0, name.find('/')))
+  // A copy: the extension asks on another thread, and settings change.
+  asked.may_publish = [=, routes = RouteTable(settings.routes)](std::string_view name, std::string_view topic) {
+    return !is_of_tenant && (topic.empty() ? rights->decide_live(Verb::write, name, routes.home_of(name))
                                            : rights->decide_kept(Verb::write, name, topic))
                                 .allowed;
   };
@@ -90,7 +92,7 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   for (const auto& [field, value] : request.head->fields)
     if (field != "authorization" && field != "cookie") asked.headers.emplace(field, value);
   asked.is_of_anybody = is_of_anybody;
-  add_rights(asked, request.rights);
+  add_rights(asked, request.rights, services.settings);
   const auto respond = [&home = services.loop, reply](ext::Response response) {
     home.post([reply, response = std::move(response)] { reply(response_of(response)); });
   };
