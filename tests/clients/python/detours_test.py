@@ -92,8 +92,8 @@ class DetoursTest(SecuredCase):
             many = ada.channel()
             many.confirm_delivery()
             self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", many.basic_publish, "amq.topic", "x", "",
-                                   pika.BasicProperties(headers={"CC": ["k"] * 1001}))
-            ada.channel().basic_publish("amq.topic", "no/name", "allowed", pika.BasicProperties(headers={"CC": ["chat.open"]}))
+                                   pika.BasicProperties(headers={"CC": ["k"] * 33}))
+            ada.channel().basic_publish("amq.topic", "no/name", "allowed", pika.BasicProperties(headers={"CC": ["chat.open"] * 32}))
             self.assertEqual(next(channel.consume("q", inactivity_timeout=PATIENCE_S))[2], b"allowed")
 
     def test_a_deny_for_a_topic_holds_before_it_is_there_and_when_it_is_gone(self):
