@@ -15,8 +15,8 @@ namespace {
 constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
 /// Of the bindings behind an exchange, which are looked at in one turn. More count as leading to every topic.
 constexpr std::size_t kMostBindingsAhead = 100'000;
-/// Of "CC" and "BCC" at amq.topic, where several rules are asked about each.
-constexpr std::size_t kMostKeysAtBridge = 1000;
+/// Of "CC" and "BCC" at amq.topic, where the rules of names and topics are tried on each: 1,000 take 0.2 ms a key.
+constexpr std::size_t kMostKeysAtBridge = 32;
 
 /// As definitions take it: "pay\nroll" is "payroll" there, and must be so here.
 std::string as_defined(std::string_view name) {
