@@ -122,9 +122,11 @@ class DetoursTest(SecuredCase):
             def publish(keys):
                 return lambda channel: channel.basic_publish("", "open", "x", pika.BasicProperties(headers={"CC": keys}))
             self.assert_refused(ada, publish(["closed"]))
-            channel = ada.channel()
-            channel.confirm_delivery()
-            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", publish(["k" * 100] * 400 + ["closed"]), channel)
+            self.assert_refused(ada, publish(["k"] * 999 + ["closed"]))
+            for keys in (["k" * 100] * 400, ["k"] * 1000):
+                channel = ada.channel()
+                channel.confirm_delivery()
+                self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", publish(keys + ["closed"]), channel)
 
     def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
         self.topic("payroll")
