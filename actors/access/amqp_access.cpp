@@ -15,8 +15,8 @@ namespace {
 constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
 /// Of the bindings behind an exchange, which are looked at in one turn. More count as leading to every topic.
 constexpr std::size_t kMostBindingsAhead = 100'000;
-/// Of "CC" and "BCC" at amq.topic, where the rules of names and topics are tried on each: 1,000 take 0.2 ms a key.
-constexpr std::size_t kMostKeysAtBridge = 32;
+/// Of "CC" and "BCC", since every rule with a pattern is tried on each. At amq.topic those of names and topics too.
+constexpr std::size_t kMostKeys = 1000, kMostKeysAtBridge = 32;
 
 /// As definitions take it: "pay\nroll" is "payroll" there, and must be so here.
 std::string as_defined(std::string_view name) {
@@ -39,6 +39,13 @@ bool all_further_keys(const BasicProperties& properties, Test test) {
       for (const Field each : keys->as_array())
         if (each.value.is_text() && !test(each.value.as_text())) return false;
   return true;
+}
+
+Refusal check_key_count(const BasicProperties& properties, std::size_t most) {
+  std::size_t keys = 0;
+  if (all_further_keys(properties, [&](std::string_view) { return ++keys <= most; })) return {};
+  return TopologyError{ReplyCode::precondition_failed,
+                       fmt::format("invalid message: more than {} keys in CC and BCC", most)};
 }
 
 }  // namespace
@@ -141,9 +148,8 @@ bool Access::need_bridge(const Publication& publication) {
   if (to_topic_name(key) &&
       !(need(Verb::write, Kind::exchange, bridge_exchange) && need_key(Verb::write, bridge_exchange, key)))
     return false;
-  if (std::size_t keys = 0;
-      !all_further_keys(publication.properties, [&keys](std::string_view) { return ++keys <= kMostKeysAtBridge; })) {
-    refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for amq.topic"};
+  if (const auto refused = check_key_count(publication.properties, kMostKeysAtBridge)) {
+    refusal_ = *refused;
     return false;
   }
   // Only a routing key that stands for a name leads into a topic. But any key reaches the queues that are bound to one.
@@ -272,8 +278,10 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     last_.versions = versions;
   }
   if (!properties.has(PropertyFlag::headers)) return true;
-  // Before the rules are asked about each of them: that limit is what bounds the time.
-  if (const auto refused = check_sender_selected(properties)) {
+  // Before the rules are asked about each of them: these limits are what bounds the time.
+  Refusal refused = check_sender_selected(properties);
+  if (!refused) refused = check_key_count(properties, kMostKeys);
+  if (refused) {
     refusal_ = *refused;
     return false;
   }
