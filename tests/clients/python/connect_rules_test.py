@@ -452,6 +452,7 @@ class Crashes(RulesCase):
         self.broker.launch()
         eventually(lambda: connect_case.listens(self.broker.ports["mqtt"]), pause_s=0)
         self.device("early", "a")
+        eventually(lambda: connect_case.listens(self.broker.ports["http"]), self.broker.text)  # it opens last
         self.await_connect()
         self.device("late", "a")
         self.records("seen", lambda got: sum(b'"late"' in each.value() for each in got) == 2)
