@@ -21,8 +21,8 @@ class DetoursTest(SecuredCase):
         dying = {"x-message-ttl": 0, "x-dead-letter-exchange": ""}
         with self.pika("admin") as admin, self.pika("ada") as ada:
             admin.channel().queue_declare("stream", durable=True, arguments={"x-queue-type": "stream"})
-            self.assert_refused(ada, lambda c: c.queue_declare("jobs", arguments=dying | {"x-dead-letter-routing-key": "closed"}))
-            self.assert_refused(ada, lambda c: c.exchange_declare("jobs", arguments={"alternate-exchange": ""}))
+            self.assert_403(ada, lambda c: c.queue_declare("jobs", arguments=dying | {"x-dead-letter-routing-key": "closed"}))
+            self.assert_403(ada, lambda c: c.exchange_declare("jobs", arguments={"alternate-exchange": ""}))
             channel = ada.channel()
             channel.exchange_declare("jobs", "fanout")
             channel.queue_declare("jobs", arguments=dying)
@@ -62,7 +62,7 @@ class DetoursTest(SecuredCase):
                 for to in (way + "to-topics", way + "to-stream"):
                     for name, call in detours(to).items():
                         with self.subTest(f"{name} to {to}"):
-                            self.assert_refused(ada, call)
+                            self.assert_403(ada, call)
                 for call in detours(way + "harmless").values():
                     call(ada.channel())
             ada.channel().basic_publish("later-to-topics", "open.x", "allowed", late)
@@ -88,7 +88,7 @@ class DetoursTest(SecuredCase):
                 for key, headers in (("x", {"CC": ["y", "pay.x"]}), ("", {"BCC": ["pay.x"]}), ("x", {"CC": ["chat.closed"]}),
                                      ("pay.no/name", None), ("x", {"CC": ["pay.+"]})):
                     with self.subTest(f"{exchange} {key} {headers}"):
-                        self.assert_refused(ada, lambda c: c.basic_publish(exchange, key, "forged", pika.BasicProperties(headers=headers)))
+                        self.assert_403(ada, lambda c: c.basic_publish(exchange, key, "forged", pika.BasicProperties(headers=headers)))
             many = ada.channel()
             many.confirm_delivery()
             self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", many.basic_publish, "amq.topic", "x", "",
@@ -121,8 +121,8 @@ class DetoursTest(SecuredCase):
         with self.pika("ada") as ada:
             def publish(keys):
                 return lambda channel: channel.basic_publish("", "open", "x", pika.BasicProperties(headers={"CC": keys}))
-            self.assert_refused(ada, publish(["closed"]))
-            self.assert_refused(ada, publish(["k"] * 999 + ["closed"]))
+            self.assert_403(ada, publish(["closed"]))
+            self.assert_403(ada, publish(["k"] * 999 + ["closed"]))
             for keys in (["k" * 100] * 400, ["k"] * 1000):
                 channel = ada.channel()
                 channel.confirm_delivery()
@@ -146,7 +146,7 @@ class DetoursTest(SecuredCase):
                          lambda c: c.exchange_declare("x", arguments={"alternate-exchange": "amq.topic"}),
                          lambda c: c.queue_declare("d", arguments={"x-dead-letter-exchange": "amq.topic"}),
                          lambda c: c.queue_declare("payroll", durable=True, arguments={"x-queue-type": "stream"})):
-                self.assert_refused(connection, call)
+                self.assert_403(connection, call)
             self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404", own.basic_consume, "payroll", print)
         self.assertEqual(self.records("admin", "payroll"), [])
 
@@ -163,11 +163,11 @@ class DetoursTest(SecuredCase):
                 declare("payroll")(channel)
 
             with self.subTest("a queue that is about to go"):
-                self.assert_refused(eve, behind_its_deletion)
+                self.assert_403(eve, behind_its_deletion)
             for connection in (admin, eve):
                 declare("log")(connection.channel())
             self.admin("DELETE", "/api/v1/topics/log")
-            self.assert_refused(eve, declare("log"))
+            self.assert_403(eve, declare("log"))
 
     def test_a_binding_with_wildcards_passes_names_with_a_dollar_by_whoever_else_wants_them(self):
         self.user("eve", "read mqtt:#", "all queue:eve", "read exchange:amq.topic")

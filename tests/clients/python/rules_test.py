@@ -69,7 +69,7 @@ class RulesTest(SecuredCase):
         for user, name in ((".*", "other"), ("ada", "pay\nroll")):
             with self.pika(self.user(user)) as connection:
                 connection.channel().queue_declare(user)
-                self.assert_refused(connection, lambda channel: channel.queue_declare(name))
+                self.assert_403(connection, lambda channel: channel.queue_declare(name))
 
     def test_a_rule_for_an_address_range(self):
         self.rules(f"allow user:{self.user('ada')} read mqtt:a", **{"from": "127.1.0.0/16"})
@@ -341,7 +341,7 @@ class RulesTest(SecuredCase):
             for call in (lambda c: c.queue_declare("other"), lambda c: c.queue_declare("ada-not"), lambda c: c.basic_get("ada-1"),
                          lambda c: c.basic_publish("amq.topic", "bob.x", b""),
                          lambda c: c.basic_publish("amq.topic", "ada.x", b"", pika.BasicProperties(headers={"BCC": ["bob.x"]}))):
-                self.assert_refused(connection, call)
+                self.assert_403(connection, call)
         self.assertEqual([self.http("GET", path, headers=basic("ada"))[0] for path in ("/metrics", "/api/definitions")], [200, 403])
 
     def test_and_so_is_mosquittos_file_whole_or_not_at_all(self):

@@ -123,7 +123,7 @@ class SecuredCase(TlsCase):
             pika.PlainCredentials(user, password) if user else pika.credentials.ExternalCredentials(),
             heartbeat=0, ssl_options=tls and pika.SSLOptions(tls, "localhost")))
 
-    def assert_refused(self, connection, call):
+    def assert_403(self, connection, call):
         channel = connection.channel()
         channel.confirm_delivery()
         self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "403", call, channel)
