@@ -6,5 +6,5 @@ url: https://hooks.example.com
 path: /devices/${key}/readings
 token: ${env:TOKEN}
 headers:
-  Idempotency-Key: ${topic}+${partition}+${offset}
+  Idempotency-Key: ${topic}+${partition}+${offset}+${timestamp}
 body: '{"text": "${key} has ${payload.t} degrees", "reading": ${payload}}'

@@ -35,7 +35,8 @@ class Templates(WebCase):
         name = self.run_example("webhook", url=server.url)
         first, last = server.requests
         self.assertEqual((first.method, first.path), ("POST", "/devices/a%2Fb%3F%22c/readings"))
-        self.assertEqual((first.headers["Authorization"], first.headers["Idempotency-Key"]), ("Bearer a-token", "sensors+0+0"))
+        self.assertEqual(first.headers["Authorization"], "Bearer a-token")
+        self.assertRegex(first.headers["Idempotency-Key"], r"^sensors\+0\+0\+\d{13}$")
         self.assertEqual(json.loads(first.body), {"text": 'a/b?"c has "} degrees', "reading": {"t": '"}'}})
         self.assertEqual(json.loads(last.body)["reading"], {"t": 12345678901234567890123})
         self.assertEqual([value for value, _ in self.dead_letters(name, 2)], [b"{}", b"\xff"])
