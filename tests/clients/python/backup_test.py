@@ -6,13 +6,14 @@ import json
 import os
 import socket
 import threading
+import urllib.request
 
 import confluent_kafka
 
 from broker import eventually
 from cluster_case import SECRET, ClusterCase
 from command_case import CommandCase
-from kafka_requests import ask
+from kafka_requests import ask, found
 
 
 class Backup(CommandCase):
@@ -48,6 +49,13 @@ class Backup(CommandCase):
         self.sh(f"braid restore copy --set storage.path={broker.directory}/data")
         broker.start()
         self.ask(broker)
+
+    def answer(self, request, version, **values):
+        with socket.create_connection((self.broker.host, self.broker.ports["kafka"])) as connection:
+            return ask(connection, request, version, **values)
+
+    def leader_epoch(self):
+        return max(found(self.answer("Metadata", 7, name="orders"), "leader_epoch"))
 
     def add_megabytes(self, count):
         self.kcat("-P -t bulk -p 0", input="".join(os.urandom(50_000).hex() + "\n" for _ in range(10 * count)))
@@ -148,16 +156,31 @@ class Backup(CommandCase):
         self.ask(broker)
         self.assertEqual(self.all_that_it_has(), original)
 
-    def test_a_new_producer_is_not_taken_for_one_that_has_outlived_the_restore(self):
+    def test_no_number_that_a_client_remembers_is_given_out_again(self):
         def new_producer_id():
-            with socket.create_connection((self.broker.host, self.broker.ports["kafka"])) as connection:
-                return ask(connection, "InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id
+            return self.answer("InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id
+
+        def new_schema_id(kind):
+            url = f"http://{self.env['BRAID_BROKER']}/subjects/{kind}/versions"
+            body = json.dumps({"schema": json.dumps(kind)}).encode()
+            request = urllib.request.Request(url, body, {"Content-Type": "application/json"})
+            return json.load(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request))["id"]
 
         self.start()
-        self.sh("braid backup copy")
-        living = new_producer_id()
+        kept = new_schema_id("int")
+        self.sh("braid topic create orders -p 1 && braid produce orders kept && braid backup copy")
+        self.broker.kill()
+        self.broker.start()
+        self.sh("braid produce orders lost")
+        producer, schema, epoch = new_producer_id(), new_schema_id("long"), self.leader_epoch()
         self.restored()
-        self.assertGreater(new_producer_id(), living)
+        self.sh("braid produce orders new")
+        self.assertGreater(new_producer_id(), producer)
+        self.assertGreater(self.leader_epoch(), epoch)
+        end = self.answer("OffsetForLeaderEpoch", 3, topic="orders", partition=0, current_leader_epoch=-1, leader_epoch=epoch)
+        self.assertEqual(found(end, "end_offset"), [1])
+        self.assertGreater(new_schema_id("string"), schema)
+        self.assertEqual(new_schema_id("int"), kept)
 
     def test_directories_of_others_are_left_alone(self):
         self.start()
