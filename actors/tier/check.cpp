@@ -155,8 +155,8 @@ class Check {
     return is_gone_[reference.name] = !end;
   }
 
-  /// This node leads, so a later epoch is of what went on behind the backup that it was restored from. A restore from
-  /// the store would take it for the newest.
+  /// This node leads, so a later epoch is of what went on behind the state that it was copied from, by hand or by a
+  /// second restore of one backup. A restore from the store would take it for the newest.
   void judge_serial(const std::string& store, const objects::SerialName& name) {
     if (name.epoch <= archive_.loops.front()->start_epoch) return;
     note({{}, store}, "stray", "delete it", key_of(name));

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "model/eras.hpp"
 #include "persistence/catalog/commands_generated.h"
 #include "persistence/catalog/digest.hpp"
 
@@ -249,6 +250,7 @@ Outcome<CatalogError> CatalogStore::skip_ids() {
   const CatalogState before = state_;
   state_.next_partition_id += skipped;
   state_.next_producer_id += skipped;
+  state_.applied_index = start_of_unreached_era(state_.applied_index);
   const auto written = apply(std::span<const Bytes>());
   if (written) return ok;
   state_ = before;
