@@ -48,11 +48,7 @@ endif()
 
 find_program(BRAID_CCACHE ccache)
 if(BRAID_CCACHE)
-  # Precompiled headers are cached only when their time stamps are not looked at. And only by the bytes of their
-  # files (DEPEND), not by what the preprocessor leaves: to `#pragma once` a header with a new comment is another one.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-      CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 ${BRAID_CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/cached.sh ${BRAID_CCACHE} ${CMAKE_SOURCE_DIR})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-fpch-preprocess)
   endif()
