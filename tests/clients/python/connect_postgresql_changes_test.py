@@ -119,11 +119,20 @@ class Changes(DatabaseCase):
         self.sql("INSERT INTO busy VALUES (1)")  # of no interest, and not to be kept for us
         end = self.end_of_log()
         eventually(lambda: self.confirmed("quiet") >= end)
+        stored = self.status("quiet")["positions"][0]["position"].split()[0]
+        self.assertGreaterEqual(int(self.sql(f"SELECT '{stored}'::pg_lsn - '0/0'")[0][0]), end)
         self.braid("connect", "pause", "quiet")
         eventually(lambda: self.sql("SELECT 1 FROM pg_replication_slots WHERE slot_name = 'quiet' AND NOT active"))
         self.sql("SELECT pg_drop_replication_slot('quiet')")
         self.braid("connect", "resume", "quiet")
         self.wait_for("quiet", lambda status: "is gone" in status["error"])
+        self.sql("INSERT INTO quiet VALUES (2)")
+        self.sql("SELECT pg_create_logical_replication_slot('quiet', 'pgoutput')")
+        self.sql("INSERT INTO quiet VALUES (3)")
+        offered = self.wait_for("quiet", lambda status: "made anew" in status["error"])["error"].split("'")[-2]
+        self.assertEqual(len(self.records("quiet", 1)), 1)
+        self.braid("connect", "reset", "quiet", "--position", offered, "--yes")
+        self.assertEqual(list(map(number_in, self.records("quiet", 2))), [1, 3])
 
     def test_a_long_transaction_comes_once_though_the_broker_is_killed_within_it(self):
         self.sql("CREATE TABLE long (n INT PRIMARY KEY)")
