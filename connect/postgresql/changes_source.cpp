@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/postgresql/changes_source.hpp"
 
+#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 #include <utility>
@@ -14,6 +15,8 @@ namespace {
 
 constexpr int kWaitMs = 200;  ///< for the first item of a fetch
 constexpr std::string_view kInSnapshot = "snapshot";
+/// Between two positions that no item has come with. Each is a commit here.
+constexpr std::chrono::seconds kIdlePositionsEach{1};
 
 std::uint64_t lsn_of(const std::string& text) {
   std::uint32_t high = 0, low = 0;
@@ -33,12 +36,16 @@ struct StreamPosition {
   std::uint64_t lsn = 0;         ///< behind the last transaction that has been fetched whole
   std::uint64_t commit_lsn = 0;  ///< of the one that has been begun
   std::uint64_t changes = 0;     ///< how many of that
+  /// Its system identifier. Earlier versions wrote none, and moved the slot beyond a position that they had stored.
+  std::string server = {};
 
   static StreamPosition read(std::string_view text) {
     const std::vector<std::string> parts = database::parts_of(text, ' ');
-    return {lsn_of(parts.at(0)), lsn_of(parts.at(1)), std::stoull(parts.at(2))};
+    return {lsn_of(parts.at(0)), lsn_of(parts.at(1)), std::stoull(parts.at(2)), parts.size() > 3 ? parts[3] : ""};
   }
-  std::string text() const { return lsn_text(lsn) + " " + lsn_text(commit_lsn) + " " + std::to_string(changes); }
+  std::string text() const {
+    return lsn_text(lsn) + " " + lsn_text(commit_lsn) + " " + std::to_string(changes) + " " + server;
+  }
 };
 
 class ChangesSource final : public Source {
@@ -57,13 +64,13 @@ class ChangesSource final : public Source {
          " SET extra_float_digits = 3; SET row_security = off"});
     if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
       throw Unavailable("the server needs wal_level = logical");
+    server_ = connection_.ask({"IDENTIFY_SYSTEM"}).at(0).at(0).value();
     slot_lsn_ = find_slot();
     if (position.empty() || position == kInSnapshot) {
       publishing_ = statement_to_publish(connection_, task.options);
       return;
     }
-    if (!slot_lsn_) throw Unavailable("the slot '" + slot_ + "' is gone, and changes with it: reset the connector");
-    position_ = StreamPosition::read(position);
+    go_on_from(StreamPosition::read(position));
   }
 
   Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
@@ -76,19 +83,32 @@ class ChangesSource final : public Source {
       for (; counted < items.size(); ++counted) bytes += items[counted].value ? items[counted].value->size() : 0;
     }
     if (is_of_snapshot && snapshot_->has_ended()) end_snapshot();
-    if (is_of_snapshot || !items.empty()) {
+    const auto now = std::chrono::steady_clock::now();
+    if (is_of_snapshot || !items.empty() || now >= idle_position_due_) {
       fetched.position = snapshot_ ? std::string(kInSnapshot) : position_->text();
-      is_all_durable_ = false;
+      fetched_lsn_ = position_->lsn;
+      idle_position_due_ = now + kIdlePositionsEach;
     }
     return fetched;
   }
 
   void acknowledge() override {
-    is_all_durable_ = true;
-    if (is_streaming_ && confirmed_lsn_ < position_->lsn) report();
+    if (std::exchange(durable_lsn_, fetched_lsn_) < fetched_lsn_ && is_streaming_) report();
   }
 
  private:
+  /// We never move the slot beyond a position that is stored. From one that lies beyond, the server would begin there
+  /// without a word.
+  void go_on_from(StreamPosition stored) {
+    if (!slot_lsn_) throw Unavailable("the slot '" + slot_ + "' is gone, and changes with it: reset the connector");
+    if (!stored.server.empty() && (stored.server != server_ || stored.lsn < *slot_lsn_))
+      throw Unavailable("the slot '" + slot_ + "' was made anew or moved by somebody else, and changes may be " +
+                        "missing: reset the connector, to earliest or, to do without them, to the position '" +
+                        StreamPosition{.lsn = *slot_lsn_, .server = server_}.text() + "'");
+    durable_lsn_ = stored.lsn;
+    position_ = {std::max(stored.lsn, *slot_lsn_), stored.commit_lsn, stored.changes, server_};
+  }
+
   std::optional<std::uint64_t> find_slot() {
     const auto rows =
         connection_.ask({"SELECT confirmed_flush_lsn, plugin = 'pgoutput' AND database = current_database()"
@@ -107,7 +127,7 @@ class ChangesSource final : public Source {
       if (has_snapshot) connection_.ask({"BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"});
       // A new slot comes with the snapshot that it begins at. That of an old one is gone: the tables are read as they
       // are now, and then come all changes since the slot, which lead to the same rows.
-      position_ = {slot_lsn_ ? *slot_lsn_ : create_slot(has_snapshot)};
+      position_ = StreamPosition{.lsn = slot_lsn_ ? *slot_lsn_ : create_slot(has_snapshot), .server = server_};
       if (has_snapshot) return void(snapshot_.emplace(connection_, task_.options.text("publication"), position_->lsn));
     }
     const std::string publication = database::quoted_name(connection_.dialect, task_.options.text("publication"));
@@ -152,7 +172,7 @@ class ChangesSource final : public Source {
     if (kind != 'k' || reader.failed()) throw Unavailable("the server has sent what is no part of replication");
     // Up to there the log has nothing for us. Without this an idle table would make the server keep all of it.
     if (!events_.transaction()) position_->lsn = std::max(position_->lsn, lsn);
-    if (wants_reply || (items.empty() && is_all_durable_ && confirmed_lsn_ < position_->lsn)) report(items.empty());
+    if (wants_reply) report();
     return false;
   }
 
@@ -174,15 +194,14 @@ class ChangesSource final : public Source {
     const bool was_asked = silent_ms_ >= timeout_ms / 3;
     silent_ms_ += kWaitMs;
     if (was_asked && silent_ms_ >= timeout_ms) throw Unavailable("the server has not answered within the timeout");
-    if (!was_asked && silent_ms_ >= timeout_ms / 3) report(true, true);
+    if (!was_asked && silent_ms_ >= timeout_ms / 3) report(true);
   }
 
-  /// A standby's status update. The slot moves only while nothing is on its way into the log.
-  void report(bool holds_nothing = true, bool wants_reply = false) {
-    if (holds_nothing && is_all_durable_) confirmed_lsn_ = position_->lsn;
+  /// A standby's status update. It moves the slot.
+  void report(bool wants_reply = false) {
     ByteWriter update;
     update.u8('r');
-    for (const std::uint64_t lsn : {position_->lsn, confirmed_lsn_, confirmed_lsn_}) update.u64(lsn);
+    for (const std::uint64_t lsn : {position_->lsn, durable_lsn_, durable_lsn_}) update.u64(lsn);
     update.u64(0);  // our clock, which is only shown
     update.u8(wants_reply);
     connection_.send(update.view());
@@ -196,10 +215,11 @@ class ChangesSource final : public Source {
   std::optional<std::uint64_t> slot_lsn_;
   std::optional<Snapshot> snapshot_;
   std::optional<StreamPosition> position_;
-  std::string message_;
-  std::uint64_t confirmed_lsn_ = 0, changes_seen_ = 0;
+  std::string server_, message_;
+  std::chrono::steady_clock::time_point idle_position_due_;
+  std::uint64_t fetched_lsn_ = 0, durable_lsn_ = 0, changes_seen_ = 0;
   std::int64_t silent_ms_ = 0;
-  bool is_streaming_ = false, is_all_durable_ = true;
+  bool is_streaming_ = false;
 };
 
 }  // namespace
