@@ -49,6 +49,13 @@ class Templates(WebCase):
         name = self.run_example("webhook", url=server.url, path="/things/${payload.id}?note=${payload.note}")
         self.assertEqual([each.path for each in server.requests], ["/things/7?note="])
         self.assertEqual([value.decode() for value, _ in self.dead_letters(name, 4)], refused)
+        self.run_example("webhook", name="prefixed", url=server.url, path="/d-${payload.id}")
+        self.assertEqual([each.path for each in server.requests[1:]], ["/d-", "/d-7"])
+        search = StandIn(self, lambda request: {"items": [{"index": {"status": 201}}] * (request.body.count(b"\n") // 2)})
+        self.run_example("opensearch", url=search.url, id="d-${payload.id}")
+        self.assertEqual([line["index"]["_id"] for each in search.posted() for line in lines_of(each.body)[::2]], ["d-", "d-7"])
+        self.produce("sensors", ["{}"], timestamp=-1)  # the usual id does without a time
+        self.assertEqual(self.status(self.run_example("opensearch", name="usual", url=search.url))["messages"], 6)
 
     def test_batches_are_cut_by_path_and_count_and_a_refused_one_is_halved(self):
         self.begin(readings=40)

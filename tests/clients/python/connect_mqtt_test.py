@@ -102,6 +102,8 @@ class Mqtt(PeerCase):
         letters = self.dead_letters(self.connector("mqtt", self.port, **{"from.topics": "odd"}), 2)
         self.assertRegex(str([reason for _, reason in letters]), "no name of MQTT.*too large")
         eventually(lambda: far.got[-1].payload == b"fine")
+        name = self.connector("mqtt", self.port, name="parts", topic="d-${payload.id}", retain=True, **{"from.topics": "odd"})
+        self.assertEqual(self.drained(name)["messages"], 0)
 
     def test_a_source_keeps_its_session_through_probes_and_follows_its_settings(self):
         self.mosquitto()

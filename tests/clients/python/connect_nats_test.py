@@ -174,6 +174,7 @@ class Nats(PeerCase):
         self.records("all-devices", 2)
         self.produce("devices", [("b", None)])
         self.assertEqual([(each.key(), each.value()) for each in self.records("all-devices", 3)], [(b"b", b"2"), (b"a", b"3"), (b"b", None)])
+        self.assertEqual(self.drained(self.connector("nats-kv", self.port, name="parts", key="d-${payload.id}"))["messages"], 0)
         self.assertEqual(self.do(bucket.keys()), ["a"])
 
     def test_a_value_that_a_full_bucket_has_put_off_does_not_replace_a_newer_one(self):

@@ -82,8 +82,9 @@ class Sink(DatabaseCase):
         self.assertEqual(self.ask("LRANGE", "l", "0", "-1"), ["1", "4"])
         self.assertCountEqual([value for value, _ in self.dead_letters("mixed", 4)], [b"2", b"3"] * 2)
 
-    def test_keys_that_would_be_rounded_to_one_are_dead_letters(self):
-        self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, 2**63 - 1)], into="hash", key="h:${payload.id}")
+    def test_keys_that_would_be_rounded_to_one_or_lack_a_part_are_dead_letters(self):
+        rows = [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, None, 2**63 - 1)] + ['{"n": 1}']
+        self.sink("wide", rows, into="hash", key="h:${payload.id}${coalesce(payload.more, '')}")
         self.assertEqual(self.ask("KEYS", "*"), [f"h:{2**63 - 1}"])
 
     def test_a_key_of_another_type_gets_no_end_and_is_not_deleted(self):

@@ -39,6 +39,9 @@ class SqlSinkTests:
         self.sink("blobs", [("k", each) for each in values], table="blobs",
                   columns={"n": "${offset}", "who": "${topic}:${key}", "raw": "${payload}"})
         self.assertEqual(self.sql(f"SELECT who, {self.HEX} FROM blobs ORDER BY n"), [("blobs:k", each.hex()) for each in values])
+        self.sql("CREATE TABLE parts (id VARCHAR(9) PRIMARY KEY)")
+        self.sink("parts", ["{}", '{"id": 1}'], table="parts", keys="id", columns={"id": "d-${payload.id}"})
+        self.assertEqual(self.sql("SELECT id FROM parts"), [("d-1",)])  # no key that all without an id would share
 
     def test_no_text_and_no_name_of_a_message_becomes_sql(self):
         texts = HOSTILE * 3  # enough for COPY
