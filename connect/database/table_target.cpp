@@ -64,8 +64,10 @@ class TableTarget final : public SqlTarget {
     for (const auto& [name, pattern] : patterns_) {
       const std::size_t column = find_column(name);
       if (change.is_delete && !is_key(column)) continue;
-      if (const Json value = pattern.value(view); !is_key(column) || !value.get<std::nullptr_t>())
-        give(column, value, Origin::pattern);
+      const Json value = pattern.value(view);
+      if (is_key(column) && value.get<std::nullptr_t>()) continue;
+      if (is_key(column)) expect_own_key(pattern, view);
+      give(column, value, Origin::pattern);
     }
     if (!change.is_delete)
       for (const auto& [name, value] : fields_of(std::move(row))) give(find_column(name), value, Origin::field);

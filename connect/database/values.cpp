@@ -46,6 +46,13 @@ void expect_exact_key(const Json& key) {
     for (const auto& field : *fields) expect_exact_key(field.second);
 }
 
+void expect_own_key(const Pattern& key, const ItemView& view) {
+  for (const Json& part : key.placeholders(view)) {
+    if (part.get<std::nullptr_t>()) throw Refused("it lacks a part of its key; coalesce() can stand in for that");
+    expect_exact_key(part);
+  }
+}
+
 std::vector<std::string> parts_of(std::string_view list, char separator) {
   std::vector<std::string> parts;
   while (!list.empty()) {

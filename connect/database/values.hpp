@@ -20,6 +20,9 @@ Json row_of(const Pattern& pattern, const ItemView& view);
 /// For what says where a message goes. Throws Refused for a number beyond 2^63: it was rounded when it was read, and
 /// would name the place of its neighbours too.
 void expect_exact_key(const Json& key);
+/// The same of each placeholder in a key, and for one that is missing or null: all messages that lack it would get one
+/// key, and take each other's place.
+void expect_own_key(const Pattern& key, const ItemView& view);
 
 /// The parts between the separators, without blanks around them, and without the empty ones.
 std::vector<std::string> parts_of(std::string_view list, char separator = ',');

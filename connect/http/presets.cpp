@@ -15,10 +15,11 @@ Preset search_preset(std::string_view name, std::string_view about, Preset::Trie
            {"request", "lines"},
            {"body", R"({"{{action}}":{"_index":"{{index}}","_id":"{{id}}"}})"
                     "\n{{document}}"},
+           {"identity", "{{id}}"},
            {"answers", "elasticsearch"},
            {"probe", "/"}},
           {{"index", pattern, "${topic}", "The index or data stream."},
-           {"id", pattern, "${topic}+${partition}+${offset}+${timestamp}",
+           {"id", pattern, "${topic}+${partition}+${offset}+${coalesce(timestamp, '')}",
             "Of a document. With `${key}` it is the latest of each key."},
            {"document", pattern, "${payload}", "JSON on one line, with placeholders."},
            {"action", choice, "index", "A data stream needs `create`.", "index create"}},

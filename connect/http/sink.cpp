@@ -3,6 +3,7 @@
 // Requests from templates: one for each message, or one for as many as follow each other with the same path and
 // headers.
 #include "config/units.hpp"
+#include "connect/database/values.hpp"
 #include "connect/http/answers.hpp"
 #include "connect/http/drivers.hpp"
 #include "connect/http/endpoint.hpp"
@@ -21,6 +22,7 @@ class HttpSink final : public BulkSink {
         endpoint_(task),
         path_(options_.text("path")),
         body_(options_.text("body")),
+        identity_(options_.text("identity")),
         headers_(patterns_below(options_, "headers")) {
     if (options_.text("content_type").find("json") != std::string::npos) json_body_.emplace(options_.text("body"));
     const std::string& probe = options_.text("probe");
@@ -38,6 +40,7 @@ class HttpSink final : public BulkSink {
 
   /// Its route is the path, and then the headers.
   Piece piece_of(const ItemView& item) override {
+    database::expect_own_key(identity_, item);
     Piece piece{json_body_ ? json_body_->json_of(item) : body_.text(item)};
     piece.route.push_back(path_of(path_, item));
     for (const auto& [name, pattern] : headers_) {
@@ -76,7 +79,7 @@ class HttpSink final : public BulkSink {
 
   const Options& options_;
   Endpoint endpoint_;
-  const Pattern path_, body_;
+  const Pattern path_, body_, identity_;
   std::optional<JsonTemplate> json_body_;
   const std::vector<std::pair<std::string, Pattern>> headers_;
 };
@@ -100,6 +103,7 @@ const Driver& sink_driver() {
       {"headers.*", pattern, "", "Headers of a request."},
       {"content_type", text, "application/json", "If it has `json` in it, the values in `body` are escaped for that."},
       {"body", pattern, "${payload}", "What a message becomes."},
+      {"identity", pattern, "", "The key that `body` gives it. One that lacks a part of that is a dead letter."},
       {"request", choice, "each", "One for each message, or one with many: as lines, or as a JSON array.",
        "each lines array"},
       {"envelope", text, "$messages", "The whole body, with `$messages` where those stand."},

@@ -59,7 +59,10 @@ std::string path_of(const Pattern& pattern, const ItemView& item) {
   std::string path = pattern.literals()[0];
   std::vector<std::size_t> places;
   for (const Json& value : pattern.placeholders(item)) {
-    if (path.find('?') == path.npos) database::expect_exact_key(value);
+    if (path.find('?') == path.npos) {
+      if (value.get<std::nullptr_t>()) throw Refused("it lacks a part of its path; coalesce() can stand in for that");
+      database::expect_exact_key(value);
+    }
     const std::string text = formats::plain_text_of(value);
     places.push_back(path.size());
     path += objects::percent_encoded(text) + pattern.literals()[places.size()];

@@ -129,7 +129,7 @@ class MongoSink final : public Sink {
     Json id = id_->value(view);
     if (id.get<std::nullptr_t>()) throw Refused("it has no value for `id`");
     if (has_list_or_operator(id)) throw Refused("its `id` has a list, or a name that begins with $");
-    database::expect_exact_key(id);
+    database::expect_own_key(*id_, view);
     return id;
   }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "clients/mqtt_client.hpp"
+#include "connect/database/values.hpp"
 #include "connect/mqtt/presets.hpp"
 #include "connect/peer/peer.hpp"
 
@@ -74,6 +75,7 @@ class Publisher final : public peer::RecordSink {
   void address(const ItemView& view, clients::Record& record) override {
     const Item& item = view.item();
     const bool has_name = item.key && item.key->starts_with(item.topic + '/') && mqtt::valid_topic_name(*item.key);
+    if (topic_ && task_.options.flag("retain")) database::expect_own_key(*topic_, view);
     record.topic = topic_ ? topic_->text(view) : has_name ? *item.key : item.topic;
   }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "connect/database/values.hpp"
 #include "connect/nats/connection.hpp"
 
 namespace braid::connect::over_nats {
@@ -65,12 +66,14 @@ class Publisher final : public Sink {
 
  private:
   Item message_for(const Item& item) const {
-    Item message{name_.text(ItemView(item)), {}, item.value};
+    const ItemView view(item);
+    Item message{name_.text(view), {}, item.value};
     if (!(kind_ == Kind::bucket ? is_key(message.topic) : is_subject(message.topic)))
       throw Refused("'" + message.topic.substr(0, 200) + "' is no " + (kind_ == Kind::bucket ? "key" : "subject") +
                     " of NATS");
     // A name that comes from a message must not reach the server's own interfaces.
     if (message.topic.starts_with('$')) throw Refused("subjects that begin with $ are the server's");
+    if (kind_ == Kind::bucket) database::expect_own_key(name_, view);
     if (kind_ == Kind::bucket) message.topic = "$KV." + task_.options.text("bucket") + '.' + message.topic;
     for (const auto& header : item.headers)
       if (is_header(header.first, header.second)) message.headers.push_back(header);
