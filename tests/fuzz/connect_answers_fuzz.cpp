@@ -48,7 +48,7 @@ void try_payload(std::string_view payload) try {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   for (const char* dialect : {"elasticsearch", "bigquery", "doris"}) try_answer(dialect, 200, input);
-  for (const char* dialect : {"splunk", "clickhouse"}) try_answer(dialect, 400, input);
+  for (const char* dialect : {"splunk", "clickhouse", "pubsub"}) try_answer(dialect, 400, input);
   formats::parse_time_ms(input);
   if (size < 4096) try_payload(input);
   return 0;

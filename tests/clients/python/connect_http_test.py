@@ -176,8 +176,10 @@ class StandIns(WebCase):
             self.assertEqual(documents, {("readings", f"sensors+0+{n}+{times[n]}"): READINGS[n] for n in range(40) if n != 3})
 
     def test_only_what_a_message_is_to_blame_for_makes_it_a_dead_letter(self):
-        self.begin(readings=1)
+        tokens = StandIn(self, lambda request: {"access_token": "google", "expires_in": 3599})
+        self.begin(readings=1, GOOGLE_KEY=json.dumps({"client_email": "braid@plant.example", "private_key": PEM, "token_uri": tokens.url}))
         item = lambda status, kind, reason: {"items": [{"index": {"status": status, "error": {"type": kind + "_exception", "reason": reason}}}]}
+        google = lambda status, message: (400, {"error": {"code": 400, "message": message, "status": status}})
         # As OpenSearch 2.19 and Elasticsearch say them. The last of each is the message's.
         for name, preset, answers in (
                 ("pipeline", "opensearch", [item(400, "validation", "Validation Failed: 1: this action would add [2] total shards"),
@@ -187,6 +189,8 @@ class StandIns(WebCase):
                                             item(400, "routing_missing", "routing is required"), item(500, "not_x_content", "its own")]),
                 ("failed", "opensearch", [item(500, "fail_processor", "its own")]),
                 ("quoted", "opensearch", [item(400, "illegal_argument", "mapper [no write index is defined] is its own")]),
+                ("pubsub", "pubsub", [google("FAILED_PRECONDITION", "The key is disabled."), (400, "<html>"), (200, "<html>"),
+                                      google("INVALID_ARGUMENT", "Invalid resource name given (name=a)."), google("INVALID_ARGUMENT", "its own")]),
                 ("splunk", "splunk", [(400, {"text": "Data channel is missing", "code": 10}), (400, {"text": "its own", "code": 6})])):
             with self.subTest(name):
                 server = StandIn(self, lambda request: answers.pop(0) if request.body else {})
