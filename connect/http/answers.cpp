@@ -100,6 +100,15 @@ std::optional<Leftover> read_splunk(const HttpAnswer& answer, std::size_t count)
   return left;
 }
 
+/// Google says 400 also of a project without billing, a key that is disabled, and a name that no topic can have.
+void expect_blame_on_messages(const HttpAnswer& answer) {
+  const Json said = json_of(answer);
+  const Json* const error = said.find("error");
+  if (!error || error->text("status") != "INVALID_ARGUMENT" ||
+      error->text("message").starts_with("Invalid resource name"))
+    throw Unavailable(summary_of(answer));
+}
+
 }  // namespace
 
 std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& answer, std::size_t count) {
@@ -113,7 +122,10 @@ std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& 
     // Not only 0: with others it warns that its queue is nearly full.
     if (dialect == "splunk" && number_in(json_of(answer), "code") < 0)
       throw Unavailable("its answer is not one of the collector: " + summary_of(answer));
+    if (dialect == "pubsub" && !json_of(answer).find("messageIds"))
+      throw Unavailable("its answer is not one of publish: " + summary_of(answer));
   }
+  if (dialect == "pubsub" && answer.status == 400) expect_blame_on_messages(answer);
   if (dialect == "splunk" && answer.status == 400) return read_splunk(answer, count);
   return std::nullopt;
 }

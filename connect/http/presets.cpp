@@ -137,6 +137,7 @@ std::vector<Preset> http_presets() {
                       {"path", "/v1/projects/{{project}}/topics/{{topic}}:publish"},
                       {"request", "array"},
                       {"envelope", R"({"messages":$messages})"},
+                      {"answers", "pubsub"},
                       {"most_messages", "1000"},
                       {"body", R"({"data":"${base64_encode(payload)}","attributes":{{attributes}}})"}},
                      {kProject,

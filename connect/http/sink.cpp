@@ -112,7 +112,7 @@ const Driver& sink_driver() {
       {"compression", choice, "none", "Of the body.", "none gzip"},
       {"dead_statuses", text, "400 413 422", "These make dead letters. All others but 2xx are tried again."},
       {"answers", choice, "status", "Whose answers say more than their status. `empty`: they have no body.",
-       "status empty elasticsearch clickhouse doris splunk bigquery"},
+       "status empty elasticsearch clickhouse doris splunk bigquery pubsub"},
       {"probe", text, "", "A path that has to answer a GET with 2xx. Empty: it only connects."}};
   static const std::vector<Option> options = Endpoint::options_with({std::begin(kOwn), std::end(kOwn)});
   static const Driver driver{
