@@ -34,6 +34,15 @@ class Sink(SqlSinkTests, DatabaseCase):
         self.assertCountEqual(self.numbers("parsed"), set(range(80)) - set(bad))
         self.assertEqual(len(self.dead_letters("parsed", len(bad))), len(bad))
 
+    def test_a_value_that_names_nothing_is_a_dead_letter_and_a_table_that_is_missing_is_not(self):
+        bad = {1: {"t": "absent"}, 2: {"t": "a b"}, 3: {"t": "a.b.c.d"}, 4: {"t": "absent.a"}, 5: {"kind": "absent"}, 6: {"t": "a.b.c"}}
+        self.sql("CREATE TABLE named (n INT, t REGCLASS, kind REGTYPE)")
+        rows = [json.dumps({"n": n, "t": "named", "kind": "int"} | bad.get(n, {})) for n in range(40)]
+        self.sink("named", rows, table="named")
+        self.assertCountEqual(self.numbers("named"), set(range(40)) - set(bad))
+        self.apply(self.sink_settings("nowhere", table="absent.named", **{"from.topics": "named"}))
+        self.assertEqual(self.wait_for("nowhere", lambda status: "absent" in status["error"])["dead_letters"], 0)
+
     def test_copy_is_used_unless_it_is_turned_off(self):
         self.sql("CREATE TABLE ways (n INT, way TEXT DEFAULT left(current_query(), 4))")
         for copy in (True, False):
