@@ -87,6 +87,17 @@ bool is_malformed_value(const PGresult* result, std::string_view state) {
   return false;
 }
 
+/// A value of regclass or its like names something, and fails as a statement does that names what is not there. Only
+/// the innermost context tells them apart, and only that of a server that speaks English is understood.
+bool names_nothing(const PGresult* result, std::string_view state) {
+  const char* const context = pq().PQresultErrorField(result, PG_DIAG_CONTEXT);
+  if (!context || state == "42501" || !(state.starts_with("42") || state == "3F000" || state == "0A000")) return false;
+  const std::string place = first_line(context);
+  const std::string_view before_value = std::string_view(place).substr(0, place.find(": \""));
+  return place.starts_with("unnamed portal parameter $") ||
+         (place.starts_with("COPY ") && before_value.find(", column ") != before_value.npos);
+}
+
 bool has_failed(const PGresult* result) {
   return pq().PQresultStatus(result) == PGRES_FATAL_ERROR || pq().PQresultStatus(result) == PGRES_BAD_RESPONSE;
 }
@@ -96,7 +107,7 @@ bool has_failed(const PGresult* result) {
   const char* const message = pq().PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
   if (!state || !message) throw Unavailable(first_line(pq().PQresultErrorMessage(result)));
   const std::string reason = std::string(message) + " (SQLSTATE " + state + ")";
-  if (blames_row(state) || is_malformed_value(result, state)) throw Refused(reason);
+  if (blames_row(state) || is_malformed_value(result, state) || names_nothing(result, state)) throw Refused(reason);
   throw Unavailable(reason);
 }
 
@@ -291,12 +302,13 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
                                           "relhasrules OR row_security_active(c.oid))"
                                           " FROM pg_class c WHERE c.oid = attrelid)"
                                         : "false";
+  // The name is not bound: a bound value that names nothing is a row's fault.
   const Statement query{
       "SELECT attname, CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, typname LIKE '!_%' ESCAPE '!', " +
-          may_be_copied +
-          " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
-          " WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
-      {table}};
+      may_be_copied +
+      " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
+      " WHERE attrelid = " +
+      literal(table) + "::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum"};
   std::vector<Cells> rows;
   try {
     rows = ask(query);
