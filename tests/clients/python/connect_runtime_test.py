@@ -176,6 +176,11 @@ class Sinks(RuntimeCase):
         eventually(lambda: "committed" in self.target.values())
         self.drained("out")
         self.assertCountEqual(self.target.values(), ["in", "log-a", "connect-in-out", "sensors/7/t", "plant/1/heat", "committed"])
+        changes_of_state = lambda: sum(each["end"] for each in self.http("GET", "/api/v1/topics/__extension.connect")[1]["partitions"])
+        before = changes_of_state()
+        self.http("DELETE", "/api/v1/topics/log-a")
+        eventually(lambda: changes_of_state() > before, "the end of its position")
+        self.assertEqual(self.status("out")["lag"], 0)  # the others stay
         self.http("DELETE", "/api/v1/topics/in")
         self.topic("in", 2)
         self.produce("in", ["anew"], partition=0)
