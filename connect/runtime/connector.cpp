@@ -161,10 +161,35 @@ void Connector::topics_have_changed() {
                         if (!plan_ || !is_sink(*plan_->preset)) return;
                         find_inputs(plan_, [this, start = starts_, look = ++looks_](std::vector<Input> inputs) {
                           if (start != starts_ || look != looks_) return;
-                          inputs_ = std::move(inputs);
+                          inputs_.swap(inputs);
                           for (const auto& each : tasks_) each->read_from(inputs_);
+                          forget_deleted_topics(std::move(inputs));
                         });
                       }));
+}
+
+/// Only those that it has seen go: of a topic that a node has not heard of yet, or that the role may not see, the
+/// positions are still needed.
+void Connector::forget_deleted_topics(std::vector<Input> read_before) {
+  std::set<std::string_view> read;
+  for (const Input& each : inputs_) read.insert(each.topic.name);
+  std::map<std::string, std::vector<Input>> gone;
+  for (Input& each : read_before)
+    if (!each.is_replay && !read.contains(each.topic.name)) gone[each.topic.name].push_back(std::move(each));
+  for (auto& [topic, partitions] : gone) {
+    const auto forget = alive([this, places = std::move(partitions)](ext::Transaction& transaction) {
+      for (const Input& each : places) {
+        if (!ground_.offset(Ground::kPosition, each)) continue;  // or it is of a later topic of that name
+        ground_.put_offset(transaction, Ground::kPosition, each, -1);
+        ground_.put_landmark(transaction, each, 0, std::nullopt);
+        ground_.put_ends(transaction, each, {});
+      }
+    });
+    ground_.broker.find_offset(topic, 0, ext::Broker::kLatest,
+                               alive([this, forget](const ext::Status& status, std::int64_t) {
+                                 if (status.code == ext::Status::Code::not_found) ground_.shard.commit(forget);
+                               }));
+  }
 }
 
 }  // namespace braid::connect

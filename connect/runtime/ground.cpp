@@ -108,7 +108,7 @@ std::set<std::int64_t> Ground::ends(const Input& input) const {
 void Ground::put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const {
   std::string text;
   for (const std::int64_t each : offsets) text += std::to_string(each) + ' ';
-  transaction.put(key(place_of_ends(input)), std::move(text));
+  transaction.put(key(place_of_ends(input)), offsets.empty() ? std::nullopt : std::optional(std::move(text)));
 }
 
 void Ground::forget() {
