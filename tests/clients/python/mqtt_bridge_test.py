@@ -2,7 +2,9 @@
 #
 # Braid's own bridge, towards Mosquitto and towards another Braid; and `braid migrate mosquitto`.
 import getpass
+import os
 import socket
+import unittest
 
 import launch
 from authority import Authority
@@ -181,6 +183,29 @@ listener {{port}} {HOST}
             return self.metric("mqtt_bridge_failures_total") >= 1
 
         eventually(one_was_refused)
+
+    @unittest.skipUnless(os.environ.get("BRAID_LONG"), "it takes two minutes")
+    def test_a_message_beyond_a_quota_is_dropped_only_if_those_behind_it_are_taken(self):
+        hq = self.enterContext(socket.create_server((HOST, 0)))
+        hq.settimeout(PATIENCE_S)
+        self.bridge_to(f"{HOST}:{hq.getsockname()[1]}", {"mqtt.bridge_topics": TOPICS[:1]})
+        self.state_is("0")
+        self.paho().publish_all(("up/a", it) for it in "xy")
+        dropped = lambda: self.metric('mqtt_bridge_messages_total{outcome="dropped"}')
+
+        def answer(*reasons):
+            far = self.enterContext(hq.accept()[0])
+            far.settimeout(PATIENCE_S)
+            said = self.enterContext(far.makefile("rb"))
+            said.read(said.read(2)[1])
+            far.sendall(b"\x20\x03\0\0\0")
+            self.assertEqual([said.read(said.read(2)[1])[-1:] for _ in reasons], [b"x", b"y"])
+            far.sendall(b"".join(b"\x40\x03\0%c%c" % it for it in enumerate(reasons, 1)))
+
+        for reasons in [(QUOTA_EXCEEDED, QUOTA_EXCEEDED)] * 9 + [(QUOTA_EXCEEDED, 0)] * 9:
+            self.assertEqual(dropped(), 0)
+            answer(*reasons)
+        eventually(lambda: dropped() == 1)
 
     def test_full_windows_both_ways_do_not_wait_for_each_other(self):
         hq = self.enterContext(socket.create_server((HOST, 0)))
