@@ -12,8 +12,6 @@ namespace braid::mqtt {
 namespace {
 
 constexpr std::uint16_t kLocalKeepAliveS = 600, kRemoteWindow = 256;
-/// Half a minute with the pauses between them. Then it is taken to be the message's fault.
-constexpr int kTriesOverQuota = 8;
 constexpr ProtocolLevel kLevels[] = {ProtocolLevel::v5, ProtocolLevel::v3_1_1,
                                      ProtocolLevel::v3_1};  // by BridgeVersion
 
@@ -24,6 +22,29 @@ PropertyWriter lasting_properties(std::uint16_t receive_maximum) {
   properties.number(PropertyId::receive_maximum, receive_maximum);
   return properties;
 }
+
+/// A broker says 0x97 of a quota that passes, and of a message that it will never take. It is the message's fault only
+/// if, try after try, one behind it is taken.
+class QuotaRefusals {
+ public:
+  bool is_any_open() const { return open_ != 0; }
+  /// True: it is given up.
+  bool note_refused() {
+    if (tries_ < kTries) return ++open_, false;
+    if (--overtaken_ == 0) tries_ = 0;
+    return true;
+  }
+  void note_taken() {
+    tries_ = open_ == 0 ? 0 : tries_ + 1;
+    overtaken_ = open_;
+  }
+  void note_hung_up() { open_ = 0; }
+
+ private:
+  static constexpr int kTries = 8;  ///< half a minute, with the pauses between them
+  int open_ = 0;                    ///< refused in this connection, and not acknowledged to their source
+  int tries_ = 0, overtaken_ = 0;   ///< in a row; and how many were overtaken in the last of them
+};
 
 class Bridge : public Pinned<caf::event_based_actor> {
  public:
@@ -173,6 +194,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       tick();
       if ((local_ && !local_->keep_alive(remote_.get())) || (remote_ && !remote_->keep_alive(local_.get())))
         fail("no answer in time");
+      if (refused_here_.is_any_open() || refused_there_.is_any_open()) fail("a message is beyond a quota");
     });
   }
 
@@ -198,6 +220,8 @@ class Bridge : public Pinned<caf::event_based_actor> {
     local_.reset();
     remote_.reset();
     answers_ = 0;
+    refused_here_.note_hung_up();
+    refused_there_.note_hung_up();
   }
 
   // -- carrying -------------------------------------------------------------------------------------------------------
@@ -256,10 +280,15 @@ class Bridge : public Pinned<caf::event_based_actor> {
   void acknowledged(Side& by, const Puback& puback) {
     // Refusals that need not be about the message: it is not acknowledged, and so comes again.
     if (puback.reason == ReasonCode::unspecified_error) return fail("a message could not be stored");
-    if (puback.reason == ReasonCode::success || puback.reason == ReasonCode::no_matching_subscribers) over_quota_ = 0;
-    if (puback.reason == ReasonCode::quota_exceeded && ++over_quota_ <= kTriesOverQuota)
-      return fail("a message is beyond a quota");
-    if (is_failure(puback.reason)) drop(to_string(puback.reason));
+    QuotaRefusals& refusals = &by == &local_ ? refused_here_ : refused_there_;
+    // Until the next tick, to hear what becomes of those behind it.
+    if (puback.reason == ReasonCode::quota_exceeded && !refusals.note_refused()) return;
+    if (is_failure(puback.reason)) {
+      drop(to_string(puback.reason));
+    } else {
+      refusals.note_taken();
+      if (refusals.is_any_open()) return fail("a message is beyond a quota");
+    }
     by->note_acknowledged(puback.packet_id);
     if (const Side& source = opposite(by)) acknowledge_finished(*by, *source);
   }
@@ -286,7 +315,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
   std::size_t answers_ = 0;     ///< to what is asked before the next phase
   std::optional<FilterChanges> changes_;
   std::set<std::string> tidied_;  ///< addresses; once, since a broker may hang up at the very filter that was taken out
-  int over_quota_ = 0;            ///< refusals in a row
+  QuotaRefusals refused_here_, refused_there_;
   std::size_t next_address_ = 0;
   std::string last_failure_;  ///< is not logged again
   Backoff backoff_{{.first_ms = 200, .longest_ms = 10'000}};
