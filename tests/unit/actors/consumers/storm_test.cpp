@@ -275,6 +275,14 @@ TEST_CASE("a static consumer that comes back reads what it says now, and nothing
     request.epoch = ConsumerHeartbeat::kLeavesForAWhile;
     beat(request);
   }
+  // And as a classic one, which has no word for an assignor of the broker.
+  kafka::ConsumerProtocolSubscription said;
+  said.topics = {kafka::Text("b")};
+  const JoinGroup join{
+      {}, {}, "consumer", {}, {}, "pod", 45000, 60000, {{"sticky", kafka::encode_subscription(said, 1)}}};
+  REQUIRE(group.join(join, "classic", 0).error == ErrorCode::none);
+  CHECK_FALSE(group.describe().members.at(0).rack);
+  CHECK(group.describe().assignor == Assignor::uniform);
 }
 
 TEST_CASE("a pattern is matched again when its member has other rights, and not at each heartbeat") {
