@@ -69,7 +69,13 @@ JoinedGroup ConsumerGroup::join(const JoinGroup& request, const std::string& fre
   state.client_id = request.client_id;
   state.client_host = request.client_host;
   state.rebalance_timeout_ms = request.rebalance_timeout_ms;
-  if (said->rack_id) state.rack = said->rack_id->str();
+  // It says all that holds, and inherits nothing from the process that had its instance id before.
+  state.rack = said->rack_id ? std::optional(said->rack_id->str()) : std::nullopt;
+  if (state.assignor) {
+    count_vote(state, -1);
+    state.assignor.reset();
+    stale_ = true;
+  }
   set_classic(state, ConsumerMember::Classic{request.session_timeout_ms, request.protocols});
   if (subscribe(state, subscription_of(*said, request.tenant))) begin_epoch();
   note_change(member);
