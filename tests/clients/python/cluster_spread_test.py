@@ -214,6 +214,7 @@ class Lending(SpreadCase):
         self.assertEqual(preferred.stop(), 0)
         two, = itertools.islice((node for node in nodes if node is not preferred), 1)
         eventually(lambda: elect() == NOT_AVAILABLE)
+        eventually(lambda: self.ask(two, "ElectLeaders", 2, topic_partitions=None).error_code == NOT_AVAILABLE)
         self.start(preferred)
         eventually(lambda: self.leaders(two, "wide")[0] == preferred.id)
 

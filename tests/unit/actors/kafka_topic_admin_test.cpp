@@ -176,4 +176,19 @@ TEST_CASE("no leader needs to be elected, and no partition is being moved") {
   CHECK(moving.topics.empty());
 }
 
+TEST_CASE("a list of replicas that makes no sense fails its own partition only") {
+  KafkaWorld world;
+  world.create_topic("t", 2);
+  using Replicas = std::vector<std::int32_t>;
+  const auto node = static_cast<std::int32_t>(world.settings().node_id);
+  for (const Replicas& odd : {Replicas{}, Replicas{node, node}, Replicas{node + 1}}) {
+    AlterPartitionReassignmentsRequest request;
+    request.topics.push_back({Text("t"), {{0, odd}, {1, Replicas{node}}}});
+    const auto answer = world.client().call<AlterPartitionReassignmentsResponse>(request, 0).responses.at(0);
+    CHECK(answer.partitions.at(0).error_code == ErrorCode::invalid_replica_assignment);
+    CHECK(answer.partitions.at(0).error_message);
+    CHECK(answer.partitions.at(1).error_code == ErrorCode::none);
+  }
+}
+
 }  // namespace braid::test
