@@ -49,11 +49,10 @@ ErrorCode own_error(const Brokers& brokers, const PartitionPlacement* partition,
     return brokers.is_reassigning || (partition && brokers.awaited_guest_of(partition->shard))
                ? ErrorCode::none
                : ErrorCode::no_reassignment_in_progress;
+  if (!brokers.can_hold(*wish)) return ErrorCode::invalid_replica_assignment;
   const std::size_t factor =
       (partition ? brokers.replicas_of(partition->shard) : brokers.replicas).size() - brokers.removing.size();
-  return may_change_factor || wish->size() == factor || !brokers.can_hold(*wish)
-             ? ErrorCode::none
-             : ErrorCode::invalid_replication_factor;
+  return may_change_factor || wish->size() == factor ? ErrorCode::none : ErrorCode::invalid_replication_factor;
 }
 
 /// For all partitions that have no error of their own.
@@ -88,12 +87,9 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   if (!wish && !brokers.is_reassigning) return end(ErrorCode::no_reassignment_in_progress, "");
   const std::vector wished_before(brokers.replicas.begin(), brokers.replicas.end() - std::ssize(brokers.removing));
   if (wish == wished_before) return end(ErrorCode::none, "");
-  if (brokers.all.size() == 1)
-    return end(ErrorCode::invalid_replica_assignment, brokers.sentence() + ", and it has the only replica");
   if (wish && brokers.is_reassigning)
     return end(ErrorCode::reassignment_in_progress,
                "this partition moves along with others that were wished elsewhere");
-  if (wish && !brokers.can_hold(*wish)) return end(ErrorCode::invalid_replica_assignment, brokers.sentence());
   cluster::Direction direction{cluster::Direction::Kind::place, {}};
   for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
   session.access().direct(direction, answer);
@@ -115,7 +111,8 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
         work->response.responses.push_back({asked.name, {}});
         return session.access().open_topic(Verb::describe, asked.name.view());
       },
-      [work, brokers, &session](std::size_t t, std::size_t, const OpenTopic& known, const Asked::Partition& asked) {
+      [work, brokers, &session, sentence = Text(brokers->sentence())](
+          std::size_t t, std::size_t, const OpenTopic& known, const Asked::Partition& asked) {
         auto& place = work->response.responses[t].partitions.emplace_back();
         place.partition_index = asked.partition_index;
         // It takes no rule of the topic, and without one does not tell whether there is such a topic.
@@ -128,6 +125,7 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
         const PartitionPlacement* partition = topic ? topic->partition(PartitionIndex{asked.partition_index}) : nullptr;
         place.error_code =
             own_error(*brokers, partition, asked.replicas, work->response.allow_replication_factor_change);
+        if (place.error_code == ErrorCode::invalid_replica_assignment) place.error_message = sentence;
         if (place.error_code != ErrorCode::none) return;
         if (!work->wish) work->wish.emplace(asked.replicas);
         work->has_other_wishes |= *work->wish != asked.replicas;
