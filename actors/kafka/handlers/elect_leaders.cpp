@@ -28,7 +28,7 @@ bool names_any(Session& session, const ElectLeadersRequest& request) {
   });
 }
 
-/// Of a partition that exists; null if the client may not know.
+/// Of a partition that exists; null: of all, or of one that the client may not know.
 using Outcomes = std::function<ErrorCode(const OpenPartition*)>;
 
 Outcomes always(ErrorCode outcome) {
@@ -46,7 +46,7 @@ void answer_election(Session& session, const Call& call, ElectLeadersRequest req
     return session.respond(call, response);
   }
   // Asked for all partitions, Kafka names those that get another leader; here they go unnamed.
-  if (!request.topic_partitions && outcome == ErrorCode::preferred_leader_not_available &&
+  if (allowed && !request.topic_partitions && outcome == ErrorCode::preferred_leader_not_available &&
       call.version >= kFirstElectLeadersWithError)
     response.error_code = outcome;
   if (!request.topic_partitions) return session.respond(call, response);
@@ -82,6 +82,16 @@ bool is_any_on_its_way(const Brokers& brokers) {
   });
 }
 
+/// Or has not got its shard in time. One that is there waits for no election while its shard is at home.
+bool is_any_preferred_missing(const Brokers& brokers) {
+  return brokers.status && std::ranges::any_of(brokers.status->wishes.orders, [&](const auto& wish) {
+           const ShardId shard = wish.first;
+           const std::int32_t preferred = brokers.replicas_of(shard).front();
+           return brokers.leader_of(shard) != preferred &&
+                  (brokers.loans->of(shard).borrower || std::ranges::count(brokers.in_sync_of(shard), preferred) == 0);
+         });
+}
+
 void await_preferred(Session& session, const Call& call, ElectLeadersRequest request, const Brokers& before,
                      std::int64_t until_ms) {
   constexpr std::int64_t look_again_ms = 20;
@@ -91,8 +101,9 @@ void await_preferred(Session& session, const Call& call, ElectLeadersRequest req
         session.loop().after(look_again_ms, session.guard([=, &session, request = std::move(request)]() mutable {
           await_preferred(session, call, std::move(request), before, until_ms);
         })));
-  answer_election(session, call, std::move(request), [before, now](const OpenPartition* partition) {
-    if (!partition) return ErrorCode::election_not_needed;
+  const bool fails_for_all = !request.topic_partitions && is_any_preferred_missing(now);
+  answer_election(session, call, std::move(request), [before, now, fails_for_all](const OpenPartition* partition) {
+    if (!partition) return fails_for_all ? ErrorCode::preferred_leader_not_available : ErrorCode::election_not_needed;
     const std::int32_t preferred = now.replicas_of(partition->shard).front();
     return now.leader_of(partition->shard) != preferred      ? ErrorCode::preferred_leader_not_available
            : before.leader_of(partition->shard) != preferred ? ErrorCode::none
