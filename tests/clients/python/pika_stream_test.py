@@ -188,6 +188,17 @@ class Publishing(StreamTest):
         self.publish(stream, b"other", exchange="amq.topic", key=f"{elsewhere}.a")
         self.assertEqual(self.read(stream, 3), [b"dead", b"own", b"other"])
 
+    def test_behind_a_delayed_exchange_behind_amq_topic_too(self):
+        stream, elsewhere, late = self.stream(), unique("elsewhere"), unique("late")
+        self.using.exchange_declare(late, "x-delayed-message", arguments={"x-delayed-type": "fanout"})
+        self.addCleanup(self.using.exchange_delete, late)
+        self.using.queue_bind(stream, late)
+        for word in (stream, elsewhere):
+            self.using.exchange_bind(late, "amq.topic", f"{word}.#")
+        for body, exchange, word in ((b"own", "amq.topic", stream), (b"past it", late, stream), (b"other", "amq.topic", elsewhere)):
+            self.publish(stream, body, exchange=exchange, key=f"{word}.a", headers={"x-delay": 1})
+        self.assertCountEqual(self.read(stream, 3), [b"own", b"past it", b"other"])
+
     def test_dead_letters_and_transactions_reach_it(self):
         stream = self.stream()
         queue = self.queue(self.using, exclusive=True, arguments={
