@@ -31,8 +31,11 @@ inline std::uint64_t bridge_client() {
   return kBoundQueuesClient;
 }
 
-/// A message that goes to the broker's own queue and to the stream of the topic that stores its name would be in that
-/// topic twice. This takes the stream out of `routed`, which is the last route of `vhost`.
+/// The stream of the topic to which the broker's own queue carries a message with this key.
+std::optional<QueueNumber> find_own_stream(const VhostServices& services, VhostView& vhost,
+                                           std::string_view routing_key);
+/// A message that goes to both would be in that topic twice. This takes the stream out of `routed`, which is the last
+/// route of `vhost`.
 Routed without_own_stream(const VhostServices& services, VhostView& vhost, std::string_view routing_key, Routed routed);
 
 /// Carries what comes into this queue.

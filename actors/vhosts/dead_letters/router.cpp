@@ -233,11 +233,14 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.bcc = message.bcc;
       publish.envelope = message.envelope;
       publish.dead_lettered = message.dead_lettered;
+      // Its topic has had it since it was published. Of other exchanges nobody knows where they led then.
+      const bool was_carried = vhost->name() == default_vhost && message.exchange == bridge_exchange;
+      const auto served = was_carried ? find_own_stream(services_, *vhost, message.routing_key) : std::nullopt;
       std::vector<Target> targets;
       with_bcc(now, message.bcc, [&](const BasicProperties& properties) {
         const Routed routed = vhost->topology().route_after_delay(*exchange, {message.routing_key, properties});
         for (const QueueNumber number : without_own_stream(services_, *vhost, message.routing_key, routed).queues)
-          targets.push_back(target_at(vhost->place(number)));
+          if (number != served) targets.push_back(target_at(vhost->place(number)));
       });
       sort_uniquely(targets);
       append(publish, now, std::move(targets), routing, place);
