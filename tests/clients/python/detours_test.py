@@ -127,6 +127,15 @@ class DetoursTest(SecuredCase):
                 channel = ada.channel()
                 channel.confirm_delivery()
                 self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", publish(keys + ["closed"]), channel)
+        # Fewer where each takes long.
+        self.user("bob", "write exchange:amq.default", *(f"write queue:{number}-*" for number in range(900)))
+        self.user("eve", "write exchange:amq.default", *(f"write queue:~^{{username}}-{number}" for number in range(30)))
+        for name in ("bob", "eve"):
+            with self.pika(name) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                publish(["k"] * 30)(channel)
+                self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406", publish(["k"] * 50), channel)
 
     def test_no_other_protocol_leads_into_a_topic_or_out_of_it(self):
         self.topic("payroll")
