@@ -8,6 +8,7 @@
 
 #include "codecs/mqtt/topic.hpp"
 #include "model/utf8.hpp"
+#include "security/effort.hpp"
 
 namespace braid::security {
 
@@ -16,6 +17,8 @@ namespace {
 constexpr std::size_t kMaxPatternBytes = 4096;
 /// Of one search, in PCRE's steps: some tenths of a millisecond.
 constexpr std::uint32_t kMatchLimit = 10'000;
+/// A regular expression with variables is compiled for each search.
+constexpr std::uint64_t kTriesOfCompiling = 30;
 
 std::string escaped(std::string_view plain) {
   std::string text;
@@ -127,7 +130,9 @@ Overlap Pattern::overlap(std::string_view name, const PatternValues& values) con
       break;
   }
   if (text_.empty()) return Overlap::none;
-  return regex_ ? regex_->search(name) : Regex(regex_with(text_, values)).search(name);
+  if (regex_) return regex_->search(name);
+  rules_tried += kTriesOfCompiling;
+  return Regex(regex_with(text_, values)).search(name);
 }
 
 std::string Pattern::as_regex() const {

@@ -3,6 +3,7 @@
 
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
+#include "security/effort.hpp"
 
 namespace braid::security {
 
@@ -94,6 +95,7 @@ Decision Rights::by_rules(Verb verb, const Resource& resource, Overlap to_allow,
   Decision decision = by_role(verb);
   for (const Held& held : held_) {
     const auto consider = [&](const Rule& rule) {
+      ++rules_tried;
       if (decision.is_forbidden() || (decision.allowed && rule.allows) || !is_about(rule, verb) ||
           !applies(rule, resource))
         return;
@@ -116,8 +118,10 @@ template <class Test>
 Decision Rights::first_rule(const Resource& resource, Test test) const {
   for (const auto& [subject, account] : held_)
     for (auto at = account->rules.lower_bound(Rule{resource.kind});
-         at != account->rules.end() && at->kind == resource.kind; ++at)
+         at != account->rules.end() && at->kind == resource.kind; ++at) {
+      ++rules_tried;
       if (test(*at)) return {at->allows, subject, &*at};
+    }
   return {};
 }
 

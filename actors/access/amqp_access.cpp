@@ -6,6 +6,7 @@
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "actors/vhosts/topology/vhost.hpp"
+#include "security/effort.hpp"
 
 namespace braid::amqp {
 
@@ -17,6 +18,8 @@ constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "am
 constexpr std::size_t kMostBindingsAhead = 100'000;
 /// Of "CC" and "BCC", since every rule with a pattern is tried on each. At amq.topic those of names and topics too.
 constexpr std::size_t kMostKeys = 1000, kMostKeysAtBridge = 32;
+/// On all of them together: 3 ms.
+constexpr std::uint64_t kMostRulesTried = 32'000;
 
 /// As definitions take it: "pay\nroll" is "payroll" there, and must be so here.
 std::string as_defined(std::string_view name) {
@@ -285,7 +288,12 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     refusal_ = *refused;
     return false;
   }
-  if (!all_further_keys(properties, [&](std::string_view each) { return need_way(exchange, each); })) return false;
+  const auto need_further = [&, before = security::rules_tried](std::string_view each) {
+    if (security::rules_tried - before <= kMostRulesTried) return need_way(exchange, each);
+    refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for this user's rules"};
+    return false;
+  };
+  if (!all_further_keys(properties, need_further)) return false;
   // When it has waited there is nobody to ask.
   const auto delayed_from = delay_ms(properties) > 0 ? vhost_->topology().find_exchange(exchange) : std::nullopt;
   if (!delayed_from) return true;
