@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A virtual host takes as many exchanges, queues and bindings as the settings say, however many ask at once.
+#include "actors/access/amqp_access.hpp"
+#include "actors/door/door.hpp"
 #include "amqp_world.hpp"
 #include "support/seed.hpp"
 
@@ -57,4 +59,35 @@ TEST_CASE("a binding that is there already is bound again when there is no room 
   CHECK(world.bind("nobody", "orders", "c").starts_with("404"));
   CHECK(world.unbind("q", "orders", "a") == "ok");
   CHECK(world.bind("q", "orders", "c") == "ok");
+}
+
+TEST_CASE("an exchange with more than 100,000 bindings behind it counts as leading to every topic") {
+  AmqpWorld world(test_seed());
+  REQUIRE(world.queue("q") == "ok");
+  for (const char* name : {"near", "far"}) REQUIRE(world.exchange(name, "direct") == "ok");
+  // On one loop only, and past the catalog, which would take seconds.
+  amqp::Vhost& topology = world.vhost().topology();
+  const auto bind = [&](const char* exchange, int key) {
+    if (topology.bind_queue("q", exchange, std::to_string(key), {}, amqp::ConnectionNumber::none)) FAIL("not bound");
+  };
+  REQUIRE_FALSE(topology.bind_exchange("far", "near", "", {}));
+  for (int key = 1; key < 100'000; ++key) bind(key % 2 ? "near" : "far", key);
+
+  const auto accounts = std::make_shared<security::Accounts>();
+  for (const Kind kind : {Kind::queue, Kind::exchange})
+    REQUIRE(accounts->add_rule("role:app", {.kind = kind, .allows = true, .vhost = "/"}));
+  Services& services = world.services(0);
+  Gatehouse house(services.settings);
+  Door door(services, house, accounts);
+  // The world does not go on behind this: the door would not be there for its audit.
+  world.world.on(services.loop, [&] {
+    amqp::Access access(Caller::of_extension(door, "app", "app"), services);
+    amqp::OpenVhost open{"/"};
+    REQUIRE((access.open(open) && access.opened()));
+    const amqp::DefineBinding to_near{"/", true, "amq.direct", "near", "key"};
+    CHECK(access.define(to_near));
+    bind("far", 0);
+    CHECK_FALSE(access.define(to_near));
+    CHECK_THAT(access.refusal().text, Catch::StartsWith("write access to topic '*'"));
+  });
 }

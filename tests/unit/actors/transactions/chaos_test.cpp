@@ -6,9 +6,13 @@
 // seen just that.
 #include <deque>
 
+#include "actors/node/node.hpp"
+#include "actors/transactions/coordinator.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "support/long.hpp"
 #include "support/seed.hpp"
+#include "support/tiny_portions.hpp"
 #include "unit/actors/transactions/producer.hpp"
 
 namespace braid::test {
@@ -227,6 +231,36 @@ TEST_CASE("transactions are whole or not at all, under every fault of a node", "
   }
   std::fprintf(stderr, "%zu commits were acknowledged\n", acknowledged);
   CHECK(acknowledged > 20 * seeds);
+}
+
+TEST_CASE("an ordered stop waits two seconds for markers that hang, and the next start writes them") {
+  constexpr std::int32_t partitions = 40;
+  KafkaWorld world;
+  world.create_topic("t", partitions);
+  TransactionalClient producer(world, "id", true);
+  for (std::int32_t i = 0; i < partitions; ++i)
+    REQUIRE(produce_one(*producer.client, producer.produce_request("t", i, "key", "v"), producer.produce_version())
+                .error_code == ErrorCode::none);
+  {
+    const TinyPortions two_partitions_at_once;
+    REQUIRE(producer.end(Marker::commit) == ErrorCode::none);
+    hang_disk(world.machine(), true);
+    world.world().run_for(100);
+  }
+  const auto drained = std::make_shared<std::size_t>(0);
+  const auto& coordinators = world.node().services(0).transaction_coordinators;
+  for (std::size_t i = 0; i < coordinators.size(); ++i) {
+    Loop& loop = world.machine().loop(i);
+    world.world().on(loop, [&] { drain_transactions(loop, coordinators[i], [drained] { ++*drained; }); });
+  }
+  world.world().run_for(1900);
+  CHECK(*drained == coordinators.size() - 1);
+  world.world().run_for(200);
+  CHECK(*drained == coordinators.size());
+  world.restart();
+  world.world().run_for(1000);
+  KafkaClient& reader = world.client();
+  for (std::int32_t i = 0; i < partitions; ++i) CHECK(read_committed(reader, "t", i) == std::vector<std::string>{"v"});
 }
 
 }  // namespace braid::test
