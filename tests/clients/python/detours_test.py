@@ -74,6 +74,33 @@ class DetoursTest(SecuredCase):
             for properties in (None, late):  # he could not write to the stream, which is left out of either's way
                 channel.basic_publish("amq.topic", "stream.bob.x", "own", properties)
 
+    def test_no_queue_of_others_whose_dead_letters_keep_their_keys_leads_into_a_topic(self):
+        for name in ("pay", "open"):
+            self.topic(name)
+        self.user("ada", "write exchange:to-*", "all queue:own", "write topic:*")
+        self.rules("deny user:ada write topic:pay")
+        self.root.subscribe("#")
+        dying = lambda to: {"x-message-ttl": 0, "x-dead-letter-exchange": to}
+        fixed = {"x-dead-letter-routing-key": "pay.fixed"}
+        self.admin("PUT", "/api/policies/%2F/dead", {"pattern": "^policy", "definition": {"dead-letter-exchange": "amq.topic"}})
+        with self.pika("admin") as admin, self.pika("ada") as ada:
+            channel = admin.channel()
+            for name, arguments in (("arguments", dying("amq.topic")), ("policy", {"x-message-ttl": 0}), ("chain", dying("to-policy")),
+                                    ("circle", {"x-dead-letter-exchange": "to-circle"}), ("fixed", dying("amq.topic") | fixed)):
+                channel.exchange_declare("to-" + name, "fanout")
+                channel.queue_declare(name, arguments=arguments)
+                channel.queue_bind(name, "to-" + name)
+            allowed = ada.channel()
+            for to in ("to-policy", "to-chain", "to-arguments"):
+                self.assert_403(ada, lambda c: c.basic_publish(to, "pay.x", "forged"))
+                self.assert_403(ada, lambda c: c.basic_publish(to, "x", "forged", pika.BasicProperties(headers={"BCC": ["pay.x"]})))
+                self.assert_403(ada, lambda c: c.queue_declare("own", arguments=dying(to) | fixed))
+                allowed.basic_publish(to, "open.x", "allowed")
+                self.assertEqual(self.root.until("open/x"), [])
+            for to in ("to-circle", "to-fixed"):
+                allowed.basic_publish(to, "pay.x", "lent")
+            self.assertEqual(self.root.until("pay/fixed"), [])
+
     def test_no_second_key_leads_to_those_who_are_bound_to_a_topic(self):
         self.topic("pay")
         self.user("ada", "write exchange:*")
