@@ -3,7 +3,10 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "actors/vhosts/topology/vhost.hpp"
 #include "security/effort.hpp"
@@ -16,6 +19,8 @@ namespace {
 constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
 /// Of the bindings behind an exchange, which are looked at in one turn. More count as leading to every topic.
 constexpr std::size_t kMostBindingsAhead = 100'000;
+/// Keys and queues on the ways of one message's dead letters. More count as leading to amq.topic.
+constexpr std::size_t kMostStepsOfDead = 20'000;
 /// Of "CC" and "BCC", since every rule with a pattern is tried on each. At amq.topic those of names and topics too.
 constexpr std::size_t kMostKeys = 1000, kMostKeysAtBridge = 32;
 /// On all of them together: 3 ms.
@@ -151,6 +156,10 @@ bool Access::need_bridge(const Publication& publication) {
   if (to_topic_name(key) &&
       !(need(Verb::write, Kind::exchange, bridge_exchange) && need_key(Verb::write, bridge_exchange, key)))
     return false;
+  return need_key_names(publication);
+}
+
+bool Access::need_key_names(const Publication& publication) {
   if (const auto refused = check_key_count(publication.properties, kMostKeysAtBridge)) {
     refusal_ = *refused;
     return false;
@@ -161,7 +170,33 @@ bool Access::need_bridge(const Publication& publication) {
     if (!name) name = to_topic_name(each.substr(0, each.find('.')));
     return !name || need_names(Verb::write, *name);
   };
-  return need_name(key) && all_further_keys(publication.properties, need_name);
+  return need_name(publication.routing_key) && all_further_keys(publication.properties, need_name);
+}
+
+bool Access::need_dead_ends(const Publication& publication, const Routed& routed) {
+  if (vhost_name_ != default_vhost) return true;
+  Vhost& topology = vhost_->topology();
+  std::set<ExchangeNumber> seen;
+  std::vector<ExchangeNumber> ahead;
+  const auto note_ways = [&](const Routed& from) {
+    for (const QueueNumber queue : from.queues)
+      if (const auto target = dead_letter_target(vhost_->place(queue)); target && !target->routing_key)
+        if (const auto way = topology.find_exchange(target->exchange); way && seen.insert(*way).second)
+          ahead.push_back(*way);
+  };
+  note_ways(routed);
+  const auto is_carried = [&](QueueNumber queue) { return vhost_->place(queue).exclusive_to == bridge_owner; };
+  for (std::size_t steps = 0; !ahead.empty();) {
+    const ExchangeNumber way = ahead.back();
+    ahead.pop_back();
+    const Routed onward = topology.route_after_delay(way, publication);
+    all_further_keys(publication.properties, [&steps](std::string_view) { return ++steps, true; });
+    // By the default exchange no dead letter gets into the broker's own queue.
+    const bool is_bridged = !topology.exchange_name(way).empty() && std::ranges::any_of(onward.queues, is_carried);
+    if (is_bridged || (steps += 1 + onward.queues.size()) > kMostStepsOfDead) return need_key_names(publication);
+    note_ways(onward);
+  }
+  return true;
 }
 
 bool Access::is_bridge(std::string_view exchange) const {
@@ -241,11 +276,17 @@ Granted<DefinitionsActor> Access::define(const DefineQueue& request) {
   const bool has_topic = services_.directory.find(stream_topic(vhost_name_, as_defined(request.name))) != nullptr;
   // Another queue of the name may be gone when this has its turn, and a stream without its topic gets a new one.
   const bool new_stream = wants_stream && !(has_topic && is_stream(request.name));
+  const auto need_ends_of_key = [&] {
+    const auto way = vhost_->topology().find_exchange(as_defined(*dead_letters));
+    const BasicProperties none;
+    const Publication letter{*dead_key, none};
+    return !way || need_dead_ends(letter, vhost_->topology().route_after_delay(*way, letter));
+  };
   const bool allowed = need(Verb::configure, Kind::queue, request.name) &&
                        (!new_stream || need_topic(has_topic ? Verb::write : Verb::create, request.name)) &&
                        (!dead_letters || (need(Verb::read, Kind::queue, request.name) && need_onward(*dead_letters))) &&
                        (!dead_letters || !dead_key ||
-                        (need_way(*dead_letters, *dead_key) &&
+                        (need_way(*dead_letters, *dead_key) && need_ends_of_key() &&
                          (!dead_letters->empty() || !is_stream(*dead_key) || need_topic(Verb::write, *dead_key))));
   if (allowed && is_new && request.durable && !request.exclusive)
     note_change("declare " + to_string(Resource{Kind::queue, request.name, vhost_name_}));
@@ -280,7 +321,17 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     last_.key = key;
     last_.versions = versions;
   }
-  if (!properties.has(PropertyFlag::headers)) return true;
+  if (properties.has(PropertyFlag::headers) && !need_further_ways(exchange, properties)) return false;
+  // When it has waited or died there is nobody to ask.
+  const auto from = vhost_->topology().find_exchange(exchange);
+  if (!from) return true;
+  const Publication publication{key, properties};
+  const Routed routed =
+      without_own_stream(services_, *vhost_, key, vhost_->topology().route_after_delay(*from, publication));
+  return (delay_ms(properties) == 0 || check_routed(publication, routed)) && need_dead_ends(publication, routed);
+}
+
+bool Access::need_further_ways(std::string_view exchange, const BasicProperties& properties) {
   // Before the rules are asked about each of them: these limits are what bounds the time.
   Refusal refused = check_sender_selected(properties);
   if (!refused) refused = check_key_count(properties, kMostKeys);
@@ -293,13 +344,7 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
     refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for this user's rules"};
     return false;
   };
-  if (!all_further_keys(properties, need_further)) return false;
-  // When it has waited there is nobody to ask.
-  const auto delayed_from = delay_ms(properties) > 0 ? vhost_->topology().find_exchange(exchange) : std::nullopt;
-  if (!delayed_from) return true;
-  const Publication publication{key, properties};
-  const Routed routed = vhost_->topology().route_after_delay(*delayed_from, publication);
-  return check_routed(publication, without_own_stream(services_, *vhost_, key, routed));
+  return all_further_keys(properties, need_further);
 }
 
 Routed Access::route(ExchangeNumber exchange, const Publication& publication) {

@@ -82,12 +82,19 @@ class Access final : public ConnectionAccess {
   bool need_onward(std::string_view exchange);
   /// For a message that passes amq.topic.
   bool need_bridge(const Publication& publication);
+  /// For the names that its keys stand for there.
+  bool need_key_names(const Publication& publication);
+  /// For a message that may die in one of these queues: where it keeps its keys up to amq.topic they choose the topic,
+  /// and not who has set up the way. Routes.
+  bool need_dead_ends(const Publication& publication, const Routed& routed);
   bool is_bridge(std::string_view exchange) const;
   bool is_stream(std::string_view queue) const;
   std::string topic_of(std::string_view queue) const;
   bool check_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties);
   /// `need_key`; and through the default exchange a key names a queue, whose deny wins.
   bool need_way(std::string_view exchange, std::string_view key);
+  /// For the keys in "CC" and "BCC".
+  bool need_further_ways(std::string_view exchange, const BasicProperties& properties);
   bool check_routed(const Publication& publication, const Routed& routed);
 
   std::string vhost_name_;

@@ -248,8 +248,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   static Target target_at(const QueuePlace& place) {
-    return {place.queue, place.loop,
-            place.names_dead_letter_exchange || (place.rules && place.rules->dead_letter_exchange)};
+    return {place.queue, place.loop, dead_letter_target(place).has_value()};
   }
 
   static void sort_uniquely(std::vector<Target>& targets) {

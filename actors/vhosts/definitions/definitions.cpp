@@ -45,7 +45,7 @@ std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::strin
     const QueuePlace* place = binding.destination.is_exchange() ? nullptr : &view.place(binding.destination.queue());
     if (!place || (!place->auto_delete && place->exclusive_to == ConnectionNumber::none))
       stays = true;
-    else if (place->names_dead_letter_exchange || place->rules)
+    else if (place->dead_letters || place->rules)
       queue = binding.destination.queue();
   });
   return stays ? std::nullopt : queue;

@@ -51,6 +51,11 @@ struct PolicyRules;
 struct DefineVhost;
 using PolicyMap = std::map<std::string, std::shared_ptr<const Policy>>;  ///< by name
 
+/// What a queue's own arguments say of its dead letters.
+struct DeadLetterArguments {
+  std::optional<std::string> exchange, routing_key;
+};
+
 /// A queue as sessions see it without asking anybody.
 struct QueuePlace {
   QueueId queue;                  ///< for QueueHost messages
@@ -63,7 +68,7 @@ struct QueuePlace {
   ConnectionNumber exclusive_to = ConnectionNumber::none;
   std::int64_t consumer_timeout_ms = 0;           ///< its own (x-consumer-timeout); 0: it says nothing of it
   std::shared_ptr<const PolicyRules> rules = {};  ///< of its policies; null when it has none
-  bool names_dead_letter_exchange = false;        ///< in its arguments
+  std::shared_ptr<const DeadLetterArguments> dead_letters = {};  ///< null when they say nothing
 
   bool usable_by(ConnectionNumber who) const { return exclusive_to == ConnectionNumber::none || exclusive_to == who; }
 };

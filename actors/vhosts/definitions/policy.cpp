@@ -297,4 +297,24 @@ std::optional<DeadLetterTarget> dead_letter_target(const QueueDefinition& queue,
   return DeadLetterTarget{*exchange, text("x-dead-letter-routing-key", rules.dead_letter_routing_key)};
 }
 
+std::optional<DeadLetterTarget> dead_letter_target(const QueuePlace& place) {
+  const auto text = [&place](auto argument, auto rule) -> std::optional<std::string_view> {
+    if (place.dead_letters && (*place.dead_letters).*argument) return *((*place.dead_letters).*argument);
+    if (place.rules && (*place.rules).*rule) return *((*place.rules).*rule);
+    return std::nullopt;
+  };
+  const auto exchange = text(&DeadLetterArguments::exchange, &PolicyRules::dead_letter_exchange);
+  if (!exchange) return std::nullopt;
+  return DeadLetterTarget{*exchange, text(&DeadLetterArguments::routing_key, &PolicyRules::dead_letter_routing_key)};
+}
+
+std::shared_ptr<const DeadLetterArguments> dead_letter_arguments(const QueueDefinition& queue) {
+  const auto text = [arguments = queue.table()](std::string_view name) {
+    const auto value = arguments.find(name);
+    return value && value->is_text() ? std::optional<std::string>(value->as_text()) : std::nullopt;
+  };
+  DeadLetterArguments said{text("x-dead-letter-exchange"), text("x-dead-letter-routing-key")};
+  return said.exchange || said.routing_key ? std::make_shared<const DeadLetterArguments>(std::move(said)) : nullptr;
+}
+
 }  // namespace braid::amqp

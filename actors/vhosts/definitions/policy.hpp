@@ -70,5 +70,8 @@ struct DeadLetterTarget {
   std::optional<std::string_view> routing_key;  ///< nothing: the message's own
 };
 std::optional<DeadLetterTarget> dead_letter_target(const QueueDefinition& queue, const PolicyRules& rules);
+/// The same, and what its place needs for that.
+std::optional<DeadLetterTarget> dead_letter_target(const QueuePlace& place);
+std::shared_ptr<const DeadLetterArguments> dead_letter_arguments(const QueueDefinition& queue);
 
 }  // namespace braid::amqp
