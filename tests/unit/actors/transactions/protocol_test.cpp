@@ -313,6 +313,24 @@ TEST_CASE("a transaction in memory that a checkpoint knew does not hold back wha
   CHECK(read_committed(world.client(), "t") == Values{"before", "behind"});
 }
 
+TEST_CASE("an idempotent producer goes on in a topic in memory though a checkpoint knew its earlier batches") {
+  KafkaWorld world([](Settings& settings) { settings.storage.checkpoint_interval_ms = 1000; });
+  world.create_topic("brief", 1, {{"durability", "memory"}});
+  world.create_topic("kept");
+  const auto send = [&](const std::string& topic, std::int32_t sequence) {
+    BatchBuilder builder;
+    builder.add(Timestamp{1'700'000'000'000}, "key", "value");
+    const Bytes batch = builder.finish(Compression::none, {ProducerId{5}, ProducerEpoch{0}, sequence});
+    return produce_one(world.client(), produce_to(topic, 0, batch)).error_code;
+  };
+  for (const char* topic : {"brief", "kept"}) REQUIRE(send(topic, 0) == ErrorCode::none);
+  world.world().run_for(3100 - world.world().now_us() / 1000 % 1000);
+  REQUIRE(send("brief", 1) == ErrorCode::none);
+  world.restart();
+  CHECK(send("brief", 2) == ErrorCode::none);
+  for (const char* topic : {"brief", "kept"}) CHECK(send(topic, 4) == ErrorCode::out_of_order_sequence_number);
+}
+
 TEST_CASE("no more than sixteen transactions at once have an offset of one partition") {
   KafkaWorld world;
   world.create_topic("t");
