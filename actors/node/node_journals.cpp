@@ -213,12 +213,17 @@ void Node::tidy_logs(Services& services) {
       }
     }
   services.directory.for_each([&](const TopicRef& topic) {
-    if (!is_spill_topic(*topic)) return;
+    const bool is_spill = is_spill_topic(*topic);
+    if (!is_spill && topic->settings.durability != Durability::memory) return;
     for (const auto& placement : topic->partitions) {
       if (!services.has(placement.shard)) continue;
       ShardLog& log = services.log_of(placement.shard);
-      if (const auto state = log.state(placement.id); state.log_start < state.end)
+      if (const auto state = log.state(placement.id); is_spill && state.log_start < state.end)
         log.set_log_start(placement.id, state.end, nullptr);
+      // A checkpoint or a copy knows producers by batches behind which others went with the memory. Told of that gap,
+      // librdkafka gives up for good, in all its topics. So all are taken for idle, and may begin anywhere.
+      if (!is_spill && log.transactions(placement.id))
+        log.producers(placement.id).expire(services.expiry_clock.now(), INT64_MIN, SIZE_MAX);
     }
   });
 }
