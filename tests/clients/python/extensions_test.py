@@ -5,6 +5,7 @@
 import json
 import os
 import pathlib
+import signal
 import socket
 import tempfile
 import unittest
@@ -106,6 +107,20 @@ class Failing(ProbeCase):
         device.publish_all([("t", "sleep")] * 5)
         self.assertIn("slow again and again", self.listed()["why"])
         self.assertEqual(device.publish("t", "harmless"), REFUSED)
+
+    def test_loops_that_are_held_up_together_do_not_stop_one_that_is_quick(self):
+        self.start("node.loops=16")
+        devices = [self.device() for _ in range(24)]
+        for thread in os.listdir(f"/proc/{self.broker.process.pid}/task"):
+            os.sched_setaffinity(int(thread), {min(os.sched_getaffinity(0))})
+        self.broker.process.send_signal(signal.SIGSTOP)  # so that all begin at once
+        for device in devices:
+            for _ in range(10):
+                device.publish("t", "burn", qos=0)
+        self.broker.process.send_signal(signal.SIGCONT)
+        for device in devices:
+            device.publish("t", "behind them")
+        self.assertEqual(self.listed()["state"], "running")
 
     def test_large_messages_are_no_excuse(self):
         self.start()
