@@ -9,6 +9,23 @@ namespace {
 /// Page faults and locks make any call slow now and then. A hundred quick ones make up for that.
 constexpr std::int32_t kDebtOfSlowCall = 100, kMostDebt = 4 * kDebtOfSlowCall;
 
+/// When a process is held up, all its loops have a slow call at once. So one adds to the debt only if no other has
+/// meanwhile: if that is still no more than `before`.
+void count_slow(Extension& it, std::atomic<std::int32_t>& debt, std::int32_t before, const std::string& what) {
+  ++it.slow_calls;
+  it.say(log::Level::warning, "it " + what);
+  if (it.goes_on_when_slow) return;
+  std::int32_t found = debt;
+  do {
+    if (found > before) return;
+  } while (!debt.compare_exchange_weak(found, found + kDebtOfSlowCall));
+  if (found + kDebtOfSlowCall > kMostDebt) it.stop("it is slow again and again; last it " + what);
+}
+
+std::string has_taken(std::int64_t took_us) {
+  return "has taken " + std::to_string(took_us / 1000) + " ms of a loop";
+}
+
 }  // namespace
 
 void Extension::say(log::Level level, std::string_view text) {
@@ -16,17 +33,15 @@ void Extension::say(log::Level level, std::string_view text) {
 }
 
 void Extension::note_slow(const std::string& what) {
-  ++slow_calls;
-  say(log::Level::warning, "it " + what);
-  if (goes_on_when_slow) return;
-  if ((debt_ += kDebtOfSlowCall) > kMostDebt) stop("it is slow again and again; last it " + what);
+  count_slow(*this, debt_, kMostDebt, what);
 }
 
 void Extension::note_long_call(std::int64_t took_us) {
-  note_slow("has taken " + std::to_string(took_us / 1000) + " ms of a loop");
+  count_slow(*this, debt_, 0, has_taken(took_us));
 }
 
 bool Extension::call_watched(const Loop& loop, const std::function<void()>& work, std::int64_t& took_us) {
+  const std::int32_t debt_before = debt_;
   const ThreadUse before = ThreadUse::now();
   const std::int64_t began_us = loop.now_us();
   if (!attempt(work)) return false;
@@ -34,7 +49,7 @@ bool Extension::call_watched(const Loop& loop, const std::function<void()>& work
   const ThreadUse after = ThreadUse::now();
   const bool was_kept_from_running =
       after.preemptions != before.preemptions && after.waits == before.waits && after.cpu_us - before.cpu_us <= kSlowUs;
-  if (!was_kept_from_running) note_long_call(took_us);
+  if (!was_kept_from_running) count_slow(*this, debt_, debt_before, has_taken(took_us));
   return true;
 }
 
