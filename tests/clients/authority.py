@@ -37,15 +37,20 @@ class Authority:
         (self.directory / name).write_bytes(content)
         return str(self.directory / name)
 
-    def sign(self, name, key, days, extension):
-        return (x509.CertificateBuilder().subject_name(named(name)).issuer_name(self.name).public_key(key.public_key())
-                .serial_number(x509.random_serial_number()).not_valid_before(in_days(-10))
-                .not_valid_after(in_days(days)).add_extension(extension, critical=False).sign(self.key, hashes.SHA256()))
+    def sign(self, name, key, days, *extensions):
+        builder = (x509.CertificateBuilder().subject_name(named(name)).issuer_name(self.name)
+                   .public_key(key.public_key()).serial_number(x509.random_serial_number())
+                   .not_valid_before(in_days(-10)).not_valid_after(in_days(days)))
+        for each in extensions:
+            builder = builder.add_extension(each, critical=False)
+        return builder.sign(self.key, hashes.SHA256())
 
-    def issue(self, name, days=90, address=None, rsa_bits=None, password=None):
+    def issue(self, name, days=90, address=None, rsa_bits=None, password=None, only_for=None):
+        """`only_for`: "SERVER_AUTH" or "CLIENT_AUTH"."""
         key = rsa.generate_private_key(65537, rsa_bits) if rsa_bits else ec.generate_private_key(ec.SECP256R1())
         names = [x509.DNSName(name)] + ([x509.IPAddress(ipaddress.ip_address(address))] if address else [])
-        certificate = self.sign(name, key, days, x509.SubjectAlternativeName(names))
+        uses = [x509.ExtendedKeyUsage([getattr(x509.oid.ExtendedKeyUsageOID, only_for)])] if only_for else []
+        certificate = self.sign(name, key, days, x509.SubjectAlternativeName(names), *uses)
         lock = serialization.BestAvailableEncryption(password) if password else serialization.NoEncryption()
         serial = certificate.serial_number
         return Identity(self.write(f"{serial}.pem", certificate.public_bytes(PEM) + self.chain),

@@ -82,6 +82,13 @@ class AnyNode(ShardsCase):
         self.assertEqual((days_left(), reloads("done")), ([5, 90, 200], [0, 0, 0]))
         replace(own[one].key, content_of(renewed.key))
         eventually(lambda: days_left() == [60, 90, 200], days_left)
+        # Open links would go on with these, and none be made again.
+        for unfit, why in ((authority.issue("node", only_for="SERVER_AUTH"), "as a client (uns"),
+                           (Authority(one.directory, "other").issue("node"), "as a server (unable to get"),
+                           (authority.issue("node", only_for="CLIENT_AUTH"), "as a server (uns")):
+            replace(own[one].certificate, content_of(unfit.certificate))
+            replace(own[one].key, content_of(unfit.key))
+            one.says(why)
         self.assertEqual((reloads("done"), reloads("failed")[1:]), ([1, 0, 0], [0, 0]))
 
     def test_kafkas_clients_are_told_one_address_for_a_node_whoever_is_asked(self):

@@ -486,12 +486,17 @@ class Refusing(ClusterCase):
         nodes = self.seeds()
         guest = self.node(4, self.seed_list)
         ours, other = (Authority(guest.directory, name) for name in ("nodes", "other"))
+        both = ours.write("both.pem", b"".join(pathlib.Path(each.certificate).read_bytes() for each in (ours, other)))
         for node in (*nodes, guest):
             identity = (other if node is guest else ours).issue("node")
             node.settings += [f"cluster.tls.certificate={identity.certificate}", f"cluster.tls.key={identity.key}",
-                              f"cluster.tls.ca={ours.certificate}"]
+                              f"cluster.tls.ca={both if node is guest else ours.certificate}"]
+        guest.settings += [f"tls.certificate={identity.certificate}", f"tls.key={identity.key}",
+                           f"tls.client_ca={other.certificate}",
+                           *(f"listeners.{name}.tls_port=0" for name in ("mqtt", "kafka", "amqp", "http"))]
         self.start(*nodes)
         guest.launch()
+        guest.says("a client with a certificate of CN=other can be a node")
         nodes[0].says("certificate is refused")
         guest.says("refuses this node's certificate")
         self.whole(*nodes)
