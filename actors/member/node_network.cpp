@@ -23,6 +23,18 @@ struct NodeListener final : Listener {
   void resume() override { tcp->resume(); }
 };
 
+/// The settings refuse only the same path. This does not stop the start, since a cluster may be running so.
+void warn_of_clients(const tls::Credentials& of_nodes, const TlsSettings& for_clients) {
+  if (!of_nodes.client_ca || for_clients.client_ca.empty()) return;
+  const auto loaded = tls::load_files(for_clients);
+  if (!loaded) return;  // the node says why
+  if (const auto common = tls::common_authority(*of_nodes.client_ca, *(*loaded)->credentials.client_ca))
+    log::warning("cluster",
+                 "a client with a certificate of {} can be a node, and so do anything: give cluster.tls.ca a root that "
+                 "tls.client_ca does not have",
+                 *common);
+}
+
 }  // namespace
 
 NodeNetwork::NodeNetwork(Loop& loop, const Settings& settings)
@@ -39,6 +51,7 @@ Result<std::unique_ptr<NodeNetwork>, std::string> NodeNetwork::open(Loop& loop, 
   if (network->files_.is_set()) {
     auto loaded = tls::load_files(network->files_);
     if (!loaded) return Unexpected{loaded.error()};
+    warn_of_clients((*loaded)->credentials, settings.tls);
     network->given_.emplace(loop, network->files_, network->metrics_, std::move(*loaded));
   } else if (const auto made = network->trust_.refresh({}, false, {}); !made) {
     return Unexpected{made.error()};

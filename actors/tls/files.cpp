@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "codecs/tls/authority.hpp"
 #include "config/config_list.hpp"
 
 namespace braid::tls {
@@ -72,6 +73,11 @@ Result<std::shared_ptr<const LoadedFiles>, std::string> load_files(const TlsSett
   if (known && known->credentials == *credentials) return known;
   auto context = Context::make(*credentials);
   if (!context) return Unexpected{context.error()};
+  // Links that are open go on, so this would show only when they have to be made again.
+  if (settings.is_between_nodes && credentials->client_ca)
+    for (const IdentityFiles& own : credentials->identities)
+      if (const auto fit = check_fit_for_nodes(own.certificate, *credentials->client_ca); !fit)
+        return Unexpected{fit.error()};
   return std::make_shared<const LoadedFiles>(LoadedFiles{std::move(*credentials), std::move(*context)});
 } catch (const std::bad_alloc&) {
   return Unexpected{"no memory"};

@@ -69,4 +69,38 @@ Result<IdentityFiles, std::string> issue_identity(const IdentityFiles& authority
   return make_identity(name, now_s - kClocksDifferS, now_s + lifetime_s, signer->front().get(), key->get());
 }
 
+Outcome<std::string> check_fit_for_nodes(const PemFile& certificate, const PemFile& authorities) {
+  const auto chain = parse_certificates(certificate), roots = parse_certificates(authorities);
+  if (!chain || !roots) return Unexpected{chain ? roots.error() : chain.error()};
+  const auto trusted = own(X509_STORE_new());
+  for (const auto& each : *roots)
+    if (X509_STORE_add_cert(trusted.get(), each.get()) != 1) throw std::bad_alloc();
+  const auto shown = own(sk_X509_new_null());
+  for (const auto& each : *chain)
+    if (sk_X509_push(shown.get(), each.get()) == 0) throw std::bad_alloc();
+  for (const char* end : {"server", "client"}) {
+    const auto check = own(X509_STORE_CTX_new());
+    if (X509_STORE_CTX_init(check.get(), trusted.get(), chain->front().get(), shown.get()) != 1 ||
+        X509_STORE_CTX_set_default(check.get(), (std::string("ssl_") + end).c_str()) != 1)
+      throw std::bad_alloc();
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+    const bool is_taken = X509_verify_cert(check.get()) == 1;
+    ERR_clear_error();
+    if (!is_taken)
+      return Unexpected{"by " + authorities.name + " other nodes would refuse " + certificate.name + " as a " + end +
+                        " (" + X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())) + ")"};
+  }
+  return ok;
+}
+
+std::optional<std::string> common_authority(const PemFile& one, const PemFile& other) {
+  const auto these = parse_certificates(one), those = parse_certificates(other);
+  if (!these || !those) return std::nullopt;
+  for (const auto& ours : *these)
+    for (const auto& theirs : *those)
+      if (ASN1_STRING_cmp(X509_get0_pubkey_bitstr(ours.get()), X509_get0_pubkey_bitstr(theirs.get())) == 0)
+        return subject_of(*ours);
+  return std::nullopt;
+}
+
 }  // namespace braid::tls

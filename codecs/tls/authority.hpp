@@ -15,4 +15,10 @@ Result<IdentityFiles, std::string> make_authority(const std::string& name);
 Result<IdentityFiles, std::string> issue_identity(const IdentityFiles& authority, const std::string& name,
                                                   std::int64_t now_s, std::int64_t lifetime_s);
 
+/// Of a certificate that an operator has given: whether a node with the same `authorities` would take it, at both ends
+/// of a connection. Its dates are not looked at.
+Outcome<std::string> check_fit_for_nodes(const PemFile& certificate, const PemFile& authorities);
+/// The subject of an authority whose key is in both files.
+std::optional<std::string> common_authority(const PemFile& one, const PemFile& other);
+
 }  // namespace braid::tls

@@ -20,6 +20,9 @@ struct Free {
   void operator()(X509* certificate) const { X509_free(certificate); }
   void operator()(X509_CRL* list) const { X509_CRL_free(list); }
   void operator()(X509_STORE* store) const { X509_STORE_free(store); }
+  void operator()(X509_STORE_CTX* check) const { X509_STORE_CTX_free(check); }
+  /// Not what is in it.
+  void operator()(STACK_OF(X509) * list) const { sk_X509_free(list); }
 };
 template <class T>
 using Owned = std::unique_ptr<T, Free>;
