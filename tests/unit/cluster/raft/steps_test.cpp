@@ -109,6 +109,12 @@ TEST_CASE("a new replica does not answer for its former incarnation, and does no
   CHECK_FALSE(voters_named("abc").changed_by(MemberChange::add_learner, reborn));
 }
 
+TEST_CASE("a voter becomes a learner in one change, unless it is the last", "[raft]") {
+  CHECK(voters_named("abc").changed_by(MemberChange::add_learner, named('c')) ==
+        Membership{{named('a'), named('b')}, {named('c')}});
+  CHECK_FALSE(voters_named("a").changed_by(MemberChange::add_learner, named('a')));
+}
+
 TEST_CASE("the sync of a truncated entry does not acknowledge the one in its place", "[raft]") {
   Stepped a;
   a.hears('b', 3, append_after(at(1, 1), {at(3, 2), at(3, 3)}));
