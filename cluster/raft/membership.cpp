@@ -25,6 +25,8 @@ std::optional<Membership> Membership::changed_by(MemberChange change, ReplicaId 
   Membership changed = *this;
   switch (change) {
     case MemberChange::add_learner:
+      // A voter stays as one. To remove and add it would be two changes, and between them it would be no member.
+      std::erase(changed.voters, id);
       changed.learners.push_back(id);
       break;
     case MemberChange::promote:
