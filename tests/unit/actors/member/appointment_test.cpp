@@ -107,6 +107,12 @@ TEST_CASE("replicas move one at a time, each added before another goes, and the 
       row.card.traits.rack = std::string(1, "aaaabc"[row.card.replica.node.value - 1]);
     expected = nodes_of({1, 5, 6});
   }
+  SECTION("evenly, where they are more than the racks") {
+    for (auto& row : catalog.roster.rows)
+      row.card.traits.rack = std::string(1, "aaabcc"[row.card.replica.node.value - 1]);
+    replicas = 5;
+    expected = nodes_of({1, 2, 4, 5, 6});
+  }
   SECTION("to nodes with the role") {
     for (const std::size_t row : {1, 3}) catalog.roster.rows[row].card.traits.is_journal = false;
     expected = nodes_of({1, 3, 5});

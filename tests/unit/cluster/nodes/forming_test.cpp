@@ -124,6 +124,52 @@ TEST_CASE_METHOD(ThreeNodes, "all nodes follow the catalog and three or five vot
   }
 }
 
+TEST_CASE_METHOD(ThreeNodes, "votes move into all racks, and the catalog outlives any of them", "[nodes]") {
+  const std::string racks = GENERATE("aaabbcc", "aaabc");
+  const bool are_named_later = GENERATE(false, true);
+  while (machines.size() < racks.size()) add_machine();
+  const auto rack_of = [&](const Machine& machine) { return racks.substr(machine.options.node.value - 1, 1); };
+  // Of five that may vote all would.
+  n3.options.traits.is_meta = racks.size() > 5;
+  const auto all_vote_as = [&](std::string_view crowds) {
+    std::map<char, char> votes;
+    for (const ReplicaId id : n1.status.members.voters)
+      ++votes.try_emplace(racks[id.node.value - 1], '0').first->second;
+    std::string found;
+    for (const auto& [rack, count] : votes) found += count;
+    std::ranges::sort(found);
+    return found == crowds;
+  };
+  for (auto& machine : machines)
+    if (!are_named_later) machine.options.traits.rack = rack_of(machine);
+  for (auto& machine : machines) {
+    start(machine);
+    run_for(1000);
+  }
+  const Term term = n1.status.term;
+  for (auto& machine : machines) {
+    if (!are_named_later) break;
+    crash(machine);
+    machine.options.traits.rack = rack_of(machine);
+    start(machine);
+    run_for(3000);
+  }
+  REQUIRE(run_until([&] { return all_vote_as(racks.size() > 5 ? "122" : "111"); }));
+  if (!are_named_later) CHECK(n1.status.term == term);
+  run_for(1000);
+  const raft::Membership settled = n1.status.members;
+
+  for (const std::string lost : {"a", "b", "c"}) {
+    for (auto& machine : machines)
+      if (rack_of(machine) == lost) crash(machine);
+    run_for(3000);
+    CHECK(await(create_topic(lost == "a" ? machines.back() : n1)) == Errc::none);
+    start_all();
+    run_for(2000);
+    CHECK(n1.status.members == settled);
+  }
+}
+
 TEST_CASE_METHOD(ThreeNodes, "a new node takes the place of one that is removed, dead or leading", "[nodes]") {
   const auto [old, other, third] = form();
   if (GENERATE(false, true)) crash(*old);
