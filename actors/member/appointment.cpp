@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/member/appointment.hpp"
 
+#include "cluster/nodes/steering.hpp"
+
 namespace braid::member {
 namespace {
 
@@ -37,16 +39,16 @@ std::vector<NodeId> final_keepers(const Situation& now) {
                       !is_in_reach(now, it), !noted.keeps_any(it),
                       !now.catalog.members.is_voter(roster.card_of(it)->replica), it);
   });
-  const auto rack_of = [&](NodeId node) { return roster.card_of(node) ? roster.card_of(node)->traits.rack : ""; };
   const auto take_if = [&](const auto& is_fit) {
     for (const NodeId node : nodes)
       if (chosen.size() < now.replicas && std::ranges::count(chosen, node) == 0 && is_fit(node)) chosen.push_back(node);
   };
   take_if([&](NodeId node) { return !now.wishes.replicas.empty() && is_welcome_to_lead(now, node); });
-  take_if([&](NodeId node) {
-    return !now.wishes.drained.contains(node) && (noted.copies.contains(node) || is_in_reach(now, node)) &&
-           std::ranges::count(chosen, rack_of(node), rack_of) == 0;
+  std::vector<NodeId> ready = nodes;
+  std::erase_if(ready, [&](NodeId node) {
+    return now.wishes.drained.contains(node) || !(noted.copies.contains(node) || is_in_reach(now, node));
   });
+  chosen = cluster::spread_over_racks(roster, chosen, ready, now.replicas);
   take_if([](NodeId) { return true; });
   // Nor does a node that has given up the role leave fewer than can lose one.
   for (const NodeId node : noted.copies)

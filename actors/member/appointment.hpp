@@ -52,9 +52,9 @@ bool is_only_copy_gone(const cluster::Roster& roster, const cluster::DataNode& n
 std::optional<cluster::DataNode> as_follower_knows(std::optional<cluster::DataNode> noted, NodeId own,
                                                    const std::optional<cluster::LaneStatus>& lanes);
 
-/// Who is to keep the shards next. In the end: the data node, those that were wished, one in each further rack, those
-/// that have them, and drained ones only for want of others. On the way a node is added to all shards before one is
-/// taken from any, so that there are always enough that have all.
+/// Who is to keep the shards next. In the end: the data node, those that were wished, those of the racks that have the
+/// fewest, those that have them, and drained ones only for want of others. On the way a node is added to all shards
+/// before one is taken from any, so that there are always enough that have all.
 std::set<NodeId> choose_keepers(const Situation& now);
 
 /// Whether the shards can go on as they are among the cluster's nodes, but for that one.

@@ -103,6 +103,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     look_soon();
     absences_.watch(status_, status, noted_, loop().now_ms());
     status_ = status;
+    if (replica_) replica_->note_drained(wishes_.drained);
     show_and_order();
     if (status.phase == cluster::Phase::stopped) end(status.sentence);
   }

@@ -32,6 +32,8 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void tell_ended_lease(std::optional<NodeId> node) {
     if (std::exchange(context_.ended_lease, node) != node) wake();
   }
+  /// They may be switched off at any time, so no vote is moved to them.
+  void note_drained(const std::set<NodeId>& nodes) { context_.drained = nodes; }
   /// Before it is closed, so that nobody has to miss a leader first. True while it is passing the lead on.
   bool make_way() {
     wake();

@@ -24,6 +24,7 @@ struct ReplicaContext {
   std::optional<ReplicaId> late_witness{};  ///< who has told it that it is a copy, when a majority had taken it in
   LastPulses pulses{};
   std::optional<NodeId> ended_lease{};  ///< for the own pulses
+  std::set<NodeId> drained{};           ///< as the catalog's facts have it, which only the host reads
 };
 
 }  // namespace braid::cluster

@@ -157,9 +157,18 @@ void RaftHost::steer_members() {
     if (id == context_.own.replica) return true;
     return mesh_.reaches(id) && replica_.leadership()->followers().at(id).is_alive(context_.options.limits);
   };
-  const std::size_t voters = voters_among(roster().with_role(&Traits::is_meta).size());
-  for (const auto& step : steps_towards(roster(), voters, replica_.log().members(), is_alive))
+  const raft::Membership& members = replica_.log().members();
+  const auto steps = steps_of_catalog(roster(), members, context_.own.replica, context_.drained, is_alive);
+  for (const auto& step : steps)
     if (replica_.change_members(step.change, step.replica)) return;
+  if (!steps.empty()) return;
+  // No problem for /healthz: with two racks it cannot be otherwise.
+  if (const auto rack = indispensable_rack(roster(), members); std::exchange(warned_of_rack_, rack) != rack && rack)
+    log::warning(
+        "cluster",
+        "the cluster stops if rack \"{}\" fails, which has half of the catalog's voters or more: too few nodes "
+        "of other racks can vote",
+        *rack);
 }
 
 }  // namespace braid::cluster

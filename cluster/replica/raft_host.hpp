@@ -52,6 +52,7 @@ class RaftHost {
   std::map<ReplicaId, Ticket> appended_;
   std::set<ReplicaId> reached_;  ///< at the last tick
   RaftIndex last_enrolment_;
+  std::optional<std::string> warned_of_rack_;
 };
 
 }  // namespace braid::cluster

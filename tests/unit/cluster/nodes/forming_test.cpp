@@ -1,10 +1,99 @@
 // Braid, Apache-2.0.
 //
 // How a cluster forms, grows and shrinks, and whom it refuses.
+#include "cluster/nodes/steering.hpp"
 #include "persistence/catalog/disk_vfs.hpp"
 #include "story.hpp"
 
 namespace braid::cluster::test {
+namespace {
+
+/// A letter for each node, from node 0 on: its rack, a capital if it votes.
+struct Seating {
+  explicit Seating(std::string_view letters) {
+    for (const char letter : letters) {
+      const ReplicaId id{NodeId{static_cast<std::int32_t>(roster.rows.size())}, 1};
+      roster.rows.push_back({{id, {}, {}, {.rack = std::string(1, static_cast<char>(std::tolower(letter)))}}});
+      (std::isupper(letter) ? members.voters : members.learners).push_back(id);
+    }
+    leader = members.voters.front();
+  }
+
+  /// The letters behind each step, until there is none.
+  std::string moves() {
+    const auto is_alive = [&](ReplicaId id) { return !down.contains(id.node); };
+    std::string all;
+    while (all.size() < 200) {
+      const auto steps = steps_of_catalog(roster, members, leader, drained, is_alive);
+      if (steps.empty()) break;
+      members = members.changed_by(steps.front().change, steps.front().replica).value();
+      if (!all.empty()) all += ' ';
+      for (const RosterRow& row : roster.rows) {
+        const char rack = row.card.traits.rack.front();
+        const ReplicaId id = row.card.replica;
+        all += members.is_voter(id) ? static_cast<char>(std::toupper(rack)) : members.is_learner(id) ? rack : '-';
+      }
+    }
+    return all;
+  }
+
+  Roster roster;
+  raft::Membership members;
+  ReplicaId leader;
+  std::set<NodeId> down, drained;
+};
+
+}  // namespace
+
+TEST_CASE("a vote is given in another rack before one is taken, until the racks are even", "[nodes]") {
+  CHECK(Seating("AAAb").moves() == "AAAB AAaB");
+  CHECK(Seating("AABc").moves() == "AABC AaBC");
+  CHECK(Seating("AAAAAbbc").moves() == "AAAAABbc AAAAaBbc AAAAaBbC AAAaaBbC AAAaaBBC AAaaaBBC");
+  CHECK(Seating("AAAabc").moves() == "AAAaBc AAAaBC");
+  for (const char* even : {"AAAa", "AAAA", "AB", "Ab", "AABb", "ABCd", "AABBCc", "AAABC"})
+    CHECK(Seating(even).moves() == "");
+}
+
+TEST_CASE("votes move between racks with regard to the leader, failures, drains, roles and removals", "[nodes]") {
+  Seating it("AABc");
+  const auto expect = [&](const char* moves) { CHECK(it.moves() == moves); };
+  SECTION("the leader keeps its vote") {
+    it.leader = it.members.voters[1];
+    expect("AABC aABC");
+  }
+  SECTION("none begins while the learner or a voter is down") {
+    it.down = {NodeId{GENERATE(1, 2, 3)}};
+    expect("");
+  }
+  SECTION("one that has begun ends, at the cost of who is down or drained") {
+    it = Seating("AAAB");
+    (GENERATE(false, true) ? it.down : it.drained) = {NodeId{1}};
+    expect("AaAB");
+  }
+  SECTION("none goes to a drained node") {
+    it.drained = {NodeId{3}};
+    expect("");
+  }
+  SECTION("nor to one without the role") {
+    it.roster.rows[3].card.traits.is_meta = false;
+    expect("");
+  }
+  SECTION("a voter that is removed is followed in its rack, by one that is not drained") {
+    it = Seating("AABBCaccc");
+    it.roster.rows[4].standing = Standing::removed;
+    it.drained = {NodeId{6}};
+    expect("AABBCacCc AABB-acCc");
+  }
+}
+
+TEST_CASE("a rack is indispensable that has half of the voters, where there is another", "[nodes]") {
+  const auto rack_of = [](const char* letters) {
+    const Seating it(letters);
+    return indispensable_rack(it.roster, it.members).value_or("none");
+  };
+  for (const char* letters : {"BAA", "AAAb", "BCAA", "AAABC"}) CHECK(rack_of(letters) == "a");
+  for (const char* letters : {"AAA", "Ab", "ABC", "AABBC"}) CHECK(rack_of(letters) == "none");
+}
 
 TEST_CASE_METHOD(ThreeNodes, "nodes that start minutes apart say whom they wait for and form one cluster", "[nodes]") {
   std::array order{0u, 1u, 2u};
