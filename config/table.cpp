@@ -46,7 +46,7 @@ void add_node(std::vector<Setting>& t) {
   t.back().default_text = "`auto`: one per core that it may run on";
   t.push_back(with_default_text(
       row<std::string>("node.rack", SettingKind::text, BRAID_FIELD(rack),
-                       "Its rack or zone. The replicas of the shards are in as many of them as there are."),
+                       "Its rack or zone. The shards' replicas and the catalog's voters are spread over them."),
       "none"));
   t.push_back(row<std::string>("node.roles", SettingKind::text, BRAID_FIELD(roles),
                                "What it does in a cluster: `broker` has ports for MQTT and AMQP, `journal` keeps the "
