@@ -136,8 +136,8 @@ class Kafka(PeerCase):
         (value, reason), = self.dead_letters(name, 1)
         self.assertEqual(value, b"x" * 5000)
         self.assertIn("too large", reason)
-        name = self.connector("kafka", self.port, name="parts", topic=far, key="d-${payload.id}", **{"from.topics": "orders"})
-        self.assertEqual(self.drained(name)["messages"], 0)
+        name = self.connector("kafka", self.port, name="keyless", topic=far, key="${key}", compression="none", **{"from.topics": "orders"})
+        self.assertEqual(self.drained(name)["messages"], 2)
 
     def test_a_source_takes_what_is_committed_from_its_start_on_and_finds_new_partitions(self):
         far = self.far_topic()

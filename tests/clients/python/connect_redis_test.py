@@ -86,6 +86,8 @@ class Sink(DatabaseCase):
         rows = [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, None, 2**63 - 1)] + ['{"n": 1}']
         self.sink("wide", rows, into="hash", key="h:${payload.id}${coalesce(payload.more, '')}")
         self.assertEqual(self.ask("KEYS", "*"), [f"h:{2**63 - 1}"])
+        self.sink("added", ["{}", "{}"], into="list", key="l:${payload.id}")  # there none takes another's place
+        self.assertEqual(self.ask("LRANGE", "l:", "0", "-1"), ["{}", "{}"])
 
     def test_a_key_of_another_type_gets_no_end_and_is_not_deleted(self):
         self.ask("SET", "taken", "x")
