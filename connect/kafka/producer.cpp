@@ -2,7 +2,6 @@
 //
 // The sink: an idempotent producer that waits for all replicas. What the library sends again is there once; what
 // another producer sends again, after `timeout` or a restart, may be there twice.
-#include "connect/database/values.hpp"
 #include "connect/kafka/client.hpp"
 #include "model/names.hpp"
 
@@ -82,7 +81,6 @@ class Producer final : public Sink {
     const ItemView view(item);
     sent.topic = topic_.text(view);
     if (!is_valid_topic_name(sent.topic)) throw Refused("'" + sent.topic.substr(0, 300) + "' is no name of a topic");
-    if (key_) database::expect_own_key(*key_, view);
     const std::optional<std::string> key = key_ ? key_->text(view) : item.key;
     rd_kafka_headers_t* const headers = rd().rd_kafka_headers_new(item.headers.size());
     for (const auto& [name, value] : item.headers)

@@ -30,8 +30,12 @@ class Commands {
     const std::string key = key_.text(view);
     if (key.empty()) throw Refused("its key in Redis would be empty");
     if (!positions_.empty() && key.starts_with(positions_)) throw Refused("its key in Redis is that of a position");
-    database::expect_own_key(key_, view);
-    if (!item.value && (into_ == "hash" || into_ == "string")) return {{"DEL", key}};
+    if (into_ == "hash" || into_ == "string") {
+      database::expect_own_key(key_, view);
+      if (!item.value) return {{"DEL", key}};
+    } else {
+      for (const Json& part : key_.placeholders(view)) database::expect_exact_key(part);
+    }
     std::vector<Command> commands{writing(key, view)};
     if (into_ == "list" && max_length_ > 0) commands.push_back({"LTRIM", key, std::to_string(-max_length_), "-1"});
     if (ttl_ms_ > 0) commands.push_back({"PEXPIRE", key, std::to_string(ttl_ms_)});
