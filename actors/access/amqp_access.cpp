@@ -323,12 +323,14 @@ bool Access::check_exchange(std::string_view exchange, std::string_view key, con
   }
   if (properties.has(PropertyFlag::headers) && !need_further_ways(exchange, properties)) return false;
   // When it has waited or died there is nobody to ask.
+  const bool waits = delay_ms(properties) > 0;
+  if (!waits && (vhost_name_ != default_vhost || !vhost_->has_queue_keeping_keys())) return true;
   const auto from = vhost_->topology().find_exchange(exchange);
   if (!from) return true;
   const Publication publication{key, properties};
   const Routed routed =
       without_own_stream(services_, *vhost_, key, vhost_->topology().route_after_delay(*from, publication));
-  return (delay_ms(properties) == 0 || check_routed(publication, routed)) && need_dead_ends(publication, routed);
+  return (!waits || check_routed(publication, routed)) && need_dead_ends(publication, routed);
 }
 
 bool Access::need_further_ways(std::string_view exchange, const BasicProperties& properties) {

@@ -73,8 +73,9 @@ namespace {
 /// Changes of what is in one virtual host.
 class Applier {
  public:
-  Applier(Vhost& topology, std::vector<QueuePlace>& places, std::array<PolicyMap, 2>& policies)
-      : topology_(topology), places_(places), policies_(policies) {}
+  Applier(Vhost& topology, std::vector<QueuePlace>& places, std::array<PolicyMap, 2>& policies,
+          std::size_t& keeping_keys)
+      : topology_(topology), places_(places), policies_(policies), keeping_keys_(keeping_keys) {}
 
   Refusal operator()(const DefineExchange& change) {
     return topology_.declare_exchange({.name = change.name,
@@ -100,12 +101,12 @@ class Applier {
     const bool durable = change.place.durable && change.place.exclusive_to == ConnectionNumber::none;
     const auto number = static_cast<std::size_t>(topology_.add_queue(change.name, durable, change.place.exclusive_to));
     if (number >= places_.size()) places_.resize(number + 1);
-    places_[number] = change.place;
+    set_place(number, change.place);
     return {};
   }
   Refusal operator()(const RemoveQueue& change) {
     if (const auto number = topology_.find_queue(change.name)) {
-      places_[static_cast<std::size_t>(*number)] = {};
+      set_place(static_cast<std::size_t>(*number), {});
       topology_.remove_queue(*number);
     }
     return {};
@@ -123,8 +124,11 @@ class Applier {
                                                    change.name + "' in vhost '" + change.vhost + "'"};
   }
   Refusal operator()(const SetQueueRules& change) {
-    if (const auto number = topology_.find_queue(change.name))
-      places_[static_cast<std::size_t>(*number)].rules = change.rules;
+    if (const auto number = topology_.find_queue(change.name)) {
+      QueuePlace place = places_[static_cast<std::size_t>(*number)];
+      place.rules = change.rules;
+      set_place(static_cast<std::size_t>(*number), std::move(place));
+    }
     return {};
   }
   Refusal operator()(const SetAlternateExchange& change) {
@@ -142,9 +146,20 @@ class Applier {
   }
 
  private:
+  void set_place(std::size_t number, QueuePlace place) {
+    const auto keeps_keys = [](const QueuePlace& each) {
+      const auto target = dead_letter_target(each);
+      return target && !target->routing_key;
+    };
+    if (keeps_keys(places_[number])) --keeping_keys_;
+    if (keeps_keys(place)) ++keeping_keys_;
+    places_[number] = std::move(place);
+  }
+
   Vhost& topology_;
   std::vector<QueuePlace>& places_;
   std::array<PolicyMap, 2>& policies_;
+  std::size_t& keeping_keys_;
 };
 
 }  // namespace
@@ -169,7 +184,7 @@ Refusal VhostDirectory::apply(const DefinitionChange& change) {
           using What = std::decay_t<decltype(what)>;
           if constexpr (std::is_same_v<What, DefinePolicy> || std::is_same_v<What, DropPolicy>)
             ++view->policies_version_;
-          return Applier(view->topology_, view->places_, view->policies_)(what);
+          return Applier(view->topology_, view->places_, view->policies_, view->queues_keeping_keys_)(what);
         }
         return {};
       },

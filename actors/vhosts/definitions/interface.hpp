@@ -98,6 +98,8 @@ class VhostView {
     const auto number = topology_.find_queue(name);
     return number ? &place(*number) : nullptr;
   }
+  /// Whether the dead letters of any queue go on under the keys that their publisher gave them.
+  bool has_queue_keeping_keys() const { return queues_keeping_keys_ != 0; }
   /// `each(name, place)`
   template <class Each>
   void for_each_queue(Each&& each) const {
@@ -126,6 +128,7 @@ class VhostView {
   std::shared_ptr<const DefineVhost> definition_;
   std::vector<QueuePlace> places_;     ///< by QueueNumber
   std::array<PolicyMap, 2> policies_;  ///< those of operators are the second
+  std::size_t queues_keeping_keys_ = 0;
   std::uint64_t version_ = 1, policies_version_ = 1;
   bool deleted_ = false;
 };
