@@ -19,7 +19,7 @@ namespace {
 constexpr std::string_view kDefaultExchange = "amq.default", kUnnamedQueue = "amq.gen-AAAAAAAAAAAAAAAAAAAAAA";
 /// Of the bindings behind an exchange, which are looked at in one turn. More count as leading to every topic.
 constexpr std::size_t kMostBindingsAhead = 100'000;
-/// Keys and queues on the ways of one message's dead letters. More count as leading to amq.topic.
+/// Of all routes that one message's dead letters may take. More count as leading to amq.topic.
 constexpr std::size_t kMostStepsOfDead = 20'000;
 /// Of "CC" and "BCC", since every rule with a pattern is tried on each. At amq.topic those of names and topics too.
 constexpr std::size_t kMostKeys = 1000, kMostKeysAtBridge = 32;
@@ -190,10 +190,9 @@ bool Access::need_dead_ends(const Publication& publication, const Routed& routed
     const ExchangeNumber way = ahead.back();
     ahead.pop_back();
     const Routed onward = topology.route_after_delay(way, publication);
-    all_further_keys(publication.properties, [&steps](std::string_view) { return ++steps, true; });
     // By the default exchange no dead letter gets into the broker's own queue.
     const bool is_bridged = !topology.exchange_name(way).empty() && std::ranges::any_of(onward.queues, is_carried);
-    if (is_bridged || (steps += 1 + onward.queues.size()) > kMostStepsOfDead) return need_key_names(publication);
+    if (is_bridged || (steps += onward.steps) > kMostStepsOfDead) return need_key_names(publication);
     note_ways(onward);
   }
   return true;

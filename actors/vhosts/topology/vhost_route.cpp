@@ -77,6 +77,7 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
   pending_.assign(1, from);
   exchange(from).visited = publish_;
   collect_keys(publication);
+  std::size_t steps = 0;
   for (bool first = true; !pending_.empty(); first = false) {
     const ExchangeNumber number = pending_.back();
     pending_.pop_back();
@@ -86,9 +87,10 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
       continue;
     }
     route_through(at, number, publication, first && publication.by_first_word);
+    steps += routing_keys_.size() + found_;
   }
   keys_.end_matches();
-  return {routed_, delayed_};
+  return {routed_, delayed_, steps};
 }
 
 Routed Vhost::leave_out(QueueNumber number) {

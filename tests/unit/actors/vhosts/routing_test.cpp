@@ -148,6 +148,8 @@ TEST_CASE_METHOD(Fixture, "a queue gets one copy however many ways lead to it, a
   bind("q", "c", "k.#");
   bind("q", "c", "*");
   CHECK(route("a", "k") == "q");
+  const BasicProperties none;
+  CHECK(vhost.route(*vhost.publishable("a"), {"k", none}).steps == 3 + 8);  // each exchange and each binding once
   CHECK(route("c", "k.l") == "q");
   CHECK(route("c", "l.k") == "");
 }
