@@ -290,6 +290,21 @@ class AnyNode(ShardsCase):
 
         self.assertTrue(any(is_answered() for _ in range(3)), "it waits for a second: a machine may stall, but not each time")
 
+    def test_a_node_that_is_drained_or_stops_lets_its_clients_go_as_a_single_one_does(self):
+        one, two, three = self.formed("node.loops=1", "cluster.spread_leaders=false")
+        own = amqp_channel(one)
+        own.queue_declare("once", durable=True, arguments={"x-queue-type": "quorum", "x-delivery-limit": 0})
+        own.basic_publish("", "once", b"kept", PERSISTENT)
+        for entrance, end in ((two, lambda: one.braid("node", "drain", two.id, "-y")), (three, three.process.terminate)):
+            device, holder = Mqtt(entrance.ports["mqtt"]), amqp_channel(entrance)
+            self.assertEqual(eventually(lambda: holder.basic_get("once")[2]), b"kept")
+            end()
+            self.assertEqual(device.ends.get(timeout=PATIENCE_S), 0x8B)  # server shutting down
+            with self.assertRaisesRegex(pika.exceptions.ConnectionClosedByBroker, "320"):
+                holder.connection.sleep(PATIENCE_S)
+        self.assertEqual(three.process.wait(PATIENCE_S), 0)
+        self.assertEqual(eventually(lambda: own.basic_get("once")[2]), b"kept")
+
     def tries_to_connect(self, node):
         try:
             return raw_mqtt(node)
