@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "model/receive_buffer.hpp"
+#include "runtime/drain_session.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/stream.hpp"
 
@@ -50,6 +51,7 @@ class ConnectionActor : public Pinned<Base>, private StreamHandler {
   void on_drained() final {
     this->enter([&] { drained(); });
   }
+  void on_asked_to_end() final { tell_from_outside(caf::actor_cast<caf::actor>(this->ctrl()), DrainSession{}); }
   void on_closed(CloseReason reason) final {
     this->enter([&] { closed(std::move(reason)); });
   }

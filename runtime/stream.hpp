@@ -62,6 +62,9 @@ class StreamHandler {
   virtual void on_read(ReceiveBuffer& received) = 0;
   /// unsent_bytes() had passed the high mark and has fallen to the low mark.
   virtual void on_drained() = 0;
+  /// The node that has the socket (Stream::is_relayed) stops or is drained: the session is to end as if its own node
+  /// did. Once at most, also while reading is paused.
+  virtual void on_asked_to_end() {}
   /// The last callback, exactly once. The stream may be destroyed in it.
   virtual void on_closed(CloseReason reason) = 0;
 

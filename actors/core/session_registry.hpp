@@ -9,12 +9,10 @@
 #include <map>
 #include <utility>
 
-#include "runtime/spelling.hpp"
+#include "runtime/drain_session.hpp"
 
 namespace braid {
 
-/// To a session: take nothing new, finish what is in flight, close.
-struct DrainSession {};
 using DrainTarget = caf::typed_actor<caf::reacts_to<DrainSession>>;
 
 class ConnectedClient;
@@ -51,5 +49,3 @@ class SessionRegistry {
 };
 
 }  // namespace braid
-
-BRAID_MESSAGE(braid::DrainSession)

@@ -99,6 +99,9 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     pause_or_resume();
     if (handler_) handler_->on_drained();
   }
+  void on_asked_to_end() override {
+    if (handler_) handler_->on_asked_to_end();
+  }
   void on_closed(CloseReason reason) override {
     const auto alive = shared_from_this();
     phase_ = Phase::ended;

@@ -42,12 +42,18 @@ std::optional<NodeId> Relay::find_target() const {
   return cluster::still_serves(*link_.status(), served_last) ? std::optional(served_last.node) : std::nullopt;
 }
 
+Trunk* Relay::find_outgoing() const {
+  const auto found = trunks_.find(outgoing_);
+  return found == trunks_.end() ? nullptr : found->second.get();
+}
+
 Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin, bool is_briefed) {
   if (std::string why = refusal(); !why.empty()) return Unexpected{std::move(why)};
   const auto target = find_target();
   if (!target) return std::unique_ptr<Stream>();
-  if (outgoing_.first != *target || !trunks_.contains(outgoing_) || trunks_.at(outgoing_)->is_over()) {
-    if (trunks_.contains(outgoing_)) trunks_.at(outgoing_)->end();
+  Trunk* const before = find_outgoing();
+  if (!before || outgoing_.first != *target || before->is_over() || before->winds_up()) {
+    if (before && !before->winds_up()) before->end();
     outgoing_ = {*target, services_.loop.random()};
     add_trunk(*target, {outgoing_.second, services_.loop.index().value, true});
   }
@@ -121,16 +127,19 @@ void Relay::accept(std::string listener, std::unique_ptr<Stream> stream) {
 
 void Relay::stop() {
   last_words_until_ms_ = services_.loop.now_ms() + last_words_ms;
+  if (Trunk* const outgoing = find_outgoing()) outgoing->wind_up();
 }
 
 void Relay::tick() {
   const auto status = link_.status();
   const bool is_late = last_words_until_ms_ && services_.loop.now_ms() >= *last_words_until_ms_;
+  const auto target = find_target();  // first: a drain that comes between the two is not to look like a loss
+  if (Trunk* const outgoing = find_outgoing(); outgoing && !refusal().empty()) outgoing->wind_up();
   for (const auto& [route, trunk] : trunks_) {
-    const bool is_wanted = route == outgoing_ && !last_words_until_ms_
-                               ? !trunk->is_empty() && route.first == find_target()
-                               : status->replica.peers.contains(route.first);
-    is_wanted && !is_late ? trunk->tick() : trunk->end();
+    const bool is_wanted = route == outgoing_ && !trunk->winds_up()
+                               ? !trunk->is_empty() && route.first == target
+                               : status->replica.peers.contains(route.first) && (!is_late || trunk->winds_up());
+    is_wanted ? trunk->tick() : trunk->end();
   }
   std::erase_if(trunks_, [](const auto& each) { return each.second->is_over(); });
   is_ticking_ = !trunks_.empty();

@@ -40,7 +40,7 @@ class Relay {
   /// Before the node gets residents: an understudy's subscriptions would take messages, and exclusive filters, from the
   /// session that it stands for. None steps in any more, and `gone` is called when those that have are ended.
   void dismiss_understudies(std::function<void()> gone);
-  /// Takes no more, and gives those that it has a moment for their last words.
+  /// Takes no more, has the data node end the sessions of its clients, and gives all a moment for their last words.
   void stop();
 
   // For its splices.
@@ -58,6 +58,7 @@ class Relay {
   using Route = std::pair<NodeId, std::uint64_t>;  ///< the other end, and the trunk's id
 
   std::string refusal() const;
+  Trunk* find_outgoing() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
   void accept(std::string listener, std::unique_ptr<Stream> stream);
   void tick();

@@ -33,7 +33,8 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
     stream().pause_reading();
     next_look_ = after(0, [this, until_ms = loop().now_ms() + longest_wait_ms] { look(until_ms); });
     return {[this](const DrainSession&) {
-      if (!awaits_answer_) quit();
+      // Its session has the last word (Trunk::wind_up). Told a second time, the node waits no more.
+      if (!strand_ || std::exchange(is_draining_, true)) quit();
     }};
   }
   void on_exit() override {
@@ -75,7 +76,6 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   };
 
   void pass_back(ReceiveBuffer& buffer) {
-    awaits_answer_ = false;
     if (!understudy_)
       stream().write(buffer.take(buffer.size()));
     else if (!briefings_.read(buffer, stream()))
@@ -136,7 +136,6 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   void join(std::unique_ptr<Stream> strand) {
     LogServices& services = relay_.services();
     strand_ = std::move(strand);
-    awaits_answer_ = listener_ == "relayed http";
     ++services.metrics.relayed_connections;
     strand_->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
     for (Stream* side : {&stream(), strand_.get()}) side->set_marks(splice_low_mark, splice_high_mark);
@@ -151,8 +150,7 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   BriefingReader briefings_;
   KeptMemory kept_;
   std::size_t passed_bytes_ = 0;  ///< of those that the client's buffer still has
-  /// To its one request of the admin port. A stop waits for that as long as the trunk lasts (Relay::stop).
-  bool awaits_answer_ = false;
+  bool is_draining_ = false;
   FarSide far_side_{*this};
   std::unique_ptr<Stream> strand_;
   Timer next_look_;

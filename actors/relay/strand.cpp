@@ -169,6 +169,7 @@ void Strand::take_turn() {
     fill_received();
     handler_->on_read(received_);
   }
+  if (handler_ && std::exchange(is_asked_to_end_, false)) handler_->on_asked_to_end();
   if (owed_bytes_ >= least_credit_bytes) wake();
   if (is_above_mark_ && outbox_.bytes() <= low_mark_ && own_end_ == End::none) {
     is_above_mark_ = false;
@@ -203,6 +204,11 @@ void Strand::hear(const cluster::StrandStep& step) {
   if (step.credit_bytes > 0 && outbox_.bytes() > 0) wake();
   if (step.end == End::closed) leave_trunk({CloseReason::Kind::peer_closed, 0});
   if (step.end == End::aborted) break_off();
+}
+
+void Strand::ask_to_end() {
+  is_asked_to_end_ = true;
+  request_turn();
 }
 
 void Strand::break_off() {

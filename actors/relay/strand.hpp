@@ -24,6 +24,8 @@ class Strand : public std::enable_shared_from_this<Strand> {
   std::unique_ptr<Stream> stream();
 
   void hear(const cluster::StrandStep& step);
+  /// Its entrance lets it go. The owner hears of it behind what has arrived, or at once if it does not read.
+  void ask_to_end();
   /// The trunk has ended. What has arrived is still offered.
   void break_off();
   /// With `most_bytes` of data at most. If there is more, it wakes again.
@@ -65,7 +67,8 @@ class Strand : public std::enable_shared_from_this<Strand> {
   TimerId deadline_;
   bool opens_;
   bool is_paused_ = false, offers_again_ = false, is_above_mark_ = false, is_awake_ = false, has_turn_ = false;
-  bool is_held_ = false;  ///< it gets a turn when its loop reads again
+  bool is_held_ = false;          ///< it gets a turn when its loop reads again
+  bool is_asked_to_end_ = false;  ///< and no handler has been told yet
 };
 
 }  // namespace braid::relay

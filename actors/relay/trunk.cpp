@@ -10,6 +10,8 @@ constexpr std::size_t bundle_bytes = 64 << 10, bundle_steps = 128, step_bytes = 
 constexpr std::uint64_t bundles_under_way = 32, confirm_after_bundles = 8;
 /// The cluster misses a node sooner. This is for a loop that stands still, and for a last bundle that was lost.
 constexpr std::int64_t sign_of_life_ms = 1000, longest_silence_ms = 10'000;
+/// For a commit that a session waits for, and its last words.
+constexpr std::int64_t winding_up_ms = 2000;
 
 }  // namespace
 
@@ -42,6 +44,8 @@ void Trunk::hear(const cluster::Bundle& bundle) {
     found->second->hear(step);
     if (found->second->is_over()) strands_.erase(found);
   }
+  if (bundle.winds_up)
+    for (const auto& [id, strand] : strands_) strand->ask_to_end();
 }
 
 void Trunk::schedule() {
@@ -77,8 +81,17 @@ void Trunk::send(cluster::Bundle bundle) {
 }
 
 void Trunk::tick() {
-  if (loop_.now_ms() > heard_at_ms_ + longest_silence_ms) end();
+  if (loop_.now_ms() > heard_at_ms_ + longest_silence_ms || (ends_at_ms_ && loop_.now_ms() >= *ends_at_ms_)) end();
   if (!is_over_ && loop_.now_ms() >= sent_at_ms_ + sign_of_life_ms) send(blank_);
+}
+
+void Trunk::wind_up() {
+  if (is_over_ || winds_up()) return;
+  ends_at_ms_ = loop_.now_ms() + winding_up_ms;
+  send_due();  // what clients have said before counts
+  cluster::Bundle notice = blank_;
+  notice.winds_up = true;
+  send(std::move(notice));
 }
 
 void Trunk::end() {

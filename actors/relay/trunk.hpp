@@ -25,9 +25,12 @@ class Trunk : public std::enable_shared_from_this<Trunk> {
   void hear(const cluster::Bundle& bundle);
   /// Several times a second: signs of life, and the end when none comes.
   void tick();
+  /// At the entrance, which opens no more: the sessions are asked to end. Soon a tick ends those that have not.
+  void wind_up();
   void end();
 
   bool is_over() const { return is_over_; }
+  bool winds_up() const { return ends_at_ms_.has_value(); }
   bool is_empty() const { return strands_.empty(); }
 
  private:
@@ -45,6 +48,7 @@ class Trunk : public std::enable_shared_from_this<Trunk> {
   std::uint64_t opened_ = 0;
   std::uint64_t sent_ = 0, confirmed_ = 0, heard_ = 0, heard_told_ = 0;  ///< bundles
   std::int64_t sent_at_ms_ = loop_.now_ms(), heard_at_ms_ = loop_.now_ms();
+  std::optional<std::int64_t> ends_at_ms_;
   bool is_scheduled_ = false, is_over_ = false;
 };
 

@@ -34,6 +34,7 @@ struct Bundle {
   std::uint64_t number = 0;  ///< of the bundles that this end has sent before
   std::uint64_t heard = 0;   ///< and that it has got
   bool is_over = false;      ///< the sender has no such trunk, or no more
+  bool winds_up = false;     ///< the entrance lets its clients go. An older node overlooks it, and loses them
   std::vector<StrandStep> steps{};
 };
 

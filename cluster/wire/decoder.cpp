@@ -192,8 +192,8 @@ class Unpacker {
   }
   FrameBody body_of(const wire::Frame& frame) {
     if (const auto* it = frame.body_as_Bundle())
-      return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(),     it->number(),
-                    it->heard(), it->is_over(), list(it->steps(), SIZE_MAX)};
+      return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(), it->number(),
+                    it->heard(), it->is_over(), it->winds_up(),         list(it->steps(), SIZE_MAX)};
     if (const auto* it = frame.body_as_Parcel()) return Parcel{it->generation(), list(it->messages(), SIZE_MAX)};
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse())

@@ -235,7 +235,7 @@ class Packer {
   }
   Offset<wire::Bundle> pack(const Bundle& it) {
     return wire::CreateBundle(out_, it.trunk, it.loop, it.is_from_entrance, it.number, it.heard, it.is_over,
-                              tables(it.steps));
+                              tables(it.steps), it.winds_up);
   }
   Offset<wire::Frame> pack(const Frame& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {

@@ -288,7 +288,7 @@ class AnyNode(ShardsCase):
             self.whole(*nodes)
             return status in (201, 204)
 
-        self.assertTrue(any(is_answered() for _ in range(3)), "it waits for a second: a machine may stall, but not each time")
+        self.assertTrue(any(is_answered() for _ in range(3)), "it waits for two seconds: a machine may stall, but not each time")
 
     def test_a_node_that_is_drained_or_stops_lets_its_clients_go_as_a_single_one_does(self):
         one, two, three = self.formed("node.loops=1", "cluster.spread_leaders=false")

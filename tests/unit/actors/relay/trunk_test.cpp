@@ -40,6 +40,7 @@ struct Talker final : StreamHandler {
     });
   }
   void on_drained() override {}
+  void on_asked_to_end() override { is_well &= !std::exchange(is_asked_to_end, true); }
   void on_closed(CloseReason reason) override { is_well &= !std::exchange(end, reason.kind); }
 
   SimWorld& world;
@@ -47,7 +48,7 @@ struct Talker final : StreamHandler {
   std::unique_ptr<Stream> stream;
   std::size_t written = 0, read = 0;
   std::optional<CloseReason::Kind> end;
-  bool is_paused = false, is_well = true;
+  bool is_paused = false, is_asked_to_end = false, is_well = true;
 };
 
 }  // namespace
@@ -129,6 +130,48 @@ TEST_CASE("who has paused and writes to a relayed connection that has ended is t
   world.on(loop, [&] {
     near.reset();
     far.reset();
+  });
+}
+
+TEST_CASE("a trunk that winds up carries its sessions' last words, and does not wait long for them", "[relay]") {
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("both").loop();
+  std::deque<Talker> near, far;
+  std::shared_ptr<Trunk> entrance, exit;
+  const auto send = [&](cluster::Bundle bundle) {
+    loop.post([&, bundle] { (bundle.is_from_entrance ? exit : entrance)->hear(bundle); });
+  };
+  world.on(loop, [&] {
+    entrance = std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, send);
+    exit = std::make_shared<Trunk>(loop, cluster::Bundle{}, send, [&](const std::string&, auto stream) {
+      far.emplace_back(world, loop, std::move(stream));
+    });
+    for (std::uint16_t port = 0; port < 2; ++port)
+      near.emplace_back(world, loop, entrance->open({"mqtt", {"10.0.0.1", port}, {}})).write(5);
+    entrance->wind_up();
+    entrance->wind_up();
+  });
+  world.run_for(1000);
+  REQUIRE(far.size() == 2);
+  for (const Talker& each : far) CHECK((each.is_asked_to_end && each.is_well && each.read == 5 && !each.end));
+
+  world.on(loop, [&] {
+    entrance->tick();
+    far[0].write(7);
+    far[0].stream->close();
+  });
+  world.run_for(1500);
+  CHECK(near[0].read == 7);
+  CHECK(near[0].end == CloseReason::Kind::peer_closed);
+  CHECK_FALSE(near[1].end.has_value());
+
+  world.on(loop, [&] { entrance->tick(); });
+  world.run_for(100);
+  CHECK(near[1].end == CloseReason::Kind::failed);
+  CHECK(far[1].end == CloseReason::Kind::failed);
+  world.on(loop, [&] {
+    near.clear();
+    far.clear();
   });
 }
 

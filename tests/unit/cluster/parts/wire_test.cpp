@@ -52,7 +52,8 @@ std::map<std::string, Bytes> wire_samples() {
     parcel.messages.push_back({ShardId{27}, 28, 29, each});
   bodies.push_back(parcel);
   const Origin origin{"mqtt", {"10.0.0.1", 36}, {"10.0.0.2", 37}, TlsFacts{"host", "user"}};
-  bodies.push_back(Bundle{38, 39, true, 40, 41, true, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
+  bodies.push_back(
+      Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
 
   std::map<std::string, Bytes> samples{
@@ -93,6 +94,13 @@ TEST_CASE("frames and records are read as they were written, by this version and
     std::ifstream file(wire_corpus() / name, std::ios::binary);
     const std::vector<std::uint8_t> stored(std::istreambuf_iterator<char>(file), {});
     CHECK(recoded(name, seal(stored)).view() == sealed.view());
+  }
+}
+
+TEST_CASE("a bundle says whether its trunk winds up", "[nodes]") {
+  for (const bool winds_up : {false, true}) {
+    const Frame frame = decode_frame(encode_frame({1, Bundle{.winds_up = winds_up}})).value();
+    CHECK(std::get<Bundle>(frame.body).winds_up == winds_up);
   }
 }
 
