@@ -95,7 +95,7 @@ std::vector<MemberStep> steps_of_catalog(const Roster& roster, const raft::Membe
     std::ranges::stable_sort(voters, {}, [&](NodeId node) {
       return std::tuple(replica_of(node) != leader, !is_alive(replica_of(node)), drained.contains(node));
     });
-    return {{MemberChange::add_learner, replica_of(spread_over_racks(roster, {}, voters, voters.size()).back())}};
+    return {{MemberChange::demote, replica_of(spread_over_racks(roster, {}, voters, voters.size()).back())}};
   }
   // Not while a voter is missed: the majority would depend on the newcomer at once.
   if (learners.empty() || !std::ranges::all_of(members.voters, is_alive)) return {};

@@ -25,12 +25,13 @@ std::optional<Membership> Membership::changed_by(MemberChange change, ReplicaId 
   Membership changed = *this;
   switch (change) {
     case MemberChange::add_learner:
-      // A voter stays as one. To remove and add it would be two changes, and between them it would be no member.
-      std::erase(changed.voters, id);
       changed.learners.push_back(id);
       break;
     case MemberChange::promote:
       if (std::erase(changed.learners, id) > 0) changed.voters.push_back(id);
+      break;
+    case MemberChange::demote:
+      if (std::erase(changed.voters, id) > 0) changed.learners.push_back(id);
       break;
     case MemberChange::remove:
       std::erase(changed.learners, id);

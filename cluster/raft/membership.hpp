@@ -11,8 +11,8 @@
 
 namespace braid::raft {
 
-/// Nobody joins as a voter (§4.2.1).
-enum class MemberChange { add_learner, promote, remove };
+/// Nobody joins as a voter (§4.2.1). Who is demoted is a member throughout, which who is removed and added is not.
+enum class MemberChange { add_learner, promote, demote, remove };
 
 struct Membership {
   std::vector<ReplicaId> voters;

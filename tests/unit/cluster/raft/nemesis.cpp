@@ -40,10 +40,7 @@ void Nemesis::draw_mix() {
 void Nemesis::admit_learners() {
   for (std::uint32_t ticks = 0; ticks < 4 * group_.limits.election_ticks; ++ticks) {
     calm_tick();
-    Host* leader = newest_leader();
-    if (!leader) continue;
-    if (const ReplicaId id = any_host().id; !leader->replica->log().members().is_member(id))
-      try_change(*leader->replica, MemberChange::add_learner, id);
+    if (Host* leader = newest_leader()) try_change(*leader->replica, MemberChange::add_learner, any_host().id);
   }
 }
 
@@ -168,7 +165,7 @@ void Nemesis::change_members(Replica& replica) {
     if (group_.host_of(id).id != id) return try_change(replica, MemberChange::remove, id);
   const ReplicaId id = any_host().id;
   const auto growth = members.is_member(id) ? MemberChange::promote : MemberChange::add_learner;
-  const auto loss = members.is_voter(id) && below(2) ? MemberChange::add_learner : MemberChange::remove;
+  const auto loss = members.is_voter(id) && below(2) ? MemberChange::demote : MemberChange::remove;
   try_change(replica, below(members.voters.size() > 3 ? 3 : 12) ? growth : loss, id);
 }
 

@@ -110,9 +110,11 @@ TEST_CASE("a new replica does not answer for its former incarnation, and does no
 }
 
 TEST_CASE("a voter becomes a learner in one change, unless it is the last", "[raft]") {
-  CHECK(voters_named("abc").changed_by(MemberChange::add_learner, named('c')) ==
+  CHECK(voters_named("abc").changed_by(MemberChange::demote, named('c')) ==
         Membership{{named('a'), named('b')}, {named('c')}});
-  CHECK_FALSE(voters_named("a").changed_by(MemberChange::add_learner, named('a')));
+  CHECK_FALSE(voters_named("a").changed_by(MemberChange::demote, named('a')));
+  CHECK_FALSE(voters_named("ab").changed_by(MemberChange::demote, named('c')));
+  CHECK_FALSE(voters_named("abc").changed_by(MemberChange::add_learner, named('c')));
 }
 
 TEST_CASE("the sync of a truncated entry does not acknowledge the one in its place", "[raft]") {
