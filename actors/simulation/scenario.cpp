@@ -6,6 +6,7 @@
 #include "actors/simulation/checker.hpp"
 #include "actors/simulation/faults.hpp"
 #include "codecs/mqtt/topic.hpp"
+#include "config/config_list.hpp"
 #include "config/json.hpp"
 #include "config/load.hpp"
 #include "config/units.hpp"
@@ -341,6 +342,8 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   auto loaded = load_settings(sources);
   if (!loaded) return Unexpected{"settings: " + loaded.error().front().text};
   if (loaded->settings.loops == 0) return Unexpected{std::string("settings: node.loops has to be a number")};
+  if (const auto racks = split_config_list(loaded->settings.rack); !racks.empty())
+    loaded->settings.rack = racks[static_cast<std::size_t>(node - 1) % racks.size()];
   std::ranges::copy(extensions, std::back_inserter(loaded->settings.extensions.load));
   return std::move(loaded->settings);
 }

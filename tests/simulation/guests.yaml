@@ -14,6 +14,8 @@ settings:
   cluster.spread_after: 1s
 vary:
   node.loops: [1, 1, 2]
+  # The founders that vote are crowded in one, so votes move: at the start, and when nodes are replaced.
+  node.rack: [a, 'a,a,a,b,c,b,c']
   storage.checkpoint_interval: [2s, 1m]
   storage.tail_cache_bytes: [0, 64MiB]
 topics: {orders: 8, ledger: 6, feed: 6}
