@@ -17,6 +17,7 @@ class MqttClient final : public Client {
   static constexpr auto kLevel = mqtt::ProtocolLevel::v5;
 
   bool asks_for_retained() const { return plan.retain && !plan.publishes; }
+  bool keeps_session() const { return !plan.clean && !asks_for_retained(); }
   template <class Packet>
   void send(const Packet& packet) {
     ByteWriter out;
@@ -27,10 +28,10 @@ class MqttClient final : public Client {
   void on_connected() override {
     decoder_ = {kLevel, {}};
     mqtt::PropertyWriter properties;
-    if (!asks_for_retained()) properties.number(mqtt::PropertyId::session_expiry_interval, UINT32_MAX);
+    if (keeps_session()) properties.number(mqtt::PropertyId::session_expiry_interval, UINT32_MAX);
     mqtt::Connect connect;
     connect.client_id = plan.name;
-    connect.clean_start = asks_for_retained();
+    connect.clean_start = !keeps_session();
     connect.keep_alive_s = 10;
     connect.properties.block = properties.view();
     has_will_ = plan.will && !unanswered_.empty();
@@ -64,7 +65,7 @@ class MqttClient final : public Client {
   void take(const mqtt::Connack& answer) {
     if (mqtt::is_failure(answer.reason)) return hang_up(mqtt::describe({answer.reason, "CONNACK"}));
     record({.kind = Event::Kind::connected, .node = dialled()});
-    if (std::exchange(has_session_, !asks_for_retained()) && !answer.session_present)
+    if (std::exchange(has_session_, keeps_session()) && !answer.session_present)
       stage_.checker.violate("forgotten", plan.name + " has no session any more");
     is_accepted_ = true;
     if (has_will_) note_answer(unanswered_.begin()->first, {Event::Kind::acknowledged});

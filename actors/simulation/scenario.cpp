@@ -96,7 +96,7 @@ Names names_for_client(Protocol protocol, bool publishes) {
   Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away"};
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
-  if (protocol == Protocol::mqtt && publishes) names.emplace_back("will");
+  if (protocol == Protocol::mqtt && publishes) names.insert(names.end(), {"will", "clean"});
   if (protocol == Protocol::mqtt && !publishes) names.emplace_back("from");
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
@@ -134,6 +134,7 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
       if (plan.member) plan.sharing = static_cast<Sharing>(kind - 1);
     }
     if (name == "will") plan.will = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "clean") plan.clean = choice_in(*value, {"false", "true"}) == 1;
     if (name == "exchange") plan.exchange = text_in(*value);
     if (name == "dead_letters") plan.dead_letters = text_in(*value);
     if (name == "at_least_once") plan.at_least_once = choice_in(drawn_from(*value, chance), {"false", "true"}) == 1;
@@ -144,6 +145,7 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     replace_each(*each, "$i", std::to_string(number));
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");
   expect(!plan.will || plan.qos > 0, node, "a will of QoS 1 or 2");
+  expect(!plan.clean || plan.will, node, "clean with will");
   expect(!given.contains("at_least_once") || !plan.dead_letters.empty(), node, "at_least_once with dead_letters");
   expect(plan.exchange.size() <= 120 && plan.dead_letters.size() <= 120, node, "names of 1 to 120 bytes");
   for (const std::string* each : {&plan.name, &plan.address})

@@ -37,6 +37,7 @@ struct ClientPlan {
   std::string value = "$client:$n";
   std::int64_t away_ms = 0;    ///< not 0: it goes about so often, for at most so long
   bool will = false;           ///< its messages are the wills of its connections
+  bool clean = false;          ///< with `will`: it keeps no session
   bool member = false;         ///< of its group, whose members share the partitions
   std::int64_t from_ms = 0;    ///< not 0: a subscriber that comes then, and whom no publisher waits for
   std::string exchange{};      ///< a fanout or amq.topic, between its publishers and its subscribers' queues

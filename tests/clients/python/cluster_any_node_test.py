@@ -217,12 +217,23 @@ class AnyNode(ShardsCase):
 
     def test_who_comes_during_a_change_of_leader_waits_for_the_next(self):
         one, *others = self.formed()
-        before = [Mqtt(node.ports["mqtt"]) for node in others]
+        heir = lambda node: Mqtt(node.ports["mqtt"], client_id="heir", version=paho.MQTTv311, lasting=True)
+        Mqtt(one.ports["mqtt"], client_id=f"device{others[0].id}", will="gone/politely").close()
+        eventually(lambda: one.figure('connections{protocol="mqtt"}') == 0)
+        heir(one).subscribe("gone/#")
+        before = [Mqtt(node.ports["mqtt"], client_id=f"device{node.id}", will=f"gone/{node.id}") for node in others]
         one.kill()
         for client in before:
             client.ends.get(timeout=PATIENCE_S)
         for client in [eventually(lambda: self.tries_to_connect(node)) for node in others]:
             greedy.subscribe(client, ["any"])
+
+        # They kept no session, and the next has their wills all the same: before who is back, and for who never is.
+        Mqtt(others[0].ports["mqtt"], client_id=f"device{others[0].id}", will="again").publish("gone/back")
+        behind = heir(others[1])
+        came = [behind.next()[0] for _ in range(3)]
+        self.assertCountEqual(came, ["gone/back", *(f"gone/{node.id}" for node in others)])
+        self.assertLess(came.index(f"gone/{others[0].id}"), came.index("gone/back"))
 
         leader = self.serving(*others)
         leader.kill()
