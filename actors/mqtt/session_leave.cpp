@@ -208,7 +208,7 @@ void Session::settle_will() {
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
     // Where the session is kept, its will is too.
-    send(lasting_ ? access_.registry() : access_.registry_of_loop(),
+    send(lasting_ ? access_.registry() : access_.registry_for_will(),
          PublishWill{std::move(will_), std::string(access_.whole_id())});
   } else {
     will_waits_ = true;  // behind a take-over too: only a connection that comes to its CONNACK cancels it

@@ -101,8 +101,8 @@ void Session::drop_forbidden_will() {
   const std::string said = mqtt_name_within(access_.tenant(), will_->topic.view()).value_or("");
   if (std::string_view name = said; access_.allow_publish(name)) return;
   will_.reset();
-  if (!lasting_ || is_stranded_ || phase_ != Phase::connected) return;
-  // The session's record has it too, for the next start or the next data node.
+  if (is_stranded_ || phase_ != Phase::connected) return;
+  // The log may have it too, for the next start or the next data node.
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), false, expiry_s_, nullptr, TakeoverTarget(SessionActor(this))},

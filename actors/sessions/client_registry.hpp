@@ -74,7 +74,13 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::int64_t away_since_ms = 0, away_since_us = 0;
     std::shared_ptr<const WillMessage> will;
   };
-  /// A claim whose session is on its way into the log.
+  /// In a cluster the log has the will of a connection without a lasting session too, for the next data node. Its
+  /// record is that of a session which is long over, so a start needs to know nothing of it, nor an older version.
+  struct LoneWill {
+    std::uint64_t number = 0;
+    std::shared_ptr<const WillMessage> will;
+  };
+  /// A claim whose session or lone will is on its way into the log.
   struct Opening {
     Claim claim;
     std::size_t missing = 1;
@@ -87,6 +93,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::unique_ptr<Claim> next;  ///< waits for the connection to end
     std::unique_ptr<Opening> opening;
     std::unique_ptr<Before> before;  ///< of the connection that is there or being opened
+    std::unique_ptr<LoneWill> lone;  ///< likewise, and until it is stored as a message
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
     /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
     std::shared_ptr<const WillMessage> will_under_way;
@@ -100,6 +107,10 @@ class Registry : public Pinned<ClientRegistry::base> {
     bool is_opening() const { return presence && presence->opening; }
     bool is_ending() const { return presence && presence->ending != 0; }
     bool has_will_under_way() const { return presence && presence->will_under_way; }
+    bool has_lone_will() const { return presence && presence->lone; }
+    bool keeps(const std::shared_ptr<const WillMessage>& will) const {
+      return session ? session->will == will : has_lone_will() && presence->lone->will == will;
+    }
     bool waits() const { return presence && presence->next && presence->next->pending(); }
   };
   using Clients = std::unordered_map<std::string, Client>;
@@ -132,6 +143,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void go_on(Entry& entry);
   /// As many as may come at once.
   void let_in();
+  void open_with_lone_will(Entry& entry, Claim claim);
+  void drop_lone_will(Presence& presence);
   void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);
   void refuse(Claim& claim);
@@ -215,6 +228,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     return *shards_.at(shard_of(queue_of_session(session.number)).value);
   }
   StoredSession record_of(const Entry& entry) const;
+  static StateChange record_of_lone_will(const Entry& entry);
   void adopt_shards();
   void load(Shard& shard);
   void apply(Shard& shard, const Bytes& key, const std::optional<Bytes>& value);
@@ -228,6 +242,12 @@ class Registry : public Pinned<ClientRegistry::base> {
   void subscribe_some();
   void subscribed_one();
   void restored(const SessionsRestored& told);
+  void tell_if_wills_are_out();
+  /// Of a data node that has failed. A device may be back under another identifier, and its will must not come behind
+  /// what it says then.
+  bool awaits_old_wills() const {
+    return services_.is_replicated() && registries_with_wills_out_ < services_.clients.size();
+  }
   void tick();
   void look_after_logs(bool disk_is_low);
   struct SnapshotPlace {
@@ -268,7 +288,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   FilterSet::Walk restored_so_far_ = {};  ///< of the last of them
   std::size_t missing_ = 0;               ///< answers
   std::vector<std::uint64_t> names_;
-  std::size_t registries_restored_ = 0;
+  std::size_t registries_restored_ = 0, registries_with_wills_out_ = 0;
+  bool are_wills_out_ = false;
 };
 
 }  // namespace braid::mqtt

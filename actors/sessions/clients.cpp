@@ -69,8 +69,7 @@ Registry::behavior_type Registry::make_behavior() {
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
       [this](const PublishWill& request) {
         Entry* entry = find(request.client_id);
-        const bool is_kept = entry && entry->second.session && entry->second.session->will == request.will;
-        publish(request.will, request.client_id, is_kept ? entry : nullptr);
+        publish(request.will, request.client_id, entry && entry->second.keeps(request.will) ? entry : nullptr);
       },
       [this](const NameClients& request) { return name_clients(request); },
       [this](const SessionsRestored& told) { restored(told); },
@@ -127,6 +126,7 @@ void Registry::go_on(Entry& entry) {
     publish_due_will(entry);
   }
   if (client.has_will_under_way()) return;
+  if (client.has_lone_will()) drop_lone_will(*client.presence);
   if (!client.waits()) {
     if (client.is_ending()) return;
     client.presence.reset();
@@ -135,7 +135,9 @@ void Registry::go_on(Entry& entry) {
   }
   const ClaimClient& request = client.presence->next->request;
   const bool is_lasting = client.session || request.expiry_s != 0;
-  if (is_lasting && opening_ >= portion(kMostOpening)) {
+  // A node alone does without: nobody would be there to publish it, and its CONNECT waits for no disk.
+  const bool stores_will = request.will && services_.is_replicated();
+  if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills())) {
     // Once, however often its client comes again.
     if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
     return;
@@ -145,10 +147,29 @@ void Registry::go_on(Entry& entry) {
   if (!client.session && request.expiry_s == 0 && client.is_ending()) return;
   Claim claim = std::move(*std::exchange(client.presence->next, nullptr));
   if (client.session || claim.request.expiry_s != 0) return open(entry, std::move(claim));
+  if (stores_will) return open_with_lone_will(entry, std::move(claim));
   grant(entry, std::move(claim));
 }
 
+void Registry::open_with_lone_will(Entry& entry, Claim claim) {
+  Presence& presence = *entry.second.presence;
+  Shard& shard = *shard_of_client(entry.first);
+  presence.lone = std::make_unique<LoneWill>(
+      LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), claim.request.will});
+  ++opening_;
+  presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
+  put(shard, {record_of_lone_will(entry)}, [this, &entry](bool stored) {
+    entry.second.presence->opening->failed = !stored;
+    opened(entry);
+  });
+}
+
+void Registry::drop_lone_will(Presence& presence) {
+  if (const auto lone = std::move(presence.lone)) drop(lone->number);
+}
+
 void Registry::let_in() {
+  if (awaits_old_wills()) return;
   for (std::size_t i = 0; opening_ < portion(kMostOpening) && !waiting_.empty(); ++i) {
     // Those that end a session take no place.
     if (i == portion(kMostOpening)) return loop().post(guard([this] { let_in(); }));
@@ -165,7 +186,7 @@ void Registry::opened(Entry& entry) {
   const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
   if (!opening->failed && opening->claim.pending()) return grant(entry, std::move(opening->claim));
   if (opening->failed) refuse(opening->claim);
-  undo(entry);
+  if (client.session) undo(entry);
   go_on(entry);
 }
 
@@ -294,8 +315,8 @@ void Registry::end_will(Entry& entry, bool is_stored) {
       later->delay_s = static_cast<std::uint32_t>(away_s + std::clamp(away_s, kWillAgainLeastS, kWillAgainMostS));
       session->will = later;
       count_kept(entry);
-      schedule(entry);
     }
+    schedule(entry);
     store(entry, [](bool) {});
   }
   go_on(entry);

@@ -11,10 +11,10 @@
 //   (actors/queues/host_sessions.cpp). The actor of a connection asks here for every change, and answers its client
 //   when it is as durable as `mqtt.session_durability` says.
 // - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
-//   behind come here, to be given to others.
+//   behind come here, to be given to others. In a cluster its will is in the log as well, for the next data node.
 //
-// The registry of a loop also publishes the wills of that loop's connections, since a session that has ended cannot
-// wait for an answer.
+// Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that keeps the
+// will, or else that of the connection's loop.
 #pragma once
 
 #include <cstdint>
@@ -133,6 +133,7 @@ struct PublishWill {
 /// Among registries, when they start: the sessions of one of them are in force again.
 struct SessionsRestored {
   std::vector<std::uint64_t> names;  ///< PublishNames of its shards
+  bool wills_are_out = false;        ///< its second message: it has published the wills that were due
 };
 
 /// Which client identifiers have these numbers (client_number). A registry looks through some of its shards at a time.

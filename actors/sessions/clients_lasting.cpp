@@ -69,6 +69,7 @@ void Registry::open(Entry& entry, Claim claim) {
 void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise) {
   const auto held = std::make_shared<Promise<ClientClaimed>>(std::move(promise));
   const auto stored = [held](bool fine) { held->deliver(ClientClaimed{fine, !fine, false, nullptr}); };
+  if (!request.will) drop_lone_will(*entry.second.presence);
   if (!entry.second.session) return stored(true);
   entry.second.session->expiry_s = request.expiry_s;
   entry.second.session->will = request.will;
@@ -351,6 +352,7 @@ void Registry::unschedule(Entry& entry) {
 }
 
 void Registry::arm() {
+  tell_if_wills_are_out();
   const std::int64_t next_us = due_.empty() || !services_.clients_may_come.is_open() ? INT64_MAX : due_.next_us();
   if (next_us == armed_us_) return;
   armed_us_ = next_us;
@@ -363,18 +365,20 @@ void Registry::arm() {
 }
 
 void Registry::fire() {
-  constexpr std::size_t most = 200;  // many may have been due while the broker was down
+  constexpr std::size_t most = 100;  // many may have been due while the broker was down
   const std::int64_t now_us = loop().now_us();
   for (std::size_t i = 0; i < most && !due_.empty() && due_.next_us() <= now_us; ++i) {
     Entry& entry = *due_.next();
     if (begin_time(entry)) continue;
-    if (entry.second.session->is_over(now_us)) {
-      ++services_.metrics.mqtt_sessions_expired;
-      end(entry);
-      go_on(entry);
+    publish_due_will(entry);
+    if (!entry.second.session->is_over(now_us)) continue;
+    if (entry.second.has_will_under_way()) {
+      unschedule(entry);  // its record has to keep the will: `end_will` comes back to it
       continue;
     }
-    publish_due_will(entry);
+    ++services_.metrics.mqtt_sessions_expired;
+    end(entry);
+    go_on(entry);
   }
   armed_us_ = INT64_MAX;
   arm();

@@ -55,6 +55,12 @@ StoredSession Registry::record_of(const Entry& entry) const {
   return record;
 }
 
+StateChange Registry::record_of_lone_will(const Entry& entry) {
+  constexpr std::int64_t long_ago_ms = 1;  // by any clock, and for any delay: a session that ends has none
+  const LoneWill& lone = *entry.second.presence->lone;
+  return {encode_session_key({'S', lone.number}), encode_session({entry.first, 0, long_ago_ms, lone.will})};
+}
+
 bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
   if (entry.second.has_will_under_way()) return false;  // `end_will` comes to it
   Lasting& session = *entry.second.session;
@@ -96,6 +102,7 @@ bool Registry::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
     if (slice.is_full() || ++looked_at > portion(kSnapshotBuckets)) return true;
     for (auto at = shard.clients.begin(place.bucket); at != shard.clients.end(place.bucket); ++at) {
       if (!place.client_id.empty() && at->first != place.client_id) continue;
+      if (at->second.has_lone_will()) slice.add(record_of_lone_will(*at));
       if (at->second.session && !add_live(*at, place, slice)) return true;
       place.client_id.clear();
     }
@@ -355,11 +362,22 @@ void Registry::subscribed_one() {
 }
 
 void Registry::restored(const SessionsRestored& told) {
+  if (told.wills_are_out) {
+    ++registries_with_wills_out_;
+    return let_in();
+  }
   services_.publish_names.know(told.names, services_.expiry_clock.now());
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   services_.health->has_read("MQTT sessions");
   services_.clients_may_come.open(loop());
   arm();
+}
+
+void Registry::tell_if_wills_are_out() {
+  if (are_wills_out_ || !services_.clients_may_come.is_open()) return;
+  if (!due_.empty() && due_.next_us() <= loop().now_us()) return;
+  are_wills_out_ = true;
+  for (const auto& registry : services_.clients) send(registry, SessionsRestored{{}, true});
 }
 
 }  // namespace braid::mqtt

@@ -6,6 +6,7 @@
 //   'F' session filter       the options of a subscription, and whether its retained messages are still to be sent
 //   'I' session identifier   the name of a QoS 2 publish that was not released
 //
+// In a cluster the will of a connection without such a session has an 'S' too, whose expiry is 0.
 // A session ends with its 'S'; what else the log has of it means nothing then. Numbers in keys are big-endian.
 #pragma once
 
