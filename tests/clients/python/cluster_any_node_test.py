@@ -218,7 +218,7 @@ class AnyNode(ShardsCase):
     def test_who_comes_during_a_change_of_leader_waits_for_the_next(self):
         one, *others = self.formed()
         heir = lambda node: Mqtt(node.ports["mqtt"], client_id="heir", version=paho.MQTTv311, lasting=True)
-        Mqtt(one.ports["mqtt"], client_id=f"device{others[0].id}", will="gone/politely").close()
+        Mqtt(one.ports["mqtt"], client_id="polite", will="gone/politely").close()
         eventually(lambda: one.figure('connections{protocol="mqtt"}') == 0)
         heir(one).subscribe("gone/#")
         before = [Mqtt(node.ports["mqtt"], client_id=f"device{node.id}", will=f"gone/{node.id}") for node in others]
