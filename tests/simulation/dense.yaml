@@ -43,6 +43,7 @@ clients:
     - {name: diary, protocol: amqp, subscribe: diary, exchange: amq.topic}
   - - {name: door, protocol: mqtt, publish: gate/door, qos: 1, retain: true, every: 30ms}
     - {name: alarm, protocol: mqtt, publish: gate/alarm, will: true, every: 150ms}
+    - {name: smoke, protocol: mqtt, publish: gate/smoke, will: true, clean: true, every: 150ms}
     - {name: porter, protocol: mqtt, subscribe: 'gate/+', qos: 1}
     - {name: guest, protocol: mqtt, subscribe: gate/door, retain: true}
   - - {name: boss, protocol: amqp, publish: jobs, every: 20ms, burst: 2, size: 1000}

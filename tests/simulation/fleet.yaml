@@ -24,6 +24,7 @@ clients:
     - {name: display$i, times: 60, protocol: mqtt, subscribe: readings/meter$i, qos: 2, away: 4s}
     - {name: ledger, protocol: kafka, subscribe: readings}
   - - {name: beacon$i, times: [20, 100], protocol: mqtt, publish: gone/beacon$i, will: true, every: [2s, 4s]}
+    - {name: tag$i, times: [10, 60], protocol: mqtt, publish: gone/tag$i, will: true, clean: true, every: [2s, 4s]}
     - {name: watch$i, times: 5, protocol: mqtt, subscribe: '$share/watch/gone/#', away: 5s}
   - - {name: clerk$i, times: [5, 50], protocol: amqp, subscribe: tray$i, exchange: news, away: 6s}
     - {name: herald, protocol: amqp, publish: news, exchange: news, every: 500ms}
