@@ -8,6 +8,7 @@
 // Live ones behind them go the same way until it has answered, so that none overtakes another.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -120,12 +121,13 @@ class Publisher {
   std::uint64_t publisher_;
   std::string tenant_;
   RecordEncoder encoder_;
-  Way way_;                    ///< of the last message; mostly the next one of the read has the same name
-  bool way_is_known_ = false;  ///< in the current read
-  std::vector<Group> groups_;  ///< of the current read; few, searched in line
-  std::vector<Sealed> full_;   ///< groups of the current read that were full
-  LoopSet live_loops_;         ///< with subscribers near the names of the current read's live messages
-  std::size_t at_keeper_ = 0;  ///< live batches that the keeper of retained messages has not routed yet
+  Way way_;                      ///< of the last message; mostly the next one of the read has the same name
+  bool way_is_known_ = false;    ///< in the current read
+  std::vector<Group> groups_;    ///< of the current read; few, searched in line
+  std::vector<Sealed> full_;     ///< groups of the current read that were full
+  LoopSet live_loops_;           ///< with subscribers near the names of the current read's live messages
+  std::uint32_t at_keeper_ = 0;  ///< live batches that the keeper of retained messages has not routed yet
+  std::uint32_t finished_ = 0;   ///< of `storing_`: fewer than half, or there is none
   /// Parts of publishes that somebody has yet to store: retained messages with their keeper, those of a batch with
   /// sessions that outlive their connection.
   struct Storing {
@@ -135,11 +137,17 @@ class Publisher {
     bool counted = true;       ///< it is known how many there are
     ReasonCode reason = ReasonCode::success;
     std::size_t bytes = 0;  ///< of `in_flight_bytes_`
+    bool is_finished() const { return counted && missing == 0; }
   };
+  /// Null if it is finished.
+  Storing* find_storing(std::uint64_t token) {
+    const auto at = std::ranges::lower_bound(storing_, token, {}, &Storing::token);
+    return at == storing_.end() || at->token != token || at->is_finished() ? nullptr : &*at;
+  }
   template <class Done>
-  void answer(std::size_t at, Done done);
+  void answer(Storing& storing, Done done);
   std::uint64_t next_token_ = 1;
-  std::vector<Storing> storing_;
+  std::vector<Storing> storing_;  ///< by token. Mostly one or two, but the wills of a fleet are all here at once
   std::size_t in_flight_bytes_ = 0;
   std::size_t unconfirmed_bytes_ = 0;
   LoopSet unconfirmed_loops_;  ///< that got some of them
@@ -238,13 +246,12 @@ void Publisher::route_through_keeper(Self* self, Sealed sealed, StoreReceipt ret
                           ReasonCode reason, std::uint32_t routers) {
     in_flight_bytes_ -= bytes;
     --at_keeper_;
-    for (std::size_t i = 0; i < storing_.size(); ++i) {
-      if (storing_[i].token != routing) continue;
-      storing_[i].counted = true;
-      if (waits) storing_[i].missing += routers;
-      if (storing_[i].reason == ReasonCode::success) storing_[i].reason = reason;
-      return answer(i, done);
-    }
+    Storing* const storing = find_storing(routing);
+    if (!storing) return;
+    storing->counted = true;
+    if (waits) storing->missing += routers;
+    if (storing->reason == ReasonCode::success) storing->reason = reason;
+    answer(*storing, done);
   };
   ask(
       self, services_.retained, Retain{std::move(message), std::move(retained)},
@@ -258,22 +265,25 @@ void Publisher::route_through_keeper(Self* self, Sealed sealed, StoreReceipt ret
 }
 
 template <class Done>
-void Publisher::answer(std::size_t at, Done done) {
-  if (!storing_[at].counted || storing_[at].missing != 0) return;
-  const Storing finished = std::move(storing_[at]);
-  storing_.erase(storing_.begin() + static_cast<std::ptrdiff_t>(at));
+void Publisher::answer(Storing& storing, Done done) {
+  if (!storing.is_finished()) return;
+  const Storing finished = std::move(storing);
+  // Not each by itself, which would move all behind it.
+  if (2 * ++finished_ >= storing_.size()) {
+    std::erase_if(storing_, [](const Storing& each) { return each.is_finished(); });
+    finished_ = 0;
+  }
   in_flight_bytes_ -= finished.bytes;
   done(finished.receipts, finished.reason);
 }
 
 template <class Done>
 void Publisher::stored(const MessagesStored& message, Done done) {
-  for (std::size_t i = 0; i < storing_.size(); ++i) {
-    if (storing_[i].token != message.token) continue;
-    --storing_[i].missing;
-    if (message.error != Errc::none) storing_[i].reason = reason_code(message.error);
-    return answer(i, done);
-  }
+  Storing* const storing = find_storing(message.token);
+  if (!storing) return;
+  --storing->missing;
+  if (message.error != Errc::none) storing->reason = reason_code(message.error);
+  answer(*storing, done);
 }
 
 }  // namespace braid::mqtt
