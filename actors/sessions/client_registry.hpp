@@ -280,6 +280,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   };
   DueQueue<Entry*, PlaceOfEntry> due_;  ///< sessions that end, and wills that come
   std::int64_t armed_us_ = INT64_MAX;
+  std::int64_t next_portion_us_ = INT64_MIN;  ///< when more was due than `fire` takes: not before then
   Timer timer_, tick_;
 
   // At the start:

@@ -317,7 +317,7 @@ void Registry::end_will(Entry& entry, bool is_stored) {
       count_kept(entry);
     }
     schedule(entry);
-    store(entry, [](bool) {});
+    if (!session->is_over(loop().now_us())) store(entry, [](bool) {});  // else its end is written next
   }
   go_on(entry);
 }

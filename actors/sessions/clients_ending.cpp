@@ -89,7 +89,8 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
     if (--*missing != 0) return;
     if (!is_last) return forget(session, walk);
     if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
-    drop(session->number);
+    // Its record has gone with `end_record`.
+    send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session->number)});
   };
   for (auto& part : requests.parts()) {
     ++*missing;

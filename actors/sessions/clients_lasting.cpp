@@ -19,6 +19,7 @@
 #include "actors/sessions/client_registry.hpp"
 #include "actors/sessions/subscription_requests.hpp"
 #include "config/json.hpp"
+#include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "runtime/log.hpp"
 
@@ -353,7 +354,8 @@ void Registry::unschedule(Entry& entry) {
 
 void Registry::arm() {
   tell_if_wills_are_out();
-  const std::int64_t next_us = due_.empty() || !services_.clients_may_come.is_open() ? INT64_MAX : due_.next_us();
+  const std::int64_t next_us =
+      due_.empty() || !services_.clients_may_come.is_open() ? INT64_MAX : std::max(due_.next_us(), next_portion_us_);
   if (next_us == armed_us_) return;
   armed_us_ = next_us;
   if (next_us == INT64_MAX) {
@@ -365,9 +367,10 @@ void Registry::arm() {
 }
 
 void Registry::fire() {
-  constexpr std::size_t most = 100;  // many may have been due while the broker was down
+  constexpr std::size_t most = 50;  // many may have been due while the broker was down
+  constexpr std::uint64_t bytes_per_us = 32, longest_pause_us = 50'000;
   const std::int64_t now_us = loop().now_us();
-  for (std::size_t i = 0; i < most && !due_.empty() && due_.next_us() <= now_us; ++i) {
+  for (std::size_t i = 0; i < portion(most) && !due_.empty() && due_.next_us() <= now_us; ++i) {
     Entry& entry = *due_.next();
     if (begin_time(entry)) continue;
     publish_due_will(entry);
@@ -380,6 +383,10 @@ void Registry::fire() {
     end(entry);
     go_on(entry);
   }
+  // The more is on its way, the longer the rest waits: CAF keeps an actor's open requests in a vector, and each answer
+  // moves all behind it. Nothing here waits for an answer, so a log that stands still holds up no other's wills.
+  const std::uint64_t pause_us = std::min((storing_.bytes() + publishing_.bytes()) / bytes_per_us, longest_pause_us);
+  if (!due_.empty() && due_.next_us() <= now_us) next_portion_us_ = now_us + static_cast<std::int64_t>(pause_us);
   armed_us_ = INT64_MAX;
   arm();
 }
@@ -389,7 +396,7 @@ void Registry::publish_due_will(Entry& entry) {
   if (!session.will || !session.is_away) return;
   if (loop().now_us() < session.away_since_us + std::int64_t{session.will->delay_s} * 1'000'000) return;
   publish(std::exchange(session.will, nullptr), entry.first, &entry);
-  store(entry, [](bool) {});
+  if (!session.is_over(loop().now_us())) store(entry, [](bool) {});  // else its end is written next
   count_kept(entry);
   schedule(entry);
 }
