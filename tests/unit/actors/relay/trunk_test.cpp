@@ -175,6 +175,27 @@ TEST_CASE("a trunk that winds up carries its sessions' last words, and does not 
   });
 }
 
+TEST_CASE("the many connections of a trunk that ends do not all hear of it at once", "[relay]") {
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("entrance").loop();
+  std::deque<Talker> near;
+  const auto failed = [&] {
+    return std::ranges::count_if(near, [](const Talker& each) { return each.end == CloseReason::Kind::failed; });
+  };
+  world.on(loop, [&] {
+    const auto entrance =
+        std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, [](cluster::Bundle) {});
+    for (std::uint16_t port = 0; port < 1000; ++port)
+      near.emplace_back(world, loop, entrance->open({"mqtt", {"10.0.0.1", port}, {}}));
+    entrance->end();
+  });
+  world.run_for(5);
+  CHECK(failed() < 500);
+  world.run_for(100);
+  CHECK(failed() == 1000);
+  world.on(loop, [&] { near.clear(); });
+}
+
 TEST_CASE("while a loop holds reads back a relayed connection's bytes wait, and its end behind them", "[relay]") {
   const std::size_t bytes = GENERATE(as<std::size_t>(), 100, 3 * Strand::window_bytes);
   SimWorld world({.seed = test_seed()});
