@@ -15,6 +15,8 @@ constexpr std::int64_t relay_tick_ms = 200, last_words_ms = 1000;
 /// Before the name of a listener: the entrance has an understudy.
 constexpr std::string_view briefed_prefix = "briefed:";
 constexpr std::size_t let_go_at_once = 100;
+/// Who is cut off misses all other nodes at about the same time, but not at once.
+constexpr std::int64_t majority_in_doubt_ms = 500, doubt_again_ms = 50;
 
 }  // namespace
 
@@ -63,6 +65,20 @@ Result<std::unique_ptr<Stream>, std::string> Relay::open(cluster::Origin origin,
 
 bool Relay::lets_clients_go() const {
   return services_.has_residents || are_understudies_dismissed_ || !refusal().empty() || find_target();
+}
+
+void Relay::ask_if_stranded(std::function<void(bool)> answer) {
+  doubts_.push_back({services_.loop.now_ms() + majority_in_doubt_ms, std::move(answer)});
+  if (doubts_.size() == 1) services_.loop.after(0, [this] { watch_doubts(); });
+}
+
+void Relay::watch_doubts() {
+  const bool go = lets_clients_go(), are_stranded = !go && !reaches_majority();
+  const auto is_settled = [&] {
+    return !doubts_.empty() && (go || are_stranded || doubts_.front().until_ms <= services_.loop.now_ms());
+  };
+  for (std::size_t i = 0; i < portion(let_go_at_once) && is_settled(); ++i) doubts_.pop_front().answer(are_stranded);
+  if (!doubts_.empty()) services_.loop.after(is_settled() ? 1 : doubt_again_ms, [this] { watch_doubts(); });
 }
 
 void Relay::note_stranded(std::uint64_t session) {

@@ -48,20 +48,27 @@ class Relay {
   LogServices& services() const { return services_; }
   /// Null while no data node is in reach. The error says why this node passes nobody on.
   Result<std::unique_ptr<Stream>, std::string> open(cluster::Origin origin, bool is_briefed);
-  /// Clients are to come again, or go elsewhere.
-  bool lets_clients_go() const;
-  bool reaches_majority() const { return link_.status()->reaches_majority(); }
+  /// Of a client that has lost its data node. No, if there is a majority: then it is better off connecting again.
+  void ask_if_stranded(std::function<void(bool)> answer);
   /// An understudy has stepped in with this session. It is ended when there is a majority again.
   void note_stranded(std::uint64_t session);
 
  private:
   using Route = std::pair<NodeId, std::uint64_t>;  ///< the other end, and the trunk's id
+  struct Doubt {
+    std::int64_t until_ms;
+    std::function<void(bool)> answer;
+  };
 
+  /// Clients are to come again, or go elsewhere.
+  bool lets_clients_go() const;
+  bool reaches_majority() const { return link_.status()->reaches_majority(); }
   std::string refusal() const;
   Trunk* find_outgoing() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
   void accept(std::string listener, std::unique_ptr<Stream> stream);
   void tick();
+  void watch_doubts();
   void watch_stranded();
 
   LogServices& services_;
@@ -71,6 +78,7 @@ class Relay {
   const Cast cast_;
   std::map<Route, std::shared_ptr<Trunk>> trunks_;
   Route outgoing_{};
+  Fifo<Doubt> doubts_;                   ///< oldest first; thousands come together
   std::vector<std::uint64_t> stranded_;  ///< watched for as long as there are any
   std::function<void()> stranded_gone_;
   std::optional<std::int64_t> last_words_until_ms_;  ///< once it stops

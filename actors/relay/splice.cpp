@@ -11,8 +11,6 @@ namespace {
 
 /// As long as a change of the data node usually takes; a client with other addresses should not be kept longer.
 constexpr std::int64_t longest_wait_ms = 3000, look_again_ms = 50;
-/// Who is cut off misses all other nodes at about the same time, but not at once.
-constexpr std::int64_t majority_in_doubt_ms = 500;
 constexpr std::size_t splice_low_mark = 16 << 10, splice_high_mark = 64 << 10;
 
 class Splice final : public ConnectionActor<DrainTarget::base> {
@@ -91,17 +89,10 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   void lose_strand(CloseReason reason) {
     if (reason.kind != CloseReason::Kind::failed || !understudy_ || !briefings_.is_complete()) return quit();
     stream().pause_reading();
-    look_for_majority(loop().now_ms() + majority_in_doubt_ms);
+    relay_.ask_if_stranded(guard([this](bool is_stranded) { is_stranded ? hand_to_understudy() : quit(); }));
   }
 
-  /// With one the client is better off connecting again.
-  void look_for_majority(std::int64_t until_ms) {
-    if (relay_.lets_clients_go()) return quit();
-    if (relay_.reaches_majority()) {
-      if (loop().now_ms() >= until_ms) return quit();
-      next_look_ = after(look_again_ms, [=, this] { look_for_majority(until_ms); });
-      return;
-    }
+  void hand_to_understudy() {
     if (auto own = take_over(stream()))
       if (const auto session = understudy_->step_in(briefings_.briefing(), std::move(own), std::move(admission_)))
         relay_.note_stranded(session);
