@@ -242,8 +242,13 @@ caf::result<ConsumerTold> GroupCoordinatorActor::heartbeat(const ConsumerHeartbe
   Shard* shard = request.kind == GroupKind::share
                      ? shard_of_share_group(request.group, refused.error, joins)
                      : shard_of_unshared(request.group, refused.error, ErrorCode::group_id_not_found);
-  if (refused.error == ErrorCode::group_id_not_found)
-    refused.reason = "there is no group of that name and kind, and the name may be that of another kind";
+  if (refused.error == ErrorCode::group_id_not_found) {
+    // No join waits for a new group's record, so that may have gone with the last coordinator. Told that their group is
+    // not there, members would give up; told this, they join again.
+    if (ErrorCode none = ErrorCode::none; !shard_of(request.group, none)->table.find(request.group))
+      return ConsumerTold{ErrorCode::unknown_member_id};
+    refused.reason = "the name is that of a group of another kind";
+  }
   if (!shard) return refused;
   Entry* entry = joins ? &open(request.group, *shard) : occupied(request.group, *shard);
   if (!entry) return ConsumerTold{ErrorCode::unknown_member_id};

@@ -51,6 +51,16 @@ TEST_CASE("what a share fetch has gathered counts, and without room for more it 
   CHECK(world.world().run_until([&] { return budget.has_room_for(0); }, 10'000));  // none of it is counted still
 }
 
+TEST_CASE("a member of a share group that a failover has lost is told to join again") {
+  ShareWorld world;
+  const auto beat = [&](std::int32_t epoch) {
+    const ShareGroupHeartbeatRequest request{Text("lost"), Text("m"), epoch, {}, {{Text("t")}}};
+    return world.admin->call<ShareGroupHeartbeatResponse>(request, 1).error_code;
+  };
+  CHECK(beat(1) == ErrorCode::unknown_member_id);
+  CHECK(beat(0) == ErrorCode::none);
+}
+
 TEST_CASE("a share session has its epochs, and verdicts are taken all or none") {
   ShareWorld world;
   world.add(0, 10);
