@@ -12,14 +12,14 @@ constexpr std::uint64_t bundles_under_way = 32, confirm_after_bundles = 8;
 constexpr std::int64_t sign_of_life_ms = 1000, longest_silence_ms = 10'000;
 /// For a commit that a session waits for, and its last words.
 constexpr std::int64_t winding_up_ms = 2000;
-constexpr std::size_t broken_off_at_once = 64;
+constexpr std::size_t told_at_once = 64;
 
 /// By a timer: what is posted would all run before the loop looks at a socket again.
-void break_off_in_portions(Loop& loop,
-                           std::shared_ptr<std::unordered_map<std::uint64_t, std::shared_ptr<Strand>>> left) {
-  for (std::size_t i = 0; i < portion(broken_off_at_once) && !left->empty(); ++i)
-    left->extract(left->begin()).mapped()->break_off();
-  if (!left->empty()) loop.after(1, [&loop, left] { break_off_in_portions(loop, left); });
+void tell_in_portions(Loop& loop, std::shared_ptr<std::unordered_map<std::uint64_t, std::shared_ptr<Strand>>> left,
+                      void (Strand::*news)()) {
+  for (std::size_t i = 0; i < portion(told_at_once) && !left->empty(); ++i)
+    std::invoke(news, left->extract(left->begin()).mapped());
+  if (!left->empty()) loop.after(1, [&loop, left, news] { tell_in_portions(loop, left, news); });
 }
 
 }  // namespace
@@ -53,8 +53,7 @@ void Trunk::hear(const cluster::Bundle& bundle) {
     found->second->hear(step);
     if (found->second->is_over()) strands_.erase(found);
   }
-  if (bundle.winds_up)
-    for (const auto& [id, strand] : strands_) strand->ask_to_end();
+  if (bundle.winds_up) tell_in_portions(loop_, std::make_shared<decltype(strands_)>(strands_), &Strand::ask_to_end);
 }
 
 void Trunk::schedule() {
@@ -105,7 +104,7 @@ void Trunk::wind_up() {
 
 void Trunk::end() {
   if (std::exchange(is_over_, true)) return;
-  break_off_in_portions(loop_, std::make_shared<decltype(strands_)>(std::exchange(strands_, {})));
+  tell_in_portions(loop_, std::make_shared<decltype(strands_)>(std::exchange(strands_, {})), &Strand::break_off);
   send(blank_);
 }
 

@@ -196,6 +196,25 @@ TEST_CASE("the many connections of a trunk that ends do not all hear of it at on
   world.on(loop, [&] { near.clear(); });
 }
 
+TEST_CASE("the many sessions of a trunk that winds up are not all asked to end at once", "[relay]") {
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("data").loop();
+  std::deque<Talker> far;
+  const auto exit = std::make_shared<Trunk>(
+      loop, cluster::Bundle{}, [](cluster::Bundle) {},
+      [&](const std::string&, auto stream) { far.emplace_back(world, loop, std::move(stream)); });
+  cluster::Bundle last{.is_from_entrance = true};
+  for (std::uint64_t strand = 1; strand <= 1000; ++strand)
+    last.steps.push_back({.strand = strand, .opens = cluster::Origin{"mqtt", {"10.0.0.1", 1}, {}}});
+  last.winds_up = true;
+  world.on(loop, [&] { exit->hear(last); });
+  world.run_for(5);
+  CHECK(std::ranges::count_if(far, &Talker::is_asked_to_end) < 500);
+  world.run_for(100);
+  CHECK(std::ranges::count_if(far, &Talker::is_asked_to_end) == 1000);
+  world.on(loop, [&] { far.clear(); });
+}
+
 TEST_CASE("while a loop holds reads back a relayed connection's bytes wait, and its end behind them", "[relay]") {
   const std::size_t bytes = GENERATE(as<std::size_t>(), 100, 3 * Strand::window_bytes);
   SimWorld world({.seed = test_seed()});
