@@ -44,6 +44,7 @@
 #include "config/address.hpp"
 #include "config/ports.hpp"
 #include "config/version.hpp"
+#include "model/eras.hpp"
 #include "runtime/log.hpp"
 #include "runtime/machine_facts.hpp"
 #include "security/login/http_post.hpp"
@@ -159,6 +160,7 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
       services->duty = start_.duty;
       services->has_residents = true;
       services->start_epoch = epoch_at(start_.contents.state);
+      services->first_producer_of_era = start_of_era(ProducerId{start_.contents.state.next_producer_id});
       // Kafka's clients that are connected already have to wait as new ones do.
       services->clients_may_come.when_open([&own = *services] { own.data_elsewhere.reset(); });
     }

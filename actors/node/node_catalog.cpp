@@ -10,6 +10,7 @@
 #include "cluster/catalog_door.hpp"
 #include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
+#include "model/eras.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -49,6 +50,7 @@ Outcome<std::string> Node::open_catalog() {
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     services_[i]->cluster_id = state.cluster_id;
     services_[i]->start_epoch = epoch_at(state);
+    services_[i]->first_producer_of_era = start_of_era(ProducerId{state.next_producer_id});
     follow(i, whole);
     services_[i]->directory.apply(whole);
   }

@@ -69,13 +69,16 @@ void TransactionCoordinatorActor::load(Shard& shard) {
   });
 }
 
-/// What was open has the rest of its time, and what was decided gets its markers, perhaps once more.
+/// What was open has the rest of its time, unless this is a restore; what was decided gets its markers, perhaps again.
 void TransactionCoordinatorActor::resume(Shard& shard, const std::string& from) {
   std::size_t left = portion(kEntriesAtOnce);
   for (auto at = shard.entries.lower_bound(from); at != shard.entries.end(); ++at, --left) {
     if (left == 0) return loop().post(guard([this, &shard, next = at->first] { resume(shard, next); }));
-    account(*at->second);
-    mark_if_ready(*at->second);
+    Entry& entry = *at->second;
+    if (entry.transaction.record().producer.id < services_.first_producer_of_era)
+      entry.transaction.disown_producer(loop().wall_clock());
+    entry.transaction.version() == entry.durable_version ? account(entry) : note_change(entry);
+    mark_if_ready(entry);
   }
   shard.is_ready = true;
 }

@@ -20,7 +20,7 @@ Transaction::Transaction(TransactionRecord record) : record_(std::move(record)) 
 
 ErrorCode Transaction::init(ProducerIdentity was, std::int32_t timeout_ms, Timestamp now) {
   assert(!ending() && !wants_fresh_id());
-  const bool is_known = record_.producer.is_set();
+  const bool is_known = knows_producer();
   const bool comes_again = was.is_set() && was == record_.previous;
   if (is_known && was.is_set() && was != record_.producer && !comes_again) return ErrorCode::producer_fenced;
   if (is_ongoing()) {
@@ -40,6 +40,7 @@ ErrorCode Transaction::init(ProducerIdentity was, std::int32_t timeout_ms, Times
 
 ErrorCode Transaction::check(ProducerIdentity producer) const {
   assert(!ending());
+  if (is_disowned_) return ErrorCode::invalid_producer_id_mapping;
   if (!producer.is_set() || producer.id != record_.producer.id)
     return producer.is_set() && producer.id == record_.previous.id ? ErrorCode::producer_fenced
                                                                    : ErrorCode::invalid_producer_id_mapping;
@@ -98,6 +99,11 @@ void Transaction::time_out(Timestamp now) {
   fence(is_exhausted() ? ProducerIdentity{} : record_.producer, now);
 }
 
+void Transaction::disown_producer(Timestamp now) {
+  is_disowned_ = true;
+  if (is_ongoing()) fence({}, now);
+}
+
 void Transaction::fence(ProducerIdentity previous, Timestamp now) {
   assert(is_ongoing());
   record_.previous = previous;
@@ -130,6 +136,7 @@ void Transaction::next_epoch() {
 }
 
 void Transaction::take_fresh_id() {
+  is_disowned_ = false;
   record_.producer = {std::exchange(fresh_id_, ProducerId{-1}), ProducerEpoch{0}};
 }
 

@@ -66,7 +66,7 @@ class Transaction {
   explicit Transaction(TransactionRecord record);
 
   /// `init` and `end` need a producer id that nobody has had, and may keep it.
-  bool wants_fresh_id() const { return fresh_id_.value < 0 && (!record_.producer.is_set() || is_exhausted()); }
+  bool wants_fresh_id() const { return fresh_id_.value < 0 && (!knows_producer() || is_exhausted()); }
   void give_fresh_id(ProducerId id) { fresh_id_ = id; }
 
   /// A producer begins, and fences whoever had the id. One that has lost its place says who it `was` (KIP-360).
@@ -80,6 +80,9 @@ class Transaction {
   kafka::ErrorCode end(ProducerIdentity producer, Marker marker, bool ends_epoch, Timestamp now);
   /// While it is ongoing.
   void time_out(Timestamp now);
+  /// The record is from a backup, and what its producer did afterwards is lost: whatever it has open, a commit could be
+  /// of a part. So that is aborted, and the producer is unknown, as if its id had expired. What was decided holds.
+  void disown_producer(Timestamp now);
   /// Each partition has its marker.
   void complete(Timestamp now);
 
@@ -94,6 +97,7 @@ class Transaction {
   std::size_t partition_count() const { return partition_count_; }
 
  private:
+  bool knows_producer() const { return record_.producer.is_set() && !is_disowned_; }
   /// The last epoch is for fencing alone.
   bool is_exhausted() const { return record_.producer.epoch.value >= INT16_MAX - 1; }
   kafka::ErrorCode check(ProducerIdentity producer) const;
@@ -106,6 +110,7 @@ class Transaction {
   ProducerId fresh_id_{-1};
   std::size_t partition_count_ = 0;
   std::uint64_t version_ = 0;
+  bool is_disowned_ = false;
 };
 
 }  // namespace braid

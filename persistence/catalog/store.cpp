@@ -249,7 +249,7 @@ Outcome<CatalogError> CatalogStore::skip_ids() {
   constexpr std::uint32_t skipped = 1'000'000'000;
   const CatalogState before = state_;
   state_.next_partition_id += skipped;
-  state_.next_producer_id += skipped;
+  state_.next_producer_id += kEraProducerIds;
   state_.applied_index = start_of_unreached_era(state_.applied_index);
   const auto written = apply(std::span<const Bytes>());
   if (written) return ok;

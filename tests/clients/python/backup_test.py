@@ -182,6 +182,46 @@ class Backup(CommandCase):
         self.assertGreater(new_schema_id("string"), schema)
         self.assertEqual(new_schema_id("int"), kept)
 
+    def test_a_producer_that_outlives_a_restore_commits_no_part_of_a_transaction(self):
+        def begun(name):
+            producer = self.kafka(confluent_kafka.Producer, **{"transactional.id": name, "transaction.timeout.ms": 600_000})
+            producer.init_transactions(30)
+            producer.begin_transaction()
+            producer.list_topics("orders", 30)
+            return producer
+
+        def write(producer, value):
+            producer.produce("orders", value, partition=0)
+            self.assertEqual(producer.flush(30), 0)
+
+        self.start()
+        self.sh("braid topic create orders -p 2")
+        # By what the backup has of them.
+        producers = {name: begun(name) for name in ("nothing", "half", "commit")}
+        write(producers["commit"], "kept")
+        producers["commit"].commit_transaction(30)
+        producers["commit"].begin_transaction()
+        write(producers["half"], "first half")
+        self.sh("braid backup copy")
+        for producer in producers.values():
+            write(producer, "lost")
+        self.broker.kill()
+        self.sh(f"rm -r {self.broker.directory}/data && braid restore copy --set storage.path={self.broker.directory}/data")
+        self.broker.start()
+        producers["nothing"].produce("orders", "second half", partition=1)
+        for name, producer in producers.items():
+            with self.assertRaises(confluent_kafka.KafkaException, msg=name) as caught:
+                producer.commit_transaction(30)
+            self.assertFalse(caught.exception.args[0].retriable())
+
+        successor = begun("commit")
+        write(successor, "new")
+        self.broker.kill()  # a start that is no restore aborts nothing
+        self.broker.start()
+        successor.commit_transaction(30)
+        read = lambda: self.kcat("-C -e -t orders").splitlines()
+        eventually(lambda: read() == ["kept", "new"], read)
+
     def test_directories_of_others_are_left_alone(self):
         self.start()
         self.sh("braid backup copy; mkdir papers; touch papers/mine")

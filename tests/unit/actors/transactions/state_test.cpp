@@ -52,6 +52,31 @@ TEST_CASE("who is fenced in its last epoch has no next one, and its successor ge
   CHECK(transaction.next_identity() == kNextId);
 }
 
+TEST_CASE("behind a restore what was decided holds, and no former producer writes or commits whatever its state") {
+  using enum TransactionState;
+  constexpr ProducerIdentity former{ProducerId{1}, ProducerEpoch{5}};
+  const auto state = GENERATE(empty, ongoing, prepare_commit, prepare_abort, complete_commit, complete_abort);
+  const bool ends_epochs = GENERATE(false, true);
+  TransactionRecord record;
+  record.producer = former;
+  record.state = state;
+  Transaction transaction(record);
+  transaction.disown_producer(kSomeTime);
+  CHECK(transaction.record().state == (state == ongoing ? prepare_abort : state));
+  if (transaction.ending()) transaction.complete(kSomeTime);
+  REQUIRE(transaction.wants_fresh_id());
+  transaction.give_fresh_id(kNextId.id);
+  // The epoch of the abort may have been given out, too.
+  for (const ProducerIdentity producer : {former, transaction.record().producer}) {
+    constexpr auto unknown = kafka::ErrorCode::invalid_producer_id_mapping;
+    CHECK(transaction.enrol(producer, "t", 0, ends_epochs, 1, kSomeTime) == unknown);
+    CHECK(transaction.end(producer, Marker::commit, ends_epochs, kSomeTime) == unknown);
+  }
+  REQUIRE(transaction.init(former, 1000, kSomeTime) == kafka::ErrorCode::none);
+  CHECK(transaction.enrol(kNextId, "t", 0, ends_epochs, 1, kSomeTime) == kafka::ErrorCode::none);
+  CHECK(transaction.verify(former, "t", 0) != kafka::ErrorCode::none);
+}
+
 TEST_CASE("a transaction's record is read as it was written, and one that is damaged does no harm") {
   const TransactionRecord record = at_last_epoch().record();
   const std::string whole = encode_transaction(record).str();
