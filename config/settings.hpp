@@ -324,8 +324,9 @@ struct MemberSettings {
 struct StorageSettings {
   std::string path;                         ///< one directory holds everything; load_settings() never leaves it empty
   std::uint64_t file_bytes = 256ull << 20;  ///< size of a journal file
-  std::uint64_t tail_cache_bytes = 64ull << 20;  ///< per loop: recent batches kept in memory
-  std::int64_t sync_interval_ms = 1000;          ///< background sync of `os` topics
+  std::uint64_t tail_cache_bytes = 64ull << 20;            ///< per loop: recent batches kept in memory
+  std::uint64_t page_cache_bytes_per_second = 4ull << 20;  ///< per loop
+  std::int64_t sync_interval_ms = 1000;                    ///< background sync of `os` topics
   std::int64_t checkpoint_interval_ms = 60000;
   std::int64_t retention_check_interval_ms = 5000;
   std::uint64_t compaction_memory_bytes = 256ull << 20;  ///< per loop: for the keys of the log that is compacted

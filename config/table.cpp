@@ -144,6 +144,10 @@ void add_storage(std::vector<Setting>& t) {
   t.push_back(size("storage.tail_cache_bytes", BRAID_FIELD(storage.tail_cache_bytes), 0, tib,
                    "Recent record batches that each event loop keeps in memory for readers at the tail. Those that "
                    "nobody reads go after one or two `storage.checkpoint_interval`."));
+  t.push_back(size("storage.page_cache_bytes_per_second", BRAID_FIELD(storage.page_cache_bytes_per_second), 0, tib,
+                   "So much of what each event loop syncs stays in the system's page cache, and more while readers are "
+                   "behind the tail. The rest is given back, which makes heavy writes cheaper; a backlog that grew "
+                   "meanwhile is read from the disk. `1TiB` leaves all to the system."));
   t.push_back(duration("storage.sync_interval", BRAID_FIELD(storage.sync_interval_ms), 10, hour,
                        "How often topics of durability `os` are synced in the background."));
   t.push_back(duration("storage.checkpoint_interval", BRAID_FIELD(storage.checkpoint_interval_ms), second, day,

@@ -13,8 +13,9 @@
 namespace braid {
 
 struct NodeRuntimeOptions {
-  std::uint16_t loops = 0;  ///< 0: one per core
-  std::uint64_t seed = 0;   ///< of the loops' random numbers; 0: from the system
+  std::uint16_t loops = 0;                              ///< 0: one per core
+  std::uint64_t seed = 0;                               ///< of the loops' random numbers; 0: from the system
+  std::uint64_t page_cache_bytes_per_second = 4 << 20;  ///< for each loop: uv/cache_allowance.hpp
 };
 
 class NodeRuntime {

@@ -26,7 +26,7 @@ namespace {
 
 class ThreadLoops final : public Loops {
  public:
-  explicit ThreadLoops(std::uint16_t count) : runtime_({.loops = count}) {
+  explicit ThreadLoops(NodeRuntimeOptions options) : runtime_(options) {
     for (std::size_t i = 0; i < runtime_.loops(); ++i) all_.push_back(&runtime_.loop(i));
   }
 
@@ -54,7 +54,10 @@ class ThisProcess final : public Process {
  public:
   explicit ThisProcess(const Settings& settings) : settings_(settings) {}
 
-  std::unique_ptr<Loops> make_loops(std::uint16_t count) override { return std::make_unique<ThreadLoops>(count); }
+  std::unique_ptr<Loops> make_loops(std::uint16_t count) override {
+    return std::make_unique<ThreadLoops>(NodeRuntimeOptions{
+        .loops = count, .page_cache_bytes_per_second = settings_.storage.page_cache_bytes_per_second});
+  }
   void wait_for_wake() override {
     std::unique_lock held(mutex_);
     woken_.wait(held, [this] { return std::exchange(is_woken_, false); });

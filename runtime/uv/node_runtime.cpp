@@ -69,8 +69,8 @@ NodeRuntime::NodeRuntime(NodeRuntimeOptions options) : body_(std::make_unique<Bo
                             : (static_cast<std::uint64_t>(std::random_device{}()) << 32) ^ std::random_device{}());
   auto listening = std::make_shared<ListenTable>();
   for (std::size_t i = 0; i < loops; ++i)
-    body_->loops.push_back(
-        std::make_unique<UvLoop>(*body_->system, LoopIndex{static_cast<std::uint16_t>(i)}, seeds.next(), listening));
+    body_->loops.push_back(std::make_unique<UvLoop>(*body_->system, LoopIndex{static_cast<std::uint16_t>(i)},
+                                                    seeds.next(), listening, options.page_cache_bytes_per_second));
 }
 
 NodeRuntime::~NodeRuntime() {

@@ -39,11 +39,17 @@ IoError io_error(const char* operation, const std::string& path, int error) {
   return {code, error, std::string(operation) + ' ' + path + ": " + std::strerror(error)};
 }
 
+struct ByteRange {
+  std::uint64_t begin = 0, end = 0;
+};
+
 /// A descriptor with its file's name; closed with the last user, which may be a read that has outlived its `File`.
 struct Descriptor {
   UvLoop& loop;
   int number;
   std::string path;
+  /// The loop's: written, and not yet put to the cache's allowance. It begins at a multiple of that one's step.
+  ByteRange unjudged;
   Descriptor(UvLoop& l, int n, std::string p) : loop(l), number(n), path(std::move(p)) {}
   Descriptor(const Descriptor&) = delete;
   Descriptor& operator=(const Descriptor&) = delete;
@@ -78,9 +84,17 @@ struct Descriptor {
       offset += left;
     }
   }
-  Outcome<IoError> sync() const {
+  void note_written(ByteRange range) {
+    if (range.begin != unjudged.end) unjudged.begin = range.begin - range.begin % CacheAllowance::kStepBytes;
+    unjudged.end = range.end;
+  }
+  /// `unwanted` leaves the page cache behind it.
+  Outcome<IoError> sync(ByteRange unwanted = {}) const {
     // Not repeated when it fails: the system may have dropped what it could not write, and would then say all is well.
     if (::fdatasync(number) != 0) return Unexpected{io_error("syncing", path, errno)};
+    if (unwanted.begin < unwanted.end)
+      ::posix_fadvise(number, static_cast<off_t>(unwanted.begin), static_cast<off_t>(unwanted.end - unwanted.begin),
+                      POSIX_FADV_DONTNEED);
     return ok;
   }
   IoResult<Bytes> read(std::uint64_t position, std::size_t length) const {
@@ -138,17 +152,25 @@ class UvFile final : public File {
   UvFile(UvLoop& loop, std::shared_ptr<Descriptor> descriptor) : loop_(loop), descriptor_(std::move(descriptor)) {}
 
   void write(std::uint64_t position, std::vector<Bytes> chunks, IoDone done) override {
+    ByteRange range{position, position};
+    for (const Bytes& chunk : chunks) range.end += chunk.size();
     on_disk_thread(
         [position, chunks = std::move(chunks)](const Descriptor& file) { return file.write(position, chunks); },
-        std::move(done), &LoopTimes::writes);
+        [file = descriptor_, range, done = std::move(done)](Outcome<IoError> outcome) {
+          file->note_written(range);
+          done(std::move(outcome));
+        },
+        &LoopTimes::writes);
   }
   void sync(IoDone done) override {
-    on_disk_thread([](const Descriptor& file) { return file.sync(); }, std::move(done), &LoopTimes::syncs);
+    on_disk_thread([unwanted = take_unwanted()](const Descriptor& file) { return file.sync(unwanted); },
+                   std::move(done), &LoopTimes::syncs);
   }
   void sync(std::shared_ptr<File> into, Bytes note, IoDone done) override {
     on_disk_thread(
-        [into = static_cast<UvFile&>(*into).descriptor_, note = std::move(note)](const Descriptor& file) {
-          auto synced = file.sync();
+        [into = static_cast<UvFile&>(*into).descriptor_, note = std::move(note),
+         unwanted = take_unwanted()](const Descriptor& file) {
+          auto synced = file.sync(unwanted);
           if (synced) (void)into->write(0, {note});
           return synced;
         },
@@ -156,18 +178,18 @@ class UvFile final : public File {
   }
   void read(std::uint64_t position, std::size_t length, std::function<void(IoResult<Bytes>)> done) override {
     auto answer = std::make_shared<IoResult<Bytes>>(Bytes());
-    static_cast<UvDisk&>(loop_.disk())
-        .offload_read(
-            [file = descriptor_, answer, position, length] {
-              try {
-                *answer = file->read(position, length);
-              } catch (const std::bad_alloc&) {
-                *answer = Unexpected{io_error("reading", file->path, ENOMEM)};
-              }
-              if (*answer && (*answer)->size() < length)
-                *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
-            },
-            [answer, done = std::move(done)] { done(std::move(*answer)); });
+    disk().cache_allowance().note_read(length);
+    disk().offload_read(
+        [file = descriptor_, answer, position, length] {
+          try {
+            *answer = file->read(position, length);
+          } catch (const std::bad_alloc&) {
+            *answer = Unexpected{io_error("reading", file->path, ENOMEM)};
+          }
+          if (*answer && (*answer)->size() < length)
+            *answer = Unexpected{IoError{IoErrc::too_short, 0, "reading " + file->path + ": the file ends before"}};
+        },
+        [answer, done = std::move(done)] { done(std::move(*answer)); });
   }
 
   IoResult<std::uint64_t> size_now() override {
@@ -203,8 +225,18 @@ class UvFile final : public File {
   Outcome<IoError> sync_now() override { return descriptor_->sync(); }
 
  private:
-  template <class Work>
-  void on_disk_thread(Work work, IoDone done, DurationHistogram LoopTimes::*measured) {
+  UvDisk& disk() const { return static_cast<UvDisk&>(loop_.disk()); }
+  /// Of what a sync that begins now has: the whole steps for which the allowance does not last.
+  ByteRange take_unwanted() {
+    constexpr std::uint64_t step = CacheAllowance::kStepBytes;
+    ByteRange& unjudged = descriptor_->unjudged;
+    ByteRange unwanted{unjudged.begin, unjudged.end - unjudged.end % step};
+    unjudged.begin = unwanted.end;
+    while (unwanted.begin < unwanted.end && disk().cache_allowance().take(step, loop_.now_ms())) unwanted.begin += step;
+    return unwanted;
+  }
+  template <class Work, class Done>
+  void on_disk_thread(Work work, Done done, DurationHistogram LoopTimes::*measured) {
     struct Call {
       Outcome<IoError> answer = ok;
       std::uint64_t took_ns = 0;

@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "persistence/disk.hpp"
+#include "runtime/uv/cache_allowance.hpp"
 
 namespace braid {
 
@@ -15,7 +16,8 @@ class UvLoop;
 
 class UvDisk final : public Disk {
  public:
-  explicit UvDisk(UvLoop& loop) : loop_(loop) {}
+  UvDisk(UvLoop& loop, std::uint64_t page_cache_bytes_per_second)
+      : loop_(loop), cache_allowance_(page_cache_bytes_per_second) {}
 
   IoResult<std::shared_ptr<File>> open(const std::string& path, Open mode) override;
   IoResult<std::vector<std::string>> list(const std::string& directory) override;
@@ -37,6 +39,7 @@ class UvDisk final : public Disk {
   void offload_read(std::function<void()> work, std::function<void()> done);
   /// At the loop's end; nobody is told.
   void drop_waiting_reads();
+  CacheAllowance& cache_allowance() { return cache_allowance_; }
 
  private:
   struct Read {
@@ -45,6 +48,7 @@ class UvDisk final : public Disk {
   void begin_reads();
 
   UvLoop& loop_;
+  CacheAllowance cache_allowance_;
   std::deque<Read> waiting_reads_;
   std::size_t reads_in_pool_ = 0;
 };

@@ -39,13 +39,14 @@ std::int64_t monotonic_us() {
 
 }  // namespace
 
-UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening)
+UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening,
+               std::uint64_t page_cache_bytes_per_second)
     : Loop(&system), index_(index), seed_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
   if (uv_loop_init(&uv_) != 0) throw std::runtime_error("no event loop: libuv cannot start one (open files?)");
   uv_async_init(&uv_, &wake_, [](uv_async_t*) {});
   uv_timer_init(&uv_, &next_timer_);
   network_ = std::make_unique<UvNetwork>(*this, std::move(listening));
-  disk_ = std::make_unique<UvDisk>(*this);
+  disk_ = std::make_unique<UvDisk>(*this, page_cache_bytes_per_second);
 }
 
 UvLoop::~UvLoop() {

@@ -30,7 +30,8 @@ class UvNetwork;
 
 class UvLoop final : public Loop {
  public:
-  UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening);
+  UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening,
+         std::uint64_t page_cache_bytes_per_second);
   ~UvLoop() override;
 
   void start();

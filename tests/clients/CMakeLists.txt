@@ -130,7 +130,7 @@ set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
 # The commands, and what the broker tells other tools; likewise.
 foreach(part commands_table_test commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
-    standstill_test)
+    standstill_test page_cache_test)
   string(REGEX REPLACE "_test\\.?" " " name ${part})
   string(STRIP ${name} name)
   braid_python_suite("${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
