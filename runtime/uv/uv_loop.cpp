@@ -43,7 +43,7 @@ UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, s
                std::uint64_t page_cache_bytes_per_second)
     : Loop(&system), index_(index), seed_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
   if (uv_loop_init(&uv_) != 0) throw std::runtime_error("no event loop: libuv cannot start one (open files?)");
-  uv_async_init(&uv_, &wake_, [](uv_async_t*) {});
+  bell_.start(uv_);
   uv_timer_init(&uv_, &next_timer_);
   network_ = std::make_unique<UvNetwork>(*this, std::move(listening));
   disk_ = std::make_unique<UvDisk>(*this, page_cache_bytes_per_second);
@@ -137,7 +137,7 @@ void UvLoop::push_remote(std::unique_ptr<RemoteQueue::Item> item) {
   // One bell per sleep: whoever takes the flag rings. The loop raises it before it looks at the queue a last time.
   if (!sleeping_.load(std::memory_order_seq_cst)) return;
   ringing_.fetch_add(1);
-  if (sleeping_.exchange(false)) uv_async_send(&wake_);
+  if (sleeping_.exchange(false)) bell_.ring();
   ringing_.fetch_sub(1);
 }
 
@@ -332,10 +332,10 @@ void UvLoop::shut_down() {
   for (; !jobs_.empty(); jobs_.pop_front()) discard_job(jobs_.front());
   wheel_.clear();
   turn_end_.clear();
-  network_->shut_down();
   // Nobody starts to ring any more; who has started must be done before the bell goes.
   while (ringing_.load() != 0) std::this_thread::yield();
-  uv_close(reinterpret_cast<uv_handle_t*>(&wake_), nullptr);
+  bell_.stop();
+  network_->shut_down();  // it takes all that is still polled for its own
   uv_close(reinterpret_cast<uv_handle_t*>(&next_timer_), nullptr);
   disk_->drop_waiting_reads();
   // Whatever libuv's pool is still working on finishes first; nobody is told.

@@ -16,6 +16,7 @@
 #include "runtime/loop.hpp"
 #include "runtime/remote_queue.hpp"
 #include "runtime/timer_wheel.hpp"
+#include "runtime/uv/bell.hpp"
 #include "runtime/uv/disk_threads.hpp"
 #include "runtime/uv/file_closer.hpp"
 #include "runtime/uv/listen_table.hpp"
@@ -94,7 +95,7 @@ class UvLoop final : public Loop {
   const std::uint64_t seed_;
   std::uint64_t drawn_ = 0;
   uv_loop_t uv_{};
-  uv_async_t wake_{};
+  Bell bell_;
   uv_timer_t next_timer_{};
   std::int64_t armed_ms_ = -1;  ///< what next_timer_ is set to
   TimerWheel wheel_;
