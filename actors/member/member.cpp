@@ -225,10 +225,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
     const bool is_own = noted_->replica.node == options_.place.node;
     const bool leads = is_noted_for_data() && (is_confirmed_ || options_.duty == Duty::data);
+    std::set<NodeId> enrolled;
+    for (const auto replica : status_.roster.enrolled()) enrolled.insert(replica.node);
     options_.link->order_lanes({noted_->generation, status_.replica,
                                 is_own && !leads ? std::nullopt : std::optional(noted_->replica.node),
                                 leads && noted_->copies.empty(), choose_keepers(situation()), suspects_,
-                                in_force_.cluster.copy_bytes_per_second});
+                                in_force_.cluster.copy_bytes_per_second, std::move(enrolled)});
   }
 
   /// Why the node that runs cannot go on; or nothing.

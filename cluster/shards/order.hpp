@@ -27,6 +27,7 @@ struct LaneOrder {
   std::set<NodeId> keepers{};      ///< who is to have them; none: as it is
   std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
   std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
+  std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
 
   friend bool operator==(const LaneOrder&, const LaneOrder&) = default;
 };

@@ -64,8 +64,6 @@ void ShardReplica::steer_members() {
       send({node, 0}, RaftFrame{raft_->term(), raft::Heartbeat{}});  // for nobody, so it says who is there
   };
   for (const NodeId node : lane_.order().keepers) want(node, true);
-  // Who is wanted and has not said who it is yet is added first all the same: else two could be left that both count.
-  const bool awaits_keeper = wanted.rows.size() < lane_.order().keepers.size();
   if (guest()) want(*guest(), false);
   const auto is_alive = [&](raft::ReplicaId member) {
     return member == id() || (known.at(member.node) == member.incarnation &&
@@ -78,10 +76,14 @@ void ShardReplica::steer_members() {
     return voter != id() && !wanted.is_enrolled(voter) && is_alive(voter) &&
            leadership.followers().at(voter).match() < leadership.first_index();
   });
+  // Unless it is gone for good, a voter stays until its successor votes: else two could be left that both count, and
+  // one lost disk would stop the shard for ever.
+  const auto is_still_needed = [&](raft::ReplicaId member) {
+    const bool may_return = lane_.order().enrolled.contains(member.node) && known.at(member.node) == member.incarnation;
+    return members.is_voter(member) && members.voters.size() <= voters && (may_return || is_alive(member));
+  };
   for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive)) {
-    const bool is_premature = step.change == raft::MemberChange::promote
-                                  ? doubts_voter
-                                  : awaits_keeper && members.is_voter(step.replica) && is_alive(step.replica);
+    const bool is_premature = step.change == raft::MemberChange::promote ? doubts_voter : is_still_needed(step.replica);
     if (step.replica != id() && !is_premature && raft_->change_members(step.change, step.replica)) return;
   }
 }

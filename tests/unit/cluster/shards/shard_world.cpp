@@ -97,6 +97,7 @@ void ShardWorld::tell_order(std::int64_t within_ms) {
 
 bool ShardWorld::form() {
   order = {.generation = 7, .leader = NodeId{1}, .founds = true};
+  for (const Keeper& keeper : keepers) order.enrolled.insert(keeper.id);
   tell_order();
   if (!run_until([&] { return keepers.front().status.leads_all; })) return false;
   order.founds = false;
