@@ -120,10 +120,17 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::unique_ptr<Lasting> session;
     std::optional<StoredSession> record;
   };
+  /// What a turn has put for one shard. An entry costs many times what a record does, on each node.
+  struct Gathered {
+    std::vector<StateChange> changes;
+    std::vector<std::function<void(bool)>> waiting;
+    std::uint64_t bytes = 0;  ///< of `storing_`
+  };
   struct Shard {
     ShardId id;
     PartitionId partition;
     std::unique_ptr<StateLog> log;
+    Gathered gathered;
     std::uint64_t next_number = 1;
     Clients clients;
     std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
@@ -223,7 +230,9 @@ class Registry : public Pinned<ClientRegistry::base> {
   // clients_restore.cpp
   /// Writes the session's record, if it would say something new; else false, and `stored` is not called.
   bool store(Entry& entry, std::function<void(bool)> stored);
+  /// At the end of the turn, in one batch with others.
   void put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored);
+  void append_gathered(Shard& shard);
   Shard& shard_of_session(const Lasting& session) {
     return *shards_.at(shard_of(queue_of_session(session.number)).value);
   }

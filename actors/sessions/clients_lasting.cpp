@@ -344,7 +344,9 @@ void Registry::schedule(Entry& entry) {
   if (session.will) wait_s = std::min(wait_s, std::int64_t{session.will->delay_s});
   if (wait_s == INT64_MAX) return;
   // Nothing is due before clients may come, and then a time that has yet to begin is.
-  due_.insert(&entry, session.has_time_begun() ? session.away_since_us + wait_s * second_us : loop().now_us());
+  // So is a lone will: in the order in which they were read, those of one shard share their batches.
+  const bool is_due = !session.has_time_begun() || session.expiry_s == 0;
+  due_.insert(&entry, is_due ? loop().now_us() : session.away_since_us + wait_s * second_us);
   arm();
 }
 

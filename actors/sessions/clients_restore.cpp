@@ -28,7 +28,9 @@ constexpr std::size_t kSnapshotBuckets = 150;
 /// Behind a start the logs of all shards may be due.
 constexpr std::size_t kSnapshotsPerTick = 4;
 /// What they take on their way into the log, beside keys and values.
-constexpr std::size_t kBytesOfPut = 1024, kBytesOfChange = 128;
+constexpr std::size_t kBytesOfBatch = 1024, kBytesOfPut = 128, kBytesOfChange = 128;
+/// By that count. One handler goes on with all that waited for a batch.
+constexpr std::size_t kGatheredBytes = 32 << 10;
 }  // namespace
 
 // -- writing ----------------------------------------------------------------------------------------------------------
@@ -38,12 +40,27 @@ void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function
   // The connection may be gone, or answered, long before. The log has each as a change and in a batch.
   std::uint64_t bytes = kBytesOfPut;
   for (const auto& [key, value] : changes) bytes += kBytesOfChange + 2 * (key.size() + (value ? value->size() : 0));
+  Gathered& gathered = shard.gathered;
+  if (gathered.bytes + bytes > kGatheredBytes) append_gathered(shard);
+  if (gathered.bytes == 0) {
+    bytes += kBytesOfBatch;
+    loop().at_turn_end(guard([this, &shard] { append_gathered(shard); }));
+  }
   storing_.set(storing_.bytes() + bytes);
-  shard.log->put(this, std::move(changes), loop().wall_clock(), [this, bytes, stored, waits](Errc error) {
-    storing_.set(storing_.bytes() - bytes);
-    if (waits) stored(error == Errc::none);
-  });
-  if (!waits) stored(true);
+  gathered.bytes += bytes;
+  gathered.changes.insert(gathered.changes.end(), std::move_iterator(changes.begin()),
+                          std::move_iterator(changes.end()));
+  waits ? gathered.waiting.push_back(std::move(stored)) : stored(true);
+}
+
+void Registry::append_gathered(Shard& shard) {
+  Gathered gathered = std::exchange(shard.gathered, {});
+  if (gathered.bytes == 0) return;
+  shard.log->put(this, std::move(gathered.changes), loop().wall_clock(),
+                 [this, bytes = gathered.bytes, waiting = std::move(gathered.waiting)](Errc error) {
+                   storing_.set(storing_.bytes() - bytes);
+                   for (const auto& stored : waiting) stored(error == Errc::none);
+                 });
 }
 
 StoredSession Registry::record_of(const Entry& entry) const {
@@ -87,6 +104,7 @@ void Registry::look_after_logs(bool disk_is_low) {
     if (!shard || !(shard->log->snapshot_due() || (disk_is_low && shard->log->snapshot_makes_room()))) continue;
     ++begun;
     shard->log->snapshot(this, [this, &shard = *shard, place = SnapshotPlace()](StateSlice& slice) mutable {
+      append_gathered(shard);  // a slice leaves out what is on its way, so the log has to know of that
       return add_live(shard, place, slice);
     });
   }
