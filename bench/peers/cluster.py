@@ -20,7 +20,8 @@ import clusters
 import failover
 import laps
 import measure
-from clusters import BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
+import wills
+from clusters import AllCachingBraidNode, BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
 
 PAYLOADS = (100, 1024)
 KAFKA_SYNCS = "flush.messages=1"
@@ -105,6 +106,34 @@ def beside_kafka(options):
             row(f"{payload} B; Kafka {'syncs' if config else 'does not sync'}", *side_by_side(ours[payload], most), f"{rate:,}",
                 f"{own.p99_ms:.1f}, {paced.p99_ms:.1f}", f"{own.p99_ms / paced.p99_ms:.2f}", f"{own.cpu_us:.2f}, {paced.cpu_us:.2f}")
     print(f"\nJava's compilers had {compiling:.0%} of Kafka's CPU time behind the warm-up.")
+
+
+def read_backlog(cluster, topic, count=500_000):
+    """Its oldest messages: how many a second, and the brokers' CPU for each."""
+    began, cpu_s = time.monotonic(), measure.usage(cluster.pids())[0]
+    subprocess.run(["kcat", "-C", "-q", "-b", cluster.addresses("kafka"), "-t", topic, "-c", str(count), "-f", "",
+                    "-X", "queued.min.messages=1000000", "-X", "queued.max.messages.kbytes=1000000"], check=True, timeout=300)
+    return count / (time.monotonic() - began), (measure.usage(cluster.pids())[0] - cpu_s) * 1e6 / count
+
+
+def page_cache(options):
+    """What it saves to give synced pages back, and what it costs a reader that comes late. New clusters, in turns."""
+    found = collections.defaultdict(list)
+    for kind in (AllCachingBraidNode, BraidNode) * options.runs:
+        with three(kind) as braid:
+            for consumers, what in ((1, "written and read"), (0, "written")):
+                with laps.load(braid, idempotent=1, consumers=consumers, payload=1024, window=20000) as running:
+                    running.next(SETTLE_S)
+                    found[what, kind].append(running.next(options.seconds)[:2])
+                    if not consumers:
+                        clusters.wait_until(lambda: running.window(1, len(running.all)).rate * len(running.all) > 800_000, "a backlog")
+                        running.process.kill()
+                        found["a backlog read", kind].append(read_backlog(braid, running.topic))
+                let_disk_rest(braid.directory)
+    table("1 KiB, acks=all", "synced pages", "messages a second", "CPU for each, us")
+    for (what, kind), runs in sorted(found.items(), key=lambda it: it[0][0]):
+        rate, cpu_us = map(statistics.median, zip(*runs))
+        row(what, "go" if kind is BraidNode else "stay", f"{rate:,.0f} ({min(runs)[0]:,.0f} to {max(runs)[0]:,.0f})", f"{cpu_us:.2f}")
 
 
 def freeing(options):
@@ -265,8 +294,18 @@ def catch_up(options):
         *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
 
 
-PARTS = {"kafka": beside_kafka, "freeing": freeing, "spread": spread, "guests": guests,
-         "amqp": beside_rabbitmq, "kills": kills, "idle": idle, "away": catch_up}
+def many_wills(options):
+    table("51,000 retained wills, and the data node killed", "s until a device is let in", "CPU of the two others, s")
+    for has_session in (False, True):
+        runs = []
+        for _ in range(options.runs):
+            with three(BraidNode) as braid:
+                runs.append(wills.behind_kill(braid, 51_000, has_session))
+        row("of stored sessions" if has_session else "without sessions", *(f"{statistics.median(each):.1f}" for each in zip(*runs)))
+
+
+PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests,
+         "amqp": beside_rabbitmq, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up}
 
 
 def main():

@@ -33,15 +33,20 @@ def wait_until(holds, what, limit_s=300, every_s=0.25):
 
 class BraidNode(brokers.Braid):
     offsets = {"http": 0, "kafka": 1, "amqp": 2, "mqtt": 3, "cluster": 4}
+    further = {}
 
     def command(self, directory, port, protocol, durability):
         settings = {"storage.path": f"{directory}/data", "node.id": self.ports.index(port) + 1, "node.loops": 1,
                     "cluster.seeds": ",".join(f"127.0.0.1:{each + self.offsets['cluster']}" for each in self.ports[:3]),
-                    **{f"listeners.{name}.port": port + offset for name, offset in self.offsets.items()}}
+                    **{f"listeners.{name}.port": port + offset for name, offset in self.offsets.items()}, **self.further}
         return [self.binary, "serve", *(f"--set={name}={value}" for name, value in settings.items())], {}
 
     def after_start(self, directory, port, protocol, durability):
         wait_until(lambda: "; ready" in self.log.read_text() or self.ended(), "a node is ready", every_s=0.05)
+
+
+class AllCachingBraidNode(BraidNode):
+    further = {"storage.page_cache_bytes_per_second": "1TiB"}
 
 
 class KafkaNode(brokers.Kafka):
@@ -158,7 +163,7 @@ class Cluster:
 
     def leader_when_whole(self):
         """The port of the node that leads most; None while a node lacks anything."""
-        if self.kind is BraidNode:
+        if issubclass(self.kind, BraidNode):
             try:
                 with urllib.request.urlopen(f"http://127.0.0.1:{self.ports[0]}/api/v1/cluster") as answer:
                     status = json.load(answer)
@@ -195,7 +200,7 @@ def three(kind, cores=CORE):
         brokers.certificate(cluster.directory)
         try:
             cluster.start_all(cores)
-            if kind is BraidNode:
+            if issubclass(kind, BraidNode):
                 wait_until(cluster.leader_when_whole, "three nodes are in sync")
             elif kind is not RabbitNode:
                 admin = cluster.admin()

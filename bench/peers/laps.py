@@ -17,8 +17,8 @@ Window = collections.namedtuple("Window", "rate cpu_us p99_ms load_share")  # th
 
 
 class Laps:
-    def __init__(self, process, pids):
-        self.process, self.all = process, []
+    def __init__(self, process, topic, pids):
+        self.process, self.topic, self.all = process, topic, []
         threading.Thread(target=self.follow, args=(pids,), daemon=True).start()
 
     def follow(self, pids):
@@ -58,7 +58,7 @@ def load(cluster, **arguments):
                *(word for name, value in arguments.items() for word in (f"--{name.replace('_', '-')}", str(value)))]
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
     try:
-        yield Laps(process, cluster.pids())
+        yield Laps(process, topic, cluster.pids())
     finally:
         process.kill()
         process.wait()
