@@ -232,6 +232,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   bool store(Entry& entry, std::function<void(bool)> stored);
   /// At the end of the turn, in one batch with others.
   void put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored);
+  /// Whoever waits for a session's own record goes through its filters next, so a large one is the last of its batch.
+  void put_record(const Lasting& session, StateChange record, std::function<void(bool)> stored);
   void append_gathered(Shard& shard);
   Shard& shard_of_session(const Lasting& session) {
     return *shards_.at(shard_of(queue_of_session(session.number)).value);

@@ -55,7 +55,7 @@ void Registry::note_end(Entry& entry, const LastingRef& session) {
 
 void Registry::store_end(Entry& entry, const LastingRef& session) {
   const StateChange change = end_record(entry.first, session->number, session->filters);
-  put(shard_of_session(*session), {change}, [this, &entry, session](bool stored) {
+  put_record(*session, change, [this, &entry, session](bool stored) {
     Client& client = entry.second;
     if (stored) {
       // A start may find one replaced before those are subscribed again who are to get what waits for it.

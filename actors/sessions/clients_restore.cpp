@@ -31,6 +31,7 @@ constexpr std::size_t kSnapshotsPerTick = 4;
 constexpr std::size_t kBytesOfBatch = 1024, kBytesOfPut = 128, kBytesOfChange = 128;
 /// By that count. One handler goes on with all that waited for a batch.
 constexpr std::size_t kGatheredBytes = 32 << 10;
+constexpr std::size_t kFewFiltersBytes = 512;
 }  // namespace
 
 // -- writing ----------------------------------------------------------------------------------------------------------
@@ -51,6 +52,13 @@ void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function
   gathered.changes.insert(gathered.changes.end(), std::move_iterator(changes.begin()),
                           std::move_iterator(changes.end()));
   waits ? gathered.waiting.push_back(std::move(stored)) : stored(true);
+}
+
+void Registry::put_record(const Lasting& session, StateChange record, std::function<void(bool)> stored) {
+  Shard& shard = shard_of_session(session);
+  const bool is_large = session.filters.memory_bytes() > kFewFiltersBytes;
+  put(shard, {std::move(record)}, std::move(stored));
+  if (is_large) append_gathered(shard);
 }
 
 void Registry::append_gathered(Shard& shard) {
@@ -85,14 +93,14 @@ bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
   const std::uint64_t hash = std::hash<std::string_view>{}(record.view());
   if (std::exchange(session.written, hash) == hash && session.storing == 0) return false;
   ++session.storing;
-  put(shard_of_session(session), {{encode_session_key({'S', session.number}), std::move(record)}},
-      [this, client_id = entry.first, number = session.number, stored = std::move(stored)](bool fine) {
-        if (Entry* known = find(client_id, number)) {
-          --known->second.session->storing;
-          if (!fine) known->second.session->written = 0;
-        }
-        stored(fine);
-      });
+  put_record(session, {encode_session_key({'S', session.number}), std::move(record)},
+             [this, client_id = entry.first, number = session.number, stored = std::move(stored)](bool fine) {
+               if (Entry* known = find(client_id, number)) {
+                 --known->second.session->storing;
+                 if (!fine) known->second.session->written = 0;
+               }
+               stored(fine);
+             });
   return true;
 }
 

@@ -105,6 +105,30 @@ TEST_CASE("a client subscribes to very much in one packet, and goes, without hol
   }
 }
 
+TEST_CASE("sessions of one shard that end together share entries, unless each is much work for a handler") {
+  MqttWorld world(test_seed(), allow_many, 64 << 10);
+  const std::size_t sessions = 50, filters = GENERATE(1, 1000);
+  CAPTURE(filters);
+  for (std::size_t i = 0, made = 0; made < sessions; ++i) {
+    if (mqtt::client_shard(world.node().services(0), std::to_string(i)).value != 0) continue;
+    auto& client = world.client(lasting(std::to_string(i), false, 60));
+    client.write(subscribe_to(made++ * filters, filters));
+    REQUIRE(client.wait([&] { return client.subacks.size() == filters; }));
+  }
+  world.restart();  // their time begins in the same instant
+  world.run_for(30'000);
+  const auto& services = world.node().services(0);
+  const auto appends = [&] { return services.journals.front()->statistics().appends; };
+  const std::uint64_t before = appends();
+  REQUIRE(services.metrics.mqtt_subscriptions == sessions * filters);
+  watch_turns(world.machine());
+  world.run_for(40'000);
+  check_turns(world.machine());
+  CHECK(services.metrics.mqtt_subscriptions == 0);
+  CAPTURE(appends() - before);
+  CHECK((appends() - before < sessions) == (filters == 1));
+}
+
 TEST_CASE("a client is read no further while thousands of its changes to a session wait for the disk") {
   const bool releases = GENERATE(true, false);
   MqttWorld world(test_seed(), allow_many, 1 << 20);
