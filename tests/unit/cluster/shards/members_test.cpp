@@ -30,6 +30,7 @@ TEST_CASE("a shard outlives a lost disk while a keeper's successor is missing", 
   CHECK(leader.status.own->voters == std::set{leader.id, staying.id, going.id});
 
   shards.wipe(staying);
+  shards.crash(leader);  // in its term it could still remove the other of two voters; now it needs an election
   coming.has_entries_late_ms = 0;
   shards.heal();
   CHECK(shards.run_until([&] { return shards.is_whole(); }));
