@@ -58,6 +58,42 @@ Json::Object with_guests(Json::Object fact, const Guests& guests) {
   return fact;
 }
 
+Followers followers_in(const Json& object) {
+  return {nodes_in(object, "voters"), nodes_in(object, "in sync"), nodes_in(object, "members")};
+}
+Json::Object with_followers(Json::Object fact, const Followers& followers) {
+  fact.emplace_back("voters", fact_of(followers.voters));
+  fact.emplace_back("in sync", fact_of(followers.in_sync));
+  fact.emplace_back("members", fact_of(followers.members));
+  return fact;
+}
+
+ShardId shard_in(const Json& row) {
+  return ShardId{number_in<std::uint32_t>(row, "shard")};
+}
+/// A list with `row_of(value)` for each shard, if there is any.
+void add_by_shard(Json::Object& fact, const char* name, const auto& values, const auto& row_of) {
+  Json::Array rows;
+  for (const auto& [shard, value] : values) {
+    Json::Object row = row_of(value);
+    row.emplace_back("shard", std::int64_t{shard.value});
+    rows.push_back(std::move(row));
+  }
+  if (!rows.empty()) fact.emplace_back(name, std::move(rows));
+}
+
+/// Shards that are apart do not depend on the keepers, and go on as they are when those are given up.
+Loans carried_over(const Loans& old, std::uint64_t generation) {
+  Loans loans{.generation = generation, .apart = old.apart};
+  for (const ShardId shard : old.apart | std::views::keys) {
+    loans.vetted = old.vetted;
+    loans.shards.resize(shard.value + 1);
+    loans.shards.back() = old.of(shard);
+    loans.generations[shard] = old.generations.contains(shard) ? old.generations.at(shard) : old.generation;
+  }
+  return loans;
+}
+
 KafkaEndpoints endpoints_in(const Json& it) {
   return {NodeId{number_in<std::int32_t>(it, "node")}, LeaderEpoch{number_in<std::int32_t>(it, "epoch")},
           it.text("plain"), it.text("tls")};
@@ -182,7 +218,7 @@ Wishes Facts::wishes() const {
   if (!it) return {};
   Wishes wishes{nodes_in(*it, "drained"), nodes_in<std::vector<NodeId>>(*it, "replicas")};
   for (const Json& order : it->items("orders"))
-    wishes.orders[ShardId{number_in<std::uint32_t>(order, "shard")}] = nodes_in<std::vector<NodeId>>(order, "nodes");
+    wishes.orders[shard_in(order)] = nodes_in<std::vector<NodeId>>(order, "nodes");
   return wishes;
 }
 Bytes Facts::note(const Wishes& it) const {
@@ -196,9 +232,10 @@ Bytes Facts::note(const Wishes& it) const {
 
 Loans Facts::loans() const {
   const auto data = data_node();
-  Loans loans{.generation = data ? data->generation : 0};
+  const std::uint64_t generation = data ? data->generation : 0;
   const auto it = read_fact(texts_, loans_key);
-  if (!it || number_in<std::uint64_t>(*it, "generation") != loans.generation) return loans;
+  if (!it) return {generation};
+  Loans loans{number_in<std::uint64_t>(*it, "generation")};
   loans.changes = number_in<std::uint64_t>(*it, "changes");
   loans.vetted = PartitionId{number_in<std::uint64_t>(*it, "vetted")};
   loans.guests = guests_in(*it);
@@ -209,6 +246,15 @@ Loans Facts::loans() const {
     loans.shards.push_back({node.value < 0 ? std::nullopt : std::optional(node),
                             LeaderEpoch{static_cast<std::int32_t>(*epoch.get<std::int64_t>())}});
   }
+  for (const Json& row : it->items("apart")) {
+    if (!loans.of(shard_in(row)).borrower) continue;
+    ReplicaSet& set =
+        loans.apart[shard_in(row)] = {nodes_in(row, "wanted"), followers_in(row), number_in<bool>(row, "recalled")};
+    if (row.find("withheld")) set.withheld_from = PartitionId{number_in<std::uint64_t>(row, "withheld")};
+  }
+  for (const Json& row : it->items("generations"))
+    loans.generations[shard_in(row)] = number_in<std::uint64_t>(row, "generation");
+  if (loans.generation != generation) return carried_over(loans, generation);
   return loans;
 }
 Bytes Facts::note(const Loans& it) const {
@@ -217,14 +263,21 @@ Bytes Facts::note(const Loans& it) const {
     nodes.emplace_back(loan.borrower.value_or(NodeId{-1}).value);
     epochs.emplace_back(loan.epoch.value);
   }
-  return replace_fact(texts_, loans_key,
-                      with_guests({{"generation", static_cast<std::int64_t>(it.generation)},
-                                   {"changes", static_cast<std::int64_t>(it.changes)},
-                                   {"vetted", static_cast<std::int64_t>(it.vetted.value)},
-                                   {"borrowers", std::move(nodes)},
-                                   {"epochs", std::move(epochs)}},
-                                  it.guests),
-                      data_node_key);
+  Json::Object fact{{"generation", static_cast<std::int64_t>(it.generation)},
+                    {"changes", static_cast<std::int64_t>(it.changes)},
+                    {"vetted", static_cast<std::int64_t>(it.vetted.value)},
+                    {"borrowers", std::move(nodes)},
+                    {"epochs", std::move(epochs)}};
+  add_by_shard(fact, "apart", it.apart, [](const ReplicaSet& set) {
+    Json::Object row{{"wanted", fact_of(set.wanted)}};
+    if (set.is_recalled) row.emplace_back("recalled", 1);
+    if (set.withheld_from) row.emplace_back("withheld", static_cast<std::int64_t>(set.withheld_from->value));
+    return with_followers(std::move(row), set.found);
+  });
+  add_by_shard(fact, "generations", it.generations, [](std::uint64_t generation) {
+    return Json::Object{{"generation", static_cast<std::int64_t>(generation)}};
+  });
+  return replace_fact(texts_, loans_key, with_guests(std::move(fact), it.guests), data_node_key);
 }
 
 std::vector<Borrower> Facts::borrowers() const {
@@ -235,8 +288,14 @@ std::vector<Borrower> Facts::borrowers() const {
                    {},
                    guests_in(it),
                    number_in<bool>(it, "has copies")});
-    if (it.find("voters"))
-      all.back().followers = {nodes_in(it, "voters"), nodes_in(it, "in sync"), nodes_in(it, "members")};
+    if (it.find("voters")) all.back().followers = followers_in(it);
+    for (const Json& row : it.items("claimed")) all.back().claimed.push_back(shard_in(row));
+    for (const Json& row : it.items("remains"))
+      all.back().remains[shard_in(row)] = {Term{number_in<std::uint64_t>(row, "term")},
+                                           RaftIndex{number_in<std::uint64_t>(row, "index")}};
+    for (const Json& row : it.items("apart"))
+      all.back().apart[shard_in(row)] = {LeaderEpoch{number_in<std::int32_t>(row, "loan")}, nodes_in(row, "wanted"),
+                                         followers_in(row)};
   }
   return all;
 }
@@ -244,11 +303,17 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_v
   Json::Array all;
   for (const Borrower& it : borrowers) {
     Json::Object fact{{"node", it.node.value}, {"willing", std::int32_t{it.is_willing}}};
-    if (it.followers) {
-      fact.emplace_back("voters", fact_of(it.followers->voters));
-      fact.emplace_back("in sync", fact_of(it.followers->in_sync));
-      fact.emplace_back("members", fact_of(it.followers->members));
-    }
+    if (it.followers) fact = with_followers(std::move(fact), *it.followers);
+    add_by_shard(fact, "apart", it.apart, [](const SetReport& report) {
+      return with_followers({{"loan", report.loan.value}, {"wanted", fact_of(report.wanted)}}, report.found);
+    });
+    add_by_shard(fact, "remains", it.remains, [](raft::Position last) {
+      return Json::Object{{"term", static_cast<std::int64_t>(last.term.value)},
+                          {"index", static_cast<std::int64_t>(last.index.value)}};
+    });
+    Json::Array claimed;
+    for (const ShardId shard : it.claimed) claimed.push_back(Json::Object{{"shard", std::int64_t{shard.value}}});
+    if (!claimed.empty()) fact.emplace_back("claimed", std::move(claimed));
     if (it.has_copies) fact.emplace_back("has copies", 1);
     all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }

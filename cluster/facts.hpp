@@ -31,7 +31,7 @@ struct DataNode {
 struct Wishes {
   std::set<NodeId> drained{};
   std::vector<NodeId> replicas{};  ///< the preferred leader first; empty: the cluster chooses
-  /// Without `replicas`: the keepers and perhaps a guest, the shard's preferred leader first.
+  /// Without `replicas`: the keepers and perhaps a guest, or a replica set; the shard's preferred leader first.
   std::map<ShardId, std::vector<NodeId>> orders{};
   friend bool operator==(const Wishes&, const Wishes&) = default;
 };

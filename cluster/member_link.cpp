@@ -9,12 +9,32 @@
 #include "cluster/shards/lane.hpp"
 
 namespace braid::cluster {
+namespace {
+
+void add_problems_apart(const MemberStatus& status, std::vector<std::string>& all) {
+  const auto is_in_reach = [&](NodeId it) { return status.is_in_reach(it); };
+  std::size_t halted = 0, weak = 0, withheld = 0;
+  for (const auto& [shard, set] : status.loans->apart) {
+    const auto well = static_cast<std::size_t>(std::ranges::count_if(set.found.in_sync, is_in_reach));
+    withheld += set.withheld_from.has_value();
+    2 * well <= set.found.voters.size() ? ++halted : weak += well < status.wanted_copies();
+  }
+  if (halted > 0)
+    all.push_back(fmt::format("{} of the shards that are kept apart have no majority in reach and in sync", halted));
+  if (weak > 0) all.push_back(fmt::format("{} of the shards that are kept apart are under-replicated", weak));
+  if (withheld > 0)
+    all.push_back(
+        fmt::format("{} of the shards that are kept apart serve no new partition until they are at home", withheld));
+  if (status.lacks_apart) all.emplace_back("this node lacks replicas of shards that are kept apart");
+}
+
+}  // namespace
 
 /// Who knows no voters is no member, and must not keep its clients as if the others could do no more for them.
 bool MemberStatus::reaches_majority() const {
   const auto& voters = replica.members.voters;
-  const auto is_in_reach = [this](ReplicaId it) { return it == replica.replica || replica.peers.contains(it.node); };
-  return voters.empty() || 2 * std::ranges::count_if(voters, is_in_reach) > std::ssize(voters);
+  const auto is_there = [this](ReplicaId it) { return it == replica.replica || replica.peers.contains(it.node); };
+  return voters.empty() || 2 * std::ranges::count_if(voters, is_there) > std::ssize(voters);
 }
 
 std::size_t MemberStatus::shards_led_by(NodeId node) const {
@@ -34,10 +54,30 @@ std::vector<NodeId> MemberStatus::possible_keepers() const {
   return nodes;
 }
 
+bool MemberStatus::keeps_apart() const {
+  return spreads_replicas && replica.roster.version() >= version_of_replica_sets && wishes.replicas.empty() &&
+         replica.roster.with_role(&Traits::is_journal).size() > replicas;
+}
+
+std::size_t MemberStatus::shards_kept_by(NodeId node) const {
+  std::size_t count = data && data->copies.contains(node) ? shards - loans->apart.size() : 0;
+  for (const auto& [shard, set] : loans->apart) count += set.found.voters.contains(node);
+  return count;
+}
+
+bool MemberStatus::has_any_apart(NodeId node) const {
+  return std::ranges::any_of(loans->apart, [&](const auto& it) { return it.second.involves(node); });
+}
+
+bool MemberStatus::is_behind_apart(NodeId node) const {
+  return std::ranges::any_of(loans->apart, [&](const auto& it) {
+    return it.second.found.voters.contains(node) && !it.second.found.in_sync.contains(node);
+  });
+}
+
 bool MemberStatus::is_drained_empty(NodeId node) const {
   if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
-  if (shards_of(loans->guests, node) > 0) return false;
-  const auto is_in_reach = [this](NodeId it) { return it == replica.replica.node || replica.peers.contains(it); };
+  if (shards_of(loans->guests, node) > 0 || has_any_apart(node)) return false;
   // It still votes on the catalog, and so do others that are drained and may be stopped as well.
   const auto stays = [&](ReplicaId it) {
     return replica.roster.is_enrolled(it) && is_in_reach(it.node) && !wishes.drained.contains(it.node);
@@ -52,7 +92,7 @@ bool MemberStatus::is_drained_empty(NodeId node) const {
 
 bool MemberStatus::is_reassigning() const {
   const std::set<NodeId> wished(wishes.replicas.begin(), wishes.replicas.end());
-  return data && !wished.empty() && (wished != data->copies || !data->moving.empty());
+  return data && !wished.empty() && (wished != data->copies || !data->moving.empty() || !loans->apart.empty());
 }
 
 std::vector<std::string> MemberStatus::problems() const {
@@ -85,6 +125,7 @@ std::vector<std::string> MemberStatus::problems() const {
       all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync{}",
                                 in_sync, wanted, behind));
   }
+  add_problems_apart(*this, all);
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
     const auto is_there = [&](const RosterRow& row) { return row.card.address == each.first; };

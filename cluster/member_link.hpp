@@ -99,8 +99,11 @@ struct MemberStatus {
   Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
   CertificateFigures certificates{};
+  bool spreads_replicas = false;  ///< the settings say so
+  bool lacks_apart = false;       ///< as its lanes say, before the catalog does
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
+  bool is_in_reach(NodeId node) const { return node == replica.replica.node || replica.peers.contains(node); }
   /// Whether that other node is the data node, and in reach.
   bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
   /// How many shards the catalog wants that node to lead.
@@ -113,6 +116,13 @@ struct MemberStatus {
   bool is_in_sync(NodeId node) const;
   /// Those with the role that are not drained.
   std::vector<NodeId> possible_keepers() const;
+  /// Shards may be apart now; else those that are go back to the keepers.
+  bool keeps_apart() const;
+  /// In how many shards that node votes.
+  std::size_t shards_kept_by(NodeId node) const;
+  /// Whether it is, or is to be, a member of a shard apart; and whether it votes in one and is not in sync there.
+  bool has_any_apart(NodeId node) const;
+  bool is_behind_apart(NodeId node) const;
   /// It neither leads nor keeps anything that another node could, and the shards can do without it.
   bool is_drained_empty(NodeId node) const;
   /// The shards are on their way to the nodes that were wished.

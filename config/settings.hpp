@@ -317,6 +317,8 @@ struct MemberSettings {
   std::uint64_t copy_bytes_per_second = 100ull << 20;
   bool spreads_leaders = true;
   std::int64_t spread_after_ms = 300'000;
+  bool spreads_replicas = false;
+  std::int64_t spread_replicas_after_ms = 3'600'000;
 
   bool seeks_cluster() const { return !seeds.empty() || !service.empty() || !join_token.empty(); }
 };

@@ -132,6 +132,13 @@ void add_cluster(std::vector<Setting>& t) {
                        "The data node keeps a partition for so long after MQTT, AMQP, a transaction or a share group "
                        "has used it."));
   t.back().since_version = 8;
+  t.push_back(boolean("cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
+                      "Partitions that only Kafka's clients use are also stored by all nodes, a share on each. Any "
+                      "other use waits for a copy then: read [cluster.md](cluster.md#sharing-out-what-is-stored)."));
+  t.back().since_version = 12;
+  t.push_back(duration("cluster.spread_replicas_after", BRAID_FIELD(cluster.spread_replicas_after_ms), 0, 30 * day,
+                       "Their replicas move when the data node has not needed them for so long."));
+  t.back().since_version = 12;
 }
 
 void add_storage(std::vector<Setting>& t) {

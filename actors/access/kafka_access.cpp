@@ -153,13 +153,20 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
   const auto lanes = services_.member->lanes();
   if (!lanes || (!lanes->own && !lanes->borrowed)) return true;
   // A shard that has just been lent gives all followers credit.
-  const auto is_in_reach = [&](NodeId node) {
-    return node == status->replica.replica.node || status->replica.peers.contains(node);
-  };
+  const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
   const auto lacks = [&](const std::optional<cluster::Followers>& led) {
     return led && static_cast<std::size_t>(std::ranges::count_if(led->in_sync, is_in_reach)) < needed;
   };
   return lacks(lanes->own) || lacks(lanes->borrowed);
+}
+
+bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {
+  const cluster::ReplicaSet* set = services_.loans->set_of(shard);
+  if (!set) return has_fewer_in_sync(topic);
+  const auto status = member_status();
+  const auto in_sync =
+      std::ranges::count_if(set->found.in_sync, [&](NodeId node) { return status->is_in_reach(node); });
+  return in_sync < topic.settings.min_in_sync_replicas && static_cast<std::size_t>(in_sync) < status->wanted_copies();
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {

@@ -6,6 +6,7 @@
 
 #include "actors/access/access.hpp"
 #include "actors/log/client_topics.hpp"
+#include "actors/log/partition/look_at.hpp"
 
 namespace braid::kafka {
 
@@ -197,7 +198,7 @@ class Access final : public ConnectionAccess {
   /// On the data node, whoever leads the partition: `done(OffsetFound)` with its end as far as that is known here.
   template <class Self, class Done>
   void look_at_end(Self* self, const OpenPartition& partition, Done done) {
-    services_.kept_partitions.request(self, partition.id, FindOffset{}, std::move(done));
+    look_at(self, services_, partition.id, FindOffset{}, std::move(done));
   }
   LeaderEpoch leader_epoch(const PartitionPlacement& partition) const { return services_.leader_epoch(partition); }
   /// Null while the node is alone. These two for who may describe the cluster.
@@ -214,6 +215,8 @@ class Access final : public ConnectionAccess {
   }
   /// Than its min.insync.replicas asks for, in any shard that this node leads; while it leads none, in any at all.
   bool has_fewer_in_sync(const Topic& topic) const;
+  /// The same, but a shard that is kept apart answers for itself.
+  bool has_fewer_in_sync(const Topic& topic, ShardId shard) const;
   /// On a node without residents: whether the partition is here all the same.
   bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
     return services_.has_borrowed(partition.shard) && services_.lending.may_be_lent(topic);

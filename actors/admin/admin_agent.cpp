@@ -98,10 +98,37 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
         next = 0;
         return false;
       },
-      [this, logs, is_early, then = std::move(then)] {
-        if (!*is_early) return then(*logs);
-        loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); }));
+      [this, logs, is_early, loans = services.loans, then = std::move(then)] {
+        if (*is_early)
+          return void(
+              loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); })));
+        one_by_one(
+            loans->apart.empty() ? 0 : logs->size() / kPerStep + 1,
+            [=, this](std::size_t part, const Then& next) { measure_apart(*loans, *logs, part, next); },
+            [logs, then] { then(*logs); });
       });
+}
+
+void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigures>& logs, std::size_t part,
+                               const Then& then) {
+  static_assert(kPerStep <= cluster::RemoteCall::most_partitions);
+  std::map<ShardId, std::vector<LogFigures*>> by_shard;
+  for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
+    if (loans.set_of(logs[i].shard)) by_shard[logs[i].shard].push_back(&logs[i]);
+  if (by_shard.empty()) return then();
+  const auto left = std::make_shared<std::size_t>(by_shard.size());
+  for (const auto& [shard, of_shard] : by_shard) {
+    cluster::RemoteCall call;
+    for (const LogFigures* log : of_shard) call.partitions.push_back(log->partition);
+    call_leader(this, services, {shard, std::move(call)},
+                [asked = of_shard, left, then](const cluster::RemoteReply& reply) {
+                  for (std::size_t i = 0; i < asked.size(); ++i) {
+                    const auto& [start, end, bytes] = reply.logs[i];
+                    *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, reply.error == Errc::none};
+                  }
+                  if (--*left == 0) then();
+                });
+  }
 }
 
 }  // namespace braid

@@ -59,8 +59,11 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
   }
 
   void have(const std::vector<AdminAgent::LogFigures>& logs) {
-    auto lag = lags_.end() - static_cast<std::ptrdiff_t>(logs.size());
+    auto lag = lags_.end() - std::ssize(logs), asked = lag;
     for (const AdminAgent::LogFigures& log : logs) {
+      GroupLag own = std::move(*asked++);
+      if (!log.is_known) continue;
+      *lag = std::move(own);
       // What the group has to read next may be gone; then it goes on with what is left.
       const Offset from = std::clamp(lag->committed, log.start, log.end);
       lag->end = log.end;
@@ -68,6 +71,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
       if (with_ages_ && lag->records != 0) behind_.push_back({&*lag, log.partition, from});
       ++lag;
     }
+    lags_.erase(lag, lags_.end());
     read_some();
   }
 
@@ -77,13 +81,12 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
       const Behind one = behind_.back();
       behind_.pop_back();
       ++reading_;
-      self_->services.kept_partitions.request(self_, one.partition, ReadBatches{one.from, 1},
-                                              [self = shared_from_this(), lag = one.lag](const BatchesRead& found) {
-                                                if (!found.batches.empty())
-                                                  lag->age_ms = self->age_ms(found.batches.front());
-                                                --self->reading_;
-                                                self->read_some();
-                                              });
+      look_at(self_, self_->services, one.partition, ReadBatches{one.from, 1},
+              [self = shared_from_this(), lag = one.lag](const BatchesRead& found) {
+                if (!found.batches.empty()) lag->age_ms = self->age_ms(found.batches.front());
+                --self->reading_;
+                self->read_some();
+              });
     }
   }
 

@@ -42,9 +42,13 @@ std::size_t count_leaderless_shards(const Services& services) {
   std::size_t count = 0;
   for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
     const auto borrower = services.loans->of(shard).borrower;
-    count += !(!borrower                      ? has_data_node
-               : services.has_borrowed(shard) ? status->reaches_majority()
-                                              : status->replica.peers.contains(*borrower));
+    const cluster::ReplicaSet* set = services.loans->set_of(shard);
+    const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
+    const bool lacks_majority =
+        set && 2 * std::ranges::count_if(set->found.voters, is_in_reach) <= std::ssize(set->found.voters);
+    count += lacks_majority || !(!borrower                      ? has_data_node
+                                 : services.has_borrowed(shard) ? status->reaches_majority()
+                                                                : status->replica.peers.contains(*borrower));
   }
   return count;
 }
@@ -193,13 +197,13 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
       reply(std::move(*description));
     };
     for (std::size_t i = 0; i < count; ++i)
-      services_.kept_partitions.request(self, topic->partitions[i].id, DescribeLog{},
-                                        [description, i, failure, one_less](const LogDescription& log) {
-                                          if (log.error != Errc::none) *failure = log.error;
-                                          description->partitions[i] = {PartitionIndex(static_cast<std::int32_t>(i)),
-                                                                        log.log_start, log.high_watermark, log.bytes};
-                                          one_less();
-                                        });
+      look_at(self, services_, topic->partitions[i].id, DescribeLog{},
+              [description, i, failure, one_less](const LogDescription& log) {
+                if (log.error != Errc::none) *failure = log.error;
+                description->partitions[i] = {PartitionIndex(static_cast<std::int32_t>(i)), log.log_start,
+                                              log.high_watermark, log.bytes};
+                one_less();
+              });
     one_less();
   });
 }
@@ -372,7 +376,11 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       if (status && status->data) {
         node.catalog_term = status->replica.term.value;
         for (const auto* keepers : {&status->data->copies, &status->data->moving})
-          for (const NodeId id : *keepers) node.is_behind.emplace_back(id, !status->is_in_sync(id));
+          for (const NodeId id : *keepers)
+            node.is_behind.emplace_back(id, !status->is_in_sync(id) || status->is_behind_apart(id));
+        for (const auto each : status->replica.roster.enrolled())
+          if (!status->data->keeps_any(each.node) && status->has_any_apart(each.node))
+            node.is_behind.emplace_back(each.node, status->is_behind_apart(each.node));
       }
       node.leaderless_shards = count_leaderless_shards(services_);
       probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });

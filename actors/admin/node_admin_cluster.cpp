@@ -21,23 +21,29 @@ Json::Array roles_of(const cluster::Traits& traits) {
   return roles;
 }
 
+/// Of any but the data node.
+const char* standing_in_shards(const MemberStatus& status, NodeId id) {
+  const bool votes = status.data && status.data->copies.contains(id) && !status.lacks_data;
+  if (status.is_behind_apart(id)) return "behind";
+  if (status.is_in_sync(id) && !status.lacks_data) return "in sync";
+  if (!votes && cluster::shards_of(status.loans->guests, id) > 0) return "guest";
+  if (status.data && status.data->keeps_any(id)) return "behind";
+  return status.has_any_apart(id) ? "share" : "none";
+}
+
 Json node_json(NodeId id, const std::string& address, const char* role, const char* state, const MemberStatus* status,
                std::optional<std::uint64_t> index, const std::string& note, const cluster::Traits& traits) {
   const bool is_drained = status && status->wishes.drained.contains(id);
   const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
   const bool leads = !status || (id == status->data_node() && !status->lacks_data);
   const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
-  const bool is_guest = status && cluster::shards_of(status->loans->guests, id) > 0;
   return Json::Object{{"id", id.value},
                       {"address", address},
                       {"role", role},
                       {"state", state},
-                      {"has_messages", has_copy},
-                      {"shards", leads                                           ? "leader"
-                                 : status->is_in_sync(id) && !status->lacks_data ? "in sync"
-                                 : !has_copy && is_guest                         ? "guest"
-                                 : data && data->keeps_any(id)                   ? "behind"
-                                                                                 : "none"},
+                      {"has_messages", has_copy || status->has_any_apart(id)},
+                      {"shards", leads ? "leader" : standing_in_shards(*status, id)},
+                      {"keeps", status ? Json(static_cast<std::int64_t>(status->shards_kept_by(id))) : Json()},
                       {"leads", status ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
                       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
                       {"roles", roles_of(traits)},

@@ -47,6 +47,8 @@ void page_topics(AdminAgent* self, const security::Rights& rights, const PageWis
       if (!with_figures) break;
       topic.figures.emplace();
       for (std::int32_t i = 0; i < topic.partitions; ++i, ++log) {
+        if (!log->is_known) topic.figures.reset();
+        if (!topic.figures) continue;
         topic.figures->records += static_cast<std::uint64_t>(log->end.value - log->start.value);
         topic.figures->appended += static_cast<std::uint64_t>(log->end.value);
         topic.figures->bytes += log->bytes;

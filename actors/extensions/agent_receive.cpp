@@ -96,6 +96,10 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
     return finish(then, is_valid ? ext::Status{ext::Status::Code::denied, "no rule allows that subscription"}
                                  : ext::Status{ext::Status::Code::invalid, "that is no MQTT filter, or one too many"});
   }
+  if (!mqtt_->gather_for(mqtt_->whole_filter(it.filter).view())) {
+    subscriptions_.erase(found);
+    return finish(then, status_from(Errc::not_leader));
+  }
   it.whole = mqtt_->whole_filter(it.filter);
   Filter& filter = filters_[it.whole.str()];
   if (filter.subscriptions.empty())

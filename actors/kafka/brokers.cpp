@@ -19,6 +19,12 @@ std::int64_t named_after_loss_ms(const Session& session) {
   const std::string& software = session.software_name();
   return software.empty() || software == "kgo" || software == "sarama" ? 0 : 9000;
 }
+
+std::vector<std::int32_t> ids_of(const std::set<NodeId>& nodes) {
+  std::vector<std::int32_t> ids;
+  for (const NodeId node : nodes) ids.push_back(node.value);
+  return ids;
+}
 }  // namespace
 
 Brokers::Brokers(const Session& session)
@@ -65,11 +71,14 @@ Brokers::Brokers(const Session& session)
 }
 
 std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
-  std::vector<std::int32_t> nodes = replicas;
-  if (!status || !status->wishes.replicas.empty()) return nodes;
-  std::optional<std::int32_t> guest = awaited_guest_of(shard);
-  if (const auto present = cluster::guest_of(loans->guests, shard); present && !guest) guest = present->value;
-  if (guest && std::ranges::count(nodes, *guest) == 0) nodes.push_back(*guest);
+  const cluster::ReplicaSet* set = loans->set_of(shard);
+  if (!status || (!set && !status->wishes.replicas.empty())) return replicas;
+  std::vector<std::int32_t> nodes = set ? ids_of(set->found.voters) : replicas;
+  std::vector<std::int32_t> further = wished_move_of(shard).adding;
+  if (const auto guest = cluster::guest_of(loans->guests, shard); guest && further.empty()) further = {guest->value};
+  if (set) further.push_back(leader_of(shard));
+  for (const std::int32_t id : further)
+    if (std::ranges::count(nodes, id) == 0) nodes.push_back(id);
   const auto put_first = [&](std::int32_t node) {
     if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
   };
@@ -80,6 +89,7 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
 }
 
 std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
+  if (const cluster::ReplicaSet* set = loans->set_of(shard)) return ids_of(set->found.in_sync);
   std::vector<std::int32_t> nodes = in_sync;
   if (!status || !status->wishes.replicas.empty()) return nodes;
   const auto guest = cluster::guest_of(loans->guests, shard);
@@ -89,11 +99,20 @@ std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
   return nodes;
 }
 
-std::optional<std::int32_t> Brokers::awaited_guest_of(ShardId shard) const {
-  if (!status || !status->data || !status->wishes.orders.contains(shard)) return std::nullopt;
-  const auto wished = cluster::guest_in_order(status->data->copies, status->wishes.orders.at(shard));
-  if (!wished || wished == cluster::guest_of(status->guests_in_sync, shard)) return std::nullopt;
-  return wished->value;
+Brokers::Move Brokers::wished_move_of(ShardId shard) const {
+  if (!status || !status->data || !status->wishes.orders.contains(shard)) return {};
+  const std::vector<NodeId>& order = status->wishes.orders.at(shard);
+  const cluster::ReplicaSet* set = loans->set_of(shard);
+  Move move;
+  if (const auto guest = cluster::guest_in_order(status->data->copies, order)) {
+    if (!set && guest != cluster::guest_of(status->guests_in_sync, shard)) move.adding = {guest->value};
+  } else if (status->keeps_apart() && order.size() == status->replicas && loans->of(shard).borrower) {
+    std::set<NodeId> others = set ? set->found.voters : status->data->copies;
+    for (const NodeId node : order)
+      if (others.erase(node) == 0) move.adding.push_back(node.value);
+    move.removing = ids_of(others);
+  }
+  return move;
 }
 
 bool Brokers::can_hold(const std::vector<std::int32_t>& wished) const {

@@ -2,7 +2,7 @@
 //
 // The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
 // listener which the client has dialled. All partitions that are stored have the same replicas, but for their shard's
-// guest (cluster/shards/loans.hpp). Any thread may look.
+// guest (cluster/shards/loans.hpp), or unless their shard is kept apart. Any thread may look.
 #pragma once
 
 #include <algorithm>
@@ -54,8 +54,12 @@ struct Brokers {
   /// Its preferred leader first: the one that was wished, else the one that it has.
   std::vector<std::int32_t> replicas_of(ShardId shard) const;
   std::vector<std::int32_t> in_sync_of(ShardId shard) const;
-  /// The guest that an operator has wished for it, until that has its copy.
-  std::optional<std::int32_t> awaited_guest_of(ShardId shard) const;
+  /// What is still to do of an operator's wish for that shard alone: for a guest, or for a replica set.
+  struct Move {
+    std::vector<std::int32_t> adding{}, removing{};
+    bool empty() const { return adding.empty() && removing.empty(); }
+  };
+  Move wished_move_of(ShardId shard) const;
 
   std::vector<Broker> reached;    ///< the data node first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too

@@ -5,6 +5,7 @@
 #include "actors/log/services.hpp"
 #include "cluster/member_link.hpp"
 #include "cluster/shards/lane.hpp"
+#include "codecs/mqtt/topic.hpp"
 #include "config/config_list.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
@@ -43,8 +44,8 @@ void Lending::tenure_changed(ShardId shard) {
 
 bool Lending::may_be_lent(const Topic& topic) const {
   const Settings& settings = services_.settings;
-  return !topic.internal && needs_only_its_log(topic.settings) && topic.name != kSchemasTopic &&
-         !is_listed(settings.kafka_protocol.delayed_topics, topic.name) &&
+  return !needs_all_at_home(settings) && !topic.internal && needs_only_its_log(topic.settings) &&
+         topic.name != kSchemasTopic && !is_listed(settings.kafka_protocol.delayed_topics, topic.name) &&
          std::ranges::count(settings.routes, topic.name, &RouteSetting::topic) == 0;
 }
 
@@ -67,9 +68,10 @@ bool Lending::claim(const Topic& topic) {
   std::vector<bool> is_claimed(services_.shard_homes.size());
   bool are_at_home = true;
   for (const PartitionPlacement& partition : topic.partitions) {
+    withhold(partition);
     if (is_claimed[partition.shard.value]) continue;
     is_claimed[partition.shard.value] = true;
-    are_at_home &= claim(partition.shard);
+    are_at_home &= claim(partition.shard) || is_withheld(partition);
   }
   return are_at_home;
 }
@@ -87,6 +89,37 @@ bool Lending::claim_all() {
   bool are_at_home = true;
   for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value) are_at_home &= claim(shard);
   return are_at_home;
+}
+
+bool Lending::is_withheld(const PartitionPlacement& partition) const {
+  const cluster::ReplicaSet* set = services_.loans->set_of(partition.shard);
+  return set && set->is_recalled && set->withheld_from && partition.id >= *set->withheld_from;
+}
+
+void Lending::withhold(const PartitionPlacement& partition) {
+  if (services_.has_residents && services_.is_replicated() && partition.id >= services_.loans->vetted &&
+      !services_.loans->shards.empty())
+    link_->claims().withhold(partition.shard);
+}
+
+bool Lending::gather_for(std::string_view filter) {
+  if (services_.loans->apart.empty() || !services_.has_residents) return true;
+  const auto shared = mqtt::split_shared(filter);
+  const std::string_view level = mqtt::first_level(shared ? shared->filter : filter);
+  const TopicRef topic = services_.directory.find(level);
+  if (!topic && level != "#" && level != "+") return true;
+  if (services_.loop.now_ms() >= gathered_until_ms_) {
+    gathered_.clear();
+    gathered_until_ms_ = services_.loop.now_ms() + kGatherAgainMs;
+  }
+  const auto [answer, is_new] = gathered_.try_emplace(std::string(level));
+  if (is_new) answer->second = topic ? claim(*topic) : claim_all();
+  return answer->second;
+}
+
+void Lending::await_gathered(std::string filter, std::function<void(bool)> done, std::int64_t left_ms) {
+  if (const bool is_gathered = gather_for(filter); is_gathered || left_ms <= 0) return done(is_gathered);
+  services_.loop.after(kGatherAgainMs, [=, this] { await_gathered(filter, done, left_ms - kGatherAgainMs); });
 }
 
 void Lending::topics_changed(const DirectoryChange& change) {
@@ -118,6 +151,8 @@ void Lending::look() {
   const std::int64_t period_ms = services_.settings.cluster.spread_after_ms / 4;
   if (takes_part_in_loans(services_.settings) && services_.loop.now_ms() % period_ms < 2 * kLookEveryMs)
     services_.partitions.claim_for_parked();
+  // Or their claims would lapse during a long copy.
+  for (const auto& [shard, set] : services_.loans->apart) is_survey_due_ |= set.is_recalled || set.withheld_from;
   for (ShardId shard{services_.state_shards}; shard.value < services_.shard_homes.size(); ++shard.value)
     is_survey_due_ |= services_.has(shard) && link_->claims().is_idle(shard, services_.loop.now_ms());
   if (is_surveying_ || !std::exchange(is_survey_due_, false)) return;
@@ -137,6 +172,7 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
     for (; it.partition < topic.partitions.size(); ++it.partition) {
       if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
+      if (binds) withhold(partition);
       if (binds || has_more_than_records(partition)) it.is_needed[partition.shard.value] = true;
     }
     it.end = std::max(it.end, behind_partitions(topic));
@@ -155,9 +191,11 @@ bool Lending::has_more_than_records(const PartitionPlacement& partition) const {
 void Lending::conclude(const Survey& done) {
   is_surveying_ = false;
   has_surveyed_ = true;
+  // Empty shards too: with `#` the next data node claims all, and must not wait for copies before it lets clients in.
+  const bool needs_all = services_.settings.cluster.spreads_replicas && !services_.interest.loops("#").empty();
   for (ShardId shard{services_.state_shards}; shard.value < done.is_needed.size(); ++shard.value) {
     // Names of QoS 2 messages are read when a data node begins, from the shards that it leads.
-    if (done.is_needed[shard.value] || services_.publish_names.are_noted_in(shard))
+    if (needs_all || done.is_needed[shard.value] || services_.publish_names.are_noted_in(shard))
       claim(shard);
     else if (services_.has(shard))
       link_->claims().offer(shard, services_.loop.now_ms());

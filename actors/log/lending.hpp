@@ -9,6 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -23,9 +25,13 @@ namespace cluster {
 class MemberLink;
 }
 
+/// Whether every record has to pass the data node.
+inline bool needs_all_at_home(const Settings& settings) {
+  return !settings.extensions.load.empty() || !settings.tier.stores.empty();
+}
 /// Whether a node with these settings lends and borrows at all.
 inline bool takes_part_in_loans(const Settings& settings) {
-  return settings.cluster.spreads_leaders && settings.extensions.load.empty() && settings.tier.stores.empty();
+  return settings.cluster.spreads_leaders && !needs_all_at_home(settings);
 }
 /// Whether a partition needs nothing for them but its log.
 inline bool needs_only_its_log(const TopicSettings& settings) {
@@ -50,6 +56,8 @@ class Lending {
   bool may_be_lent(const Topic& topic) const;
   /// On the data node.
   bool is_bound(const Topic& topic) const;
+  /// Nobody has served it, nor will before its shard, which is kept apart, is at home.
+  bool is_withheld(const PartitionPlacement& partition) const;
 
   // Each of these is true when the shards are at home and stay for a while, or when this node has no residents that
   // could wait for them. Else they are on their way: ask again in `kAskAgainMs`.
@@ -60,6 +68,17 @@ class Lending {
   bool claim(const InterestChanged& interest);
   bool claim_all();
 
+  /// A resident has no other node to turn to, and waits so long.
+  static constexpr std::int64_t kAwaitHomecomingMs = 10'000;
+  /// For who is about to subscribe to that MQTT filter; false while a shard that it needs is kept apart, and has to be
+  /// copied home. A router must not wait for that: all other subscriptions would wait with it.
+  bool gather_for(std::string_view filter);
+  static constexpr std::int64_t kGatherAgainMs = 100;
+  /// `done(true)` on this loop as soon as `gather_for` is, or `done(false)` when a resident's patience is over.
+  void await_gathered(std::string filter, std::function<void(bool)> done, std::int64_t left_ms = kAwaitHomecomingMs);
+  static constexpr const char* kNotGathered =
+      "partitions that this needs are being copied to the data node; try again later";
+
  private:
   /// A look at all topics, in parts.
   struct Survey {
@@ -68,6 +87,8 @@ class Lending {
     PartitionId end{0};           ///< behind all ids
   };
 
+  /// If it is too new to be served by a borrower, it is to stay so.
+  void withhold(const PartitionPlacement& partition);
   void look_regularly();
   void look();
   void survey(const std::shared_ptr<Survey>& so_far);
@@ -80,6 +101,9 @@ class Lending {
   std::shared_ptr<cluster::MemberLink> link_;
   bool is_survey_due_ = true, is_surveying_ = false, has_surveyed_ = false;
   PartitionId end_of_changed_{0};
+  /// Answers of `gather_for` by first level: each takes a look at all partitions, and a packet has many filters.
+  std::map<std::string, bool> gathered_;
+  std::int64_t gathered_until_ms_ = INT64_MIN;
 };
 
 }  // namespace braid

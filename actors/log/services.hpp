@@ -31,7 +31,8 @@ class NodeHealth;
 class TopicSchemas;
 namespace cluster {
 class Lane;
-}
+struct ShardMessage;
+}  // namespace cluster
 namespace tier {
 class Archive;
 }
@@ -87,6 +88,7 @@ struct LogServices : LoopServices {
   std::function<void(std::function<void()>)> drain_partitions;
   /// Likewise set by the host, for the lane.
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
+  std::function<void(NodeId, const cluster::ShardMessage&)> hear_remote = [](NodeId, const cluster::ShardMessage&) {};
 
   CatalogActor catalog;
   std::vector<PartitionHost> hosts;  ///< these two by loop

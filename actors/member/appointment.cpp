@@ -169,6 +169,20 @@ std::set<NodeId> choose_keepers(const Situation& now) {
   return keepers;
 }
 
+cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, bool is_confirmed) {
+  const ReplicaId own = now.catalog.replica, data_node = now.noted.replica;
+  const bool leads = own == data_node && (is_confirmed || now.serves);
+  cluster::LaneOrder order{now.noted.generation, own, std::nullopt, leads && now.noted.copies.empty(),
+                           choose_keepers(now)};
+  if (leads || own.node != data_node.node) order.leader = data_node.node;
+  for (const auto replica : now.catalog.roster.enrolled()) order.enrolled.insert(replica.node);
+  for (const auto& [shard, generation] : loans.generations) {
+    const cluster::ReplicaSet* set = loans.set_of(shard);
+    order.foundings[shard] = {generation, set && set->found.voters.empty() && loans.of(shard).borrower == own.node};
+  }
+  return order;
+}
+
 bool has_majority_of_copies(const cluster::Roster& roster, const DataNode& noted, std::optional<NodeId> without) {
   const auto is_left = [&](NodeId node) { return node != without && roster.card_of(node); };
   return 2 * std::ranges::count_if(noted.copies, is_left) > std::ssize(noted.copies);

@@ -57,6 +57,10 @@ std::optional<cluster::DataNode> as_follower_knows(std::optional<cluster::DataNo
 /// before one is taken from any, so that there are always enough that have all.
 std::set<NodeId> choose_keepers(const Situation& now);
 
+/// For this node's lanes, but for `suspects` and the pace of copies. It is told to lead only while it serves or
+/// `is_confirmed`: a node that merely remembers being the data node would disturb the one that is.
+cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, bool is_confirmed);
+
 /// Whether the shards can go on as they are among the cluster's nodes, but for that one.
 bool has_majority_of_copies(const cluster::Roster& roster, const cluster::DataNode& noted,
                             std::optional<NodeId> without = std::nullopt);

@@ -9,6 +9,14 @@
 namespace braid::member {
 namespace {
 
+constexpr const char* kNeededAtHome = "the data node needs this partition's shard, so only the keepers have it";
+
+std::string rule_of_replicas(const cluster::MemberStatus& status) {
+  return fmt::format(
+      "all partitions have {} replicas, on different nodes that have the role journal and are not drained",
+      status.wanted_copies());
+}
+
 bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status, std::size_t guests = 0) {
   const auto is_wished_once = [&](NodeId node) { return std::ranges::count(nodes, node) == 1; };
   return nodes.size() >= status.wanted_copies() && nodes.size() <= status.wanted_copies() + guests &&
@@ -18,6 +26,32 @@ bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStat
 /// The second of two gets no vote, and nobody gives up a copy to leave fewer than three (appointment.cpp).
 bool can_be_moved_to(const std::vector<NodeId>& nodes, const std::set<NodeId>& copies) {
   return nodes.size() >= 3 || std::ranges::is_permutation(nodes, copies);
+}
+
+Outcome<std::string> check_order(ShardId shard, const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
+                                 const cluster::MemberStatus& status) {
+  if (!status.wishes.replicas.empty() || !cluster::is_order_of(copies, nodes))
+    return Unexpected{"the replicas of all partitions are being moved"};
+  if (const auto guest = cluster::guest_in_order(copies, nodes)) {
+    if (status.replica.roster.version() < cluster::version_of_guests) return Unexpected{"first upgrade all nodes"};
+    if (std::ranges::count(status.possible_keepers(), *guest) == 0)
+      return Unexpected{fmt::format("node {} is none that has the role journal and is not drained", guest->value)};
+    if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
+      return Unexpected{kNeededAtHome};
+  }
+  if (!can_be_replicas(nodes, status, 1))
+    return Unexpected{"one of the keepers is missing, is drained, or has given up the role journal"};
+  return ok;
+}
+
+/// The same where shards are kept apart.
+Outcome<std::string> check_set(ShardId shard, const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
+                               const cluster::MemberStatus& status) {
+  if (!can_be_replicas(nodes, status)) return Unexpected{rule_of_replicas(status)};
+  const cluster::ReplicaSet* set = status.loans->set_of(shard);
+  if ((!status.loans->of(shard).borrower || (set && set->is_recalled)) && !cluster::is_order_of(copies, nodes))
+    return Unexpected{kNeededAtHome};
+  return ok;
 }
 
 }  // namespace
@@ -31,17 +65,9 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   cluster::Wishes wishes = facts.wishes();
   if (direction.kind == order) {
     for (const auto& [shard, nodes] : direction.orders) {
-      if (!wishes.replicas.empty() || !cluster::is_order_of(noted->copies, nodes))
-        return Unexpected{"the replicas of all partitions are being moved"};
-      if (const auto guest = cluster::guest_in_order(noted->copies, nodes)) {
-        if (status.replica.roster.version() < cluster::version_of_guests) return Unexpected{"first upgrade all nodes"};
-        if (std::ranges::count(status.possible_keepers(), *guest) == 0)
-          return Unexpected{fmt::format("node {} is none that has the role journal and is not drained", guest->value)};
-        if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
-          return Unexpected{"the data node needs this partition's shard, so only the keepers have it"};
-      }
-      if (!can_be_replicas(nodes, status, 1))
-        return Unexpected{"one of the keepers is missing, is drained, or has given up the role journal"};
+      const auto checked = status.keeps_apart() ? check_set(shard, nodes, noted->copies, status)
+                                                : check_order(shard, nodes, noted->copies, status);
+      if (!checked) return Unexpected{checked.error()};
       wishes.orders[shard] = nodes;
     }
     return facts.note(wishes);
@@ -50,10 +76,7 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
     wishes.orders.clear();
     wishes.replicas = direction.nodes;
     if (wishes.replicas.empty()) return facts.note(wishes);
-    if (!can_be_replicas(wishes.replicas, status))
-      return Unexpected{fmt::format(
-          "all partitions have {} replicas, on different nodes that have the role journal and are not drained",
-          status.wanted_copies())};
+    if (!can_be_replicas(wishes.replicas, status)) return Unexpected{rule_of_replicas(status)};
     if (!can_be_moved_to(wishes.replicas, noted->copies))
       return Unexpected{"replicas are moved only among three or more nodes that have the role journal"};
     return facts.note(wishes);

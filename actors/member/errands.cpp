@@ -18,6 +18,16 @@ constexpr std::int64_t kLookAgainMs = 100;
 constexpr int kRoundsToLeave = 100;
 constexpr std::size_t kMostInvitations = 100;
 
+/// Whether that node is among those that count in some shard apart, and the others are no majority.
+bool is_needed_apart(const cluster::Loans& loans, NodeId node, const auto& counts) {
+  return std::ranges::any_of(loans.apart, [&](const auto& apart) {
+    const auto& [shard, set] = apart;
+    if (set.found.voters.empty()) return loans.of(shard).borrower == node;
+    const auto count = std::ranges::count_if(set.found.voters, std::bind_front(counts, std::cref(set)));
+    return set.found.voters.contains(node) && counts(set, node) && 2 * (count - 1) <= std::ssize(set.found.voters);
+  });
+}
+
 }  // namespace
 
 void Errands::follow_facts() {
@@ -39,6 +49,14 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
       return reply({Errc::invalid_setting,
                     fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
                                 "another node goes on with what it has of them, and the rest is lost",
+                                node.value)});
+    const auto is_enrolled = [this](const cluster::ReplicaSet&, NodeId each) {
+      return status_.roster.card_of(each) != nullptr;
+    };
+    if (!by_force && is_needed_apart(facts_.loans(), node, is_enrolled))
+      return reply({Errc::invalid_setting,
+                    fmt::format("without node {} some shards that are kept apart have no majority: "
+                                "with --force each goes on with what another node has of it, and the rest is lost",
                                 node.value)});
     if (!can_do_without(node))
       return reply(
@@ -87,10 +105,14 @@ bool Errands::may_lose_messages_with(NodeId node) const {
 bool Errands::would_halt_shards(NodeId node) const {
   const auto noted = facts_.data_node();
   if (!noted) return false;
-  const auto counts = [&](NodeId each) {
-    return noted->in_sync.contains(each) && status_.roster.card_of(each) &&
-           (each == status_.replica.node || status_.peers.contains(each));
+  const auto is_there = [&](NodeId each) {
+    return status_.roster.card_of(each) && (each == status_.replica.node || status_.peers.contains(each));
   };
+  const auto counts_apart = [&](const cluster::ReplicaSet& set, NodeId each) {
+    return set.found.in_sync.contains(each) && is_there(each);
+  };
+  if (is_needed_apart(facts_.loans(), node, counts_apart)) return true;
+  const auto counts = [&](NodeId each) { return noted->in_sync.contains(each) && is_there(each); };
   if (!counts(node)) return false;
   if (has_majority_of_copies(status_.roster, *noted, node))
     return 2 * (std::ranges::count_if(noted->copies, counts) - 1) <= std::ssize(noted->copies);

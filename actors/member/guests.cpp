@@ -11,11 +11,6 @@ constexpr std::int64_t kTrustedAfterMs = 3000;
 /// A guest that does not lead what it has borrowed loses all its loans, and for long: each try stops their clients.
 constexpr std::int64_t kLeadsWithinMs = 2000, kDistrustedForMs = 30'000;
 
-/// Fibonacci hashing. Any stretch of this order has its part of any neighbours, and so of each topic and each loop.
-std::uint32_t place_in_line(ShardId shard) {
-  return shard.value * 0x9E37'79B9u;
-}
-
 }  // namespace
 
 Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may_move) {
@@ -24,7 +19,7 @@ Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may
   if (!may_move || welcome.may_stay.empty()) return guests;
   for (const auto& [shard, node] : welcome.fixed) {
     if (guest_of(guests, shard) != node) guests.erase(shard);
-    if (node && welcome.may_lead.contains(*node)) guests.emplace(shard, *node);
+    if (node && welcome.may_lead.contains(*node) && !loans.set_of(shard)) guests.emplace(shard, *node);
   }
 
   std::vector<ShardId> line;
@@ -32,7 +27,7 @@ Guests next_guests(const cluster::Loans& loans, const Welcome& welcome, bool may
   for (const NodeId node : welcome.may_lead) counts[node] = 0;
   for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value) {
     const auto guest = guest_of(guests, shard);
-    if (welcome.fixed.contains(shard) || (!guest && !loans.of(shard).borrower)) continue;
+    if (welcome.fixed.contains(shard) || loans.set_of(shard) || (!guest && !loans.of(shard).borrower)) continue;
     line.push_back(shard);
     if (guest) ++counts[*guest];
   }

@@ -8,6 +8,11 @@
 
 namespace braid::member {
 
+/// Fibonacci hashing. Any stretch of this order has its part of any neighbours, and so of each topic and each loop.
+inline std::uint32_t place_in_line(ShardId shard) {
+  return shard.value * 0x9E37'79B9u;
+}
+
 struct Welcome {
   std::size_t keepers = 0;
   std::set<NodeId> may_stay{};  ///< with the copies that they have

@@ -14,12 +14,30 @@ constexpr std::int64_t kDistrustDiskMs = 30'000;
 /// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
 constexpr std::int64_t kGuestLacksRoomMs = 5000;
 
+void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
+  std::size_t recalled = 0, founded = 0;
+  for (const auto& [shard, set] : loans.apart) {
+    const cluster::ReplicaSet* was = before.set_of(shard);
+    recalled += was && set.is_recalled && !was->is_recalled;
+    founded += was && set.found.voters.empty() && !was->found.voters.empty();
+  }
+  if (recalled > 0)
+    log::warning("cluster", "the data node needs {} of the shards that are kept apart: the keepers fetch them",
+                 recalled);
+  if (founded > 0)
+    log::error("damage",
+               "{} of the shards that are kept apart begin anew, since their majority was given up: "
+               "records that the replica which is left lacks are lost",
+               founded);
+}
+
 }  // namespace
 
 void KafkaDues::follow_facts(NodeId data_node) {
   known_.brokers = member_.facts.brokers();
   known_.served = member_.facts.kafka();
-  known_.loans = std::make_shared<const cluster::Loans>(member_.facts.loans());
+  const auto before = std::exchange(known_.loans, std::make_shared<const cluster::Loans>(member_.facts.loans()));
+  log_sets(*before, *known_.loans);
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
   known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
@@ -40,7 +58,11 @@ void KafkaDues::note_failed_disk() {
 }
 
 void KafkaDues::look() {
-  if (member_.options.duty != cluster::Duty::data) lender_ = {};  // what it has seen is of another time
+  if (member_.options.duty != cluster::Duty::data) {  // what these have seen is of another time
+    lender_ = {};
+    set_watch_ = {};
+    has_adopted_recalls_ = false;
+  }
   const std::int64_t now_ms = member_.loop.now_ms();
   const auto own = cluster::shards_of(known_.loans->guests, own_node()) > 0 ? member_.lanes() : std::nullopt;
   if (!own || !own->is_disk_low) had_room_at_ms_ = now_ms;
@@ -48,6 +70,19 @@ void KafkaDues::look() {
     log::warning("cluster", "the disk is low: this node gives up its share of the shards, and takes none for an hour");
     guest_again_from_ms_ = now_ms + GuestBook::kDismissedAfterMs;
   }
+}
+
+void KafkaDues::complete(cluster::MemberStatus& status) const {
+  status.replicas = member_.in_force.cluster.replicas;
+  status.shards = member_.state.shards;
+  status.brokers = known_.brokers;
+  status.loans = known_.loans;
+  status.guests_in_sync = known_.guests_in_sync;
+  status.with_copies = known_.with_copies;
+  status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
+  if (!status.has_any_apart(own_node())) return;
+  const auto own = member_.lanes();
+  status.lacks_apart = !own || own->lacks_apart;
 }
 
 Bytes KafkaDues::owed_endpoints() const {
@@ -82,21 +117,41 @@ Bytes KafkaDues::owed_loans() {
   const LeaderEpoch epoch = epoch_of_index(member_.state.applied_index + 1);
   const cluster::Loans& loans = *known_.loans;
   cluster::Loans next;
+  claimed_.clear();
   if (is_noted_for_data() && serves()) {
     std::set<NodeId> willing;
     if (known_.served && takes_part_in_loans(member_.in_force))
       willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served);
     if (is_stopping_) willing.erase(own_node());
-    const Fitness fitness =
-        lender_.judge(member_.situation(), willing, loans, known_.guests_in_sync, member_.loop.now_ms());
-    auto asked = claims.take(loans, fitness.is_settled);
+    const Situation now = member_.situation();
+    Fitness fitness = lender_.judge(now, willing, loans, known_.guests_in_sync, member_.loop.now_ms());
+    SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
+    if (member_.options.link->status()->keeps_apart())
+      seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;
+    fitness.sets = set_watch_.judge(seen, member_.loop.now_ms());
+    adopt_claims(fitness.reached);
+    auto asked = claims.take(loans, fitness.is_settled, member_.loop.now_ms());
     hold_back_recalls(asked, loans, known_.borrowers, fitness, own_node());
     next = next_loans(loans, asked, fitness, epoch);
   } else if (known_.served && known_.served->node == member_.noted->replica.node && !is_noted_for_data()) {
-    next = with_recalls(loans, claims.take(loans, false).recalled, epoch);
+    const auto asked = claims.take(loans, false, member_.loop.now_ms());
+    claimed_ = asked.gathered;
+    next = with_recalls(loans, asked.recalled, epoch);
     if (next == loans && declines_to_be_guest()) next = without_guest(next, own_node());
   }
   return next.changes > loans.changes ? member_.facts.note(next) : Bytes();
+}
+
+/// To shards apart: those of other nodes, and once those of the data node before.
+void KafkaDues::adopt_claims(const std::set<NodeId>& reached) {
+  cluster::ShardClaims& claims = member_.options.link->claims();
+  const std::int64_t now_ms = member_.loop.now_ms();
+  for (const cluster::Borrower& each : known_.borrowers)
+    for (const ShardId shard : each.claimed)
+      if (reached.contains(each.node) && known_.loans->set_of(shard)) claims.claim(shard, now_ms);
+  if (std::exchange(has_adopted_recalls_, true)) return;
+  for (const auto& [shard, set] : known_.loans->apart)
+    if (set.is_recalled || set.withheld_from) claims.claim(shard, now_ms + member_.in_force.cluster.spread_after_ms);
 }
 
 /// Of a keeper the data node's own shards tell that.
@@ -124,6 +179,9 @@ Bytes KafkaDues::owed_word_as_borrower() const {
   if (own && roster.version() >= cluster::version_of_guests) {
     word.guests_in_sync = own->guests_in_sync;
     word.has_copies = own->has_copies;
+    word.apart = own->apart;
+    word.remains = own->remains;
+    word.claimed = claimed_;
   }
   const auto said = std::ranges::find(known_.borrowers, word.node, &cluster::Borrower::node);
   if (word == (said == known_.borrowers.end() ? cluster::Borrower{word.node} : *said)) return {};

@@ -6,6 +6,7 @@
 
 #include "actors/member/lender.hpp"
 #include "actors/member/member.hpp"
+#include "actors/member/set_watch.hpp"
 
 namespace braid::member {
 
@@ -45,6 +46,8 @@ class KafkaDues {
   /// Whenever the member looks, also while it can propose nothing.
   void look();
 
+  /// Adds where Kafka's clients find the nodes, and where the shards are.
+  void complete(cluster::MemberStatus& status) const;
   Bytes owed_endpoints() const;
   Bytes owed_for_loans();
 
@@ -53,6 +56,7 @@ class KafkaDues {
   bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
   Bytes owed_loans();
+  void adopt_claims(const std::set<NodeId>& reached);
   bool is_guest_cut_off() const;
   bool declines_to_be_guest() const;
   Bytes owed_word_as_borrower() const;
@@ -61,7 +65,9 @@ class KafkaDues {
   Known known_;
   std::optional<cluster::KafkaEndpoints> endpoints_;
   Lender lender_;
-  bool is_stopping_ = false;
+  SetWatch set_watch_;
+  std::vector<ShardId> claimed_;  ///< for its word
+  bool is_stopping_ = false, has_adopted_recalls_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
   std::int64_t had_room_at_ms_ = member_.loop.now_ms();
 };

@@ -50,6 +50,19 @@ void move(Loans& loans, std::size_t shard, std::optional<NodeId> to, LeaderEpoch
   if (loans.shards[shard].borrower != to) loans.shards[shard] = {to, epoch};
 }
 
+Loans with_claims_apart(Loans loans, const cluster::ShardClaims::Asked& asked, bool keeps_apart) {
+  for (const ShardId shard : asked.gathered) loans.apart.at(shard).is_recalled = true;
+  for (const ShardId shard : asked.withheld) loans.apart.at(shard).withheld_from = loans.vetted_in(shard);
+  for (const ShardId shard : asked.lapsed) {
+    cluster::ReplicaSet& set = loans.apart.at(shard);
+    if (!std::exchange(set.is_recalled, false))
+      set.withheld_from.reset();
+    else if (keeps_apart && !set.found.voters.empty())
+      set.wanted = set.found.voters;
+  }
+  return loans;
+}
+
 }  // namespace
 
 Loans with_recalls(Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch) {
@@ -60,12 +73,13 @@ Loans with_recalls(Loans loans, const std::vector<ShardId>& recalled, LeaderEpoc
 
 Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
                  LeaderEpoch epoch) {
-  Loans next = with_recalls(loans, asked.recalled, epoch);
+  Loans next = with_recalls(with_claims_apart(loans, asked, fitness.sets.keeps_apart), asked.recalled, epoch);
+  next = with_next_sets(std::move(next), fitness.sets, epoch);
   next.guests = next_guests(next, fitness.guests, fitness.is_settled);
   const bool balances = fitness.is_settled && is_lopsided(next, fitness.may_get);
   for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
     const auto borrower = next.shards[shard].borrower;
-    if (!borrower) continue;
+    if (!borrower || next.set_of(ShardId(static_cast<std::uint32_t>(shard)))) continue;
     const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
     if (const auto guest = leading_guest(next, ShardId(static_cast<std::uint32_t>(shard)), fitness))
       move(next, shard, guest, epoch);
@@ -105,9 +119,12 @@ std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowe
 
 std::optional<cluster::Followers> followers_of_loans(const Loans& loans,
                                                      const std::vector<cluster::Borrower>& borrowers) {
+  std::set<NodeId> of_keepers;
+  for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value)
+    if (loans.of(shard).borrower && !loans.set_of(shard)) of_keepers.insert(*loans.of(shard).borrower);
   std::optional<cluster::Followers> all;
   for (const cluster::Borrower& each : borrowers)
-    if (each.followers && loans.count_of(each.node) > 0) all ? all->add(*each.followers) : void(all = each.followers);
+    if (each.followers && of_keepers.contains(each.node)) all ? all->add(*each.followers) : void(all = each.followers);
   return all;
 }
 
@@ -142,6 +159,8 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     const auto peer = now.catalog.peers.find(node);
     return peer == now.catalog.peers.end() || peer->second >= due_index_;
   };
+  for (const auto each : now.catalog.roster.enrolled())
+    if (is_in_reach(now, each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
   for (const NodeId node : noted.copies) {
     // By the shards that the data node leads: a borrower that others cannot hear would else speak against all of them.
     const auto misses = [&](const std::optional<cluster::Followers>& led) {

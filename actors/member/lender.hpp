@@ -8,6 +8,7 @@
 
 #include "actors/member/appointment.hpp"
 #include "actors/member/guests.hpp"
+#include "actors/member/replica_sets.hpp"
 #include "cluster/shards/claims.hpp"
 
 namespace braid::member {
@@ -19,6 +20,8 @@ struct Fitness {
   bool is_settled = false;                ///< shards may move for the sake of balance alone
   std::map<ShardId, NodeId> preferred{};  ///< as operators have wished
   Welcome guests{};
+  std::set<NodeId> reached{};  ///< of all nodes, those that follow the catalog too
+  SetOutlook sets{};
 };
 
 /// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
@@ -36,7 +39,7 @@ std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowe
                                    const std::vector<cluster::KafkaEndpoints>& brokers,
                                    const cluster::KafkaEndpoints& of_data_node);
 
-/// Of all shards that are lent, as their borrowers have said; nothing if none has.
+/// Of all shards that are lent and not apart, as their borrowers have said; nothing if none has.
 std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans,
                                                      const std::vector<cluster::Borrower>& borrowers);
 

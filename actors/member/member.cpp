@@ -116,13 +116,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   cluster::MemberStatus own_status() const {
     const auto as_known =
         options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
-    const bool lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
-    const KafkaDues::Known& known = dues_.known();
-    const auto& reached_at_ms = absences_.reached_at_ms();
-    return {status_,          options_.place.address, as_known,          awaited(),
-            lacks_data,       known.brokers,          wishes_,           in_force_.cluster.replicas,
-            lacks_majority(), reached_at_ms,          known.loans,       state_.shards,
-            cannot_start(),   known.guests_in_sync,   known.with_copies, network_.certificate_figures()};
+    cluster::MemberStatus own{status_, options_.place.address, as_known, awaited()};
+    own.lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
+    own.lacks_majority = lacks_majority();
+    own.reached_at_ms = absences_.reached_at_ms();
+    own.cannot_start = cannot_start();
+    own.certificates = network_.certificate_figures();
+    own.wishes = wishes_;
+    dues_.complete(own);
+    return own;
   }
   bool lacks_majority() const { return !status_.leader && absences_.misses_leader(loop().now_ms()); }
 
@@ -220,17 +222,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   // -- what the node is to do -----------------------------------------------------------------------------------------
 
-  /// A node that merely remembers being the data node would disturb the one that is.
   void order_lanes() {
     if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
-    const bool is_own = noted_->replica.node == options_.place.node;
-    const bool leads = is_noted_for_data() && (is_confirmed_ || options_.duty == Duty::data);
-    std::set<NodeId> enrolled;
-    for (const auto replica : status_.roster.enrolled()) enrolled.insert(replica.node);
-    options_.link->order_lanes({noted_->generation, status_.replica,
-                                is_own && !leads ? std::nullopt : std::optional(noted_->replica.node),
-                                leads && noted_->copies.empty(), choose_keepers(situation()), suspects_,
-                                in_force_.cluster.copy_bytes_per_second, std::move(enrolled)});
+    cluster::LaneOrder order = order_for(situation(), *dues_.known().loans, is_confirmed_);
+    order.suspects = suspects_;
+    order.copy_bytes_per_second = in_force_.cluster.copy_bytes_per_second;
+    options_.link->order_lanes(order);
   }
 
   /// Why the node that runs cannot go on; or nothing.

@@ -51,7 +51,7 @@ struct Session::Subscribing {
 };
 
 bool Session::waits(PacketType type) {
-  if (takes_lines_) return true;
+  if (takes_lines_ && (!puts_line_off_ || type == PacketType::subscribe)) return true;
   switch (type) {
     case PacketType::publish:
       return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back()) ||
@@ -74,25 +74,30 @@ std::size_t Session::router_of(std::string_view filter) const {
   return is_shared(filter) ? routing::share_loop(filter, services_.loops) : state_.router;
 }
 
-/// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of the next turns
-/// when there are more than go into this one. True behind the last.
+/// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of
+/// the next turns when there are more than go into this one, or in a while from a line that is put off. True behind the
+/// last.
 template <class Request, class Take, class GoOn>
 bool Session::take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on) {
   std::size_t left = kLinesPerTurn;
   for (const Request& request : RequestList<Request>(lines, 0, services_.settings.mqtt_protocol.max_topic_levels)) {
-    if (left-- == 0) {
-      takes_lines_ = true;
-      const auto at = static_cast<std::size_t>(request.filter.data() - lines.data()) - sizeof(std::uint16_t);
-      loop().post(guard([this, go_on, rest = kept.empty() ? Bytes::copy(lines.substr(at)) : kept.slice(at)] {
-        if (phase_ != Phase::connected) return;
-        takes_lines_ = false;
-        go_on(rest);
-        put_back_pressure();
-      }));
-      return false;
-    }
-    take(request);
+    const bool has_room = left-- > 0;
+    if (has_room) take(request);
     if (phase_ != Phase::connected) return false;
+    if (has_room && !puts_line_off_) continue;
+    takes_lines_ = true;
+    const auto at = static_cast<std::size_t>(request.filter.data() - lines.data()) - sizeof(std::uint16_t);
+    const Bytes rest = kept.empty() ? Bytes::copy(lines.substr(at)) : kept.slice(at);
+    changing_bytes_ += rest.size();
+    const auto resume = guard([this, go_on, rest] {
+      changing_bytes_ -= rest.size();
+      if (phase_ != Phase::connected) return;
+      takes_lines_ = puts_line_off_ = false;
+      go_on(rest);
+      put_back_pressure();
+    });
+    puts_line_off_ ? void(loop().after(Lending::kGatherAgainMs, resume)) : loop().post(resume);
+    return false;
   }
   return true;
 }
@@ -120,8 +125,10 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   Access::Subscriber subscriber;
   const auto take = [&](const SubscriptionRequest& request) {
     const std::size_t number = work->reasons.size();
-    const auto answer = [&](ReasonCode reason) { work->reasons.push_back(static_cast<char>(reason)); };
-    note_for_event(*work, request.filter);
+    const auto answer = [&](ReasonCode reason) {
+      note_for_event(*work, request.filter);
+      work->reasons.push_back(static_cast<char>(reason));
+    };
     std::string room;
     const auto meant = request.fault == TopicFault::none ? meant_filter(request.filter, room) : std::nullopt;
     if (!meant) return answer(ReasonCode::topic_filter_invalid);
@@ -134,6 +141,10 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     if (!granted) return answer(ReasonCode::not_authorized);
     subscriber = granted;
     const Bytes filter = access_.whole_filter(*meant);
+    if (!is_stranded_ && !access_.gather_for(filter.view())) {
+      puts_line_off_ = lines_put_off_ < Lending::kAwaitHomecomingMs / Lending::kGatherAgainMs;
+      return puts_line_off_ ? void(++lines_put_off_) : answer(ReasonCode::unspecified_error);
+    }
     if (!lasting_ && !state_.filters.contains(filter.view())) {
       if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);

@@ -128,6 +128,13 @@ std::optional<std::string> find_lack_of_messages(const Settings& settings) {
   if (const auto whole = (*catalog)->load_whole()) facts.follow(*whole);
   const NodeId own = record->identity.replica.node;
   const auto data = facts.data_node();
+  const auto lacks = [&](const auto& apart) { return !apart.second.found.in_sync.contains(own); };
+  if (const auto count = std::ranges::count_if(facts.loans().apart, lacks);
+      count > 0 && data && data->in_sync.contains(own))
+    return fmt::format(
+        "as far as it knows, node {} lacks {} of the shards that were kept apart: their partitions will be "
+        "empty, or end early. Only the cluster as it was can read them from the other nodes' directories",
+        own.value, count);
   if (!data || data->replica.node == own || data->in_sync.contains(own)) return std::nullopt;
   std::set<std::int32_t> others{data->replica.node.value};
   for (const NodeId node : data->in_sync) others.insert(node.value);

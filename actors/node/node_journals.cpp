@@ -194,6 +194,7 @@ void Node::open_lanes() {
     };
     options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
     options.tenure_changed = [&own = *services](ShardId shard) { own.tenure_changed(shard); };
+    options.hear_remote = std::ref(services->hear_remote);
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
     services->lane->follow(services->loans);
     all.push_back(services->lane);

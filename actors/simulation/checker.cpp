@@ -199,6 +199,8 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (reader.clients > 1 && !reader.plan->member) return;
   // Nor is QoS 0 sent again, so what an older connection still holds comes late.
   if (message.writer->qos == 0) return;
+  // It may have been stored before the reader came, and the next ones behind that.
+  if (message.was_sent_again && message.number <= reader.sent_before_all) return;
   std::size_t& last = reader.last[{message.writer, message.partition}];
   if (message.number < last) wrong("reordered", "behind one that was sent later");
   last = std::max(last, message.number);

@@ -39,6 +39,13 @@ std::int64_t Cluster::shards_led_by_guests() {
                                [&](const auto& it) { return status->loans->of(it.first).borrower == it.second; });
 }
 
+std::int64_t Cluster::shards_kept_elsewhere() {
+  const auto status = leader() ? leader()->status() : nullptr;
+  if (!status) return 0;
+  return std::ranges::count_if(status->loans->apart,
+                               [&](const auto& it) { return !it.second.involves(status->replica.replica.node); });
+}
+
 std::string Cluster::problem() {
   for (Machine* each : machines()) {
     const auto status = each->status();

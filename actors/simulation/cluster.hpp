@@ -24,6 +24,8 @@ class Cluster {
   Machine* leader();
   /// As that node knows.
   std::int64_t shards_led_by_guests();
+  /// Likewise, those that are kept apart by other nodes than that.
+  std::int64_t shards_kept_elsewhere();
   /// What keeps it from being healthy, as `braid cluster status` would say; empty when nothing does.
   std::string problem();
 

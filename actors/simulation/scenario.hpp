@@ -39,7 +39,7 @@ struct ClientPlan {
   bool will = false;           ///< its messages are the wills of its connections
   bool clean = false;          ///< with `will`: it keeps no session
   bool member = false;         ///< of its group, whose members share the partitions
-  std::int64_t from_ms = 0;    ///< not 0: a subscriber that comes then, and whom no publisher waits for
+  std::int64_t from_ms = 0;    ///< not 0: it comes then, and no publisher waits for it
   std::string exchange{};      ///< a fanout or amq.topic, between its publishers and its subscribers' queues
   std::int64_t keys = 0;       ///< not 0: so many are in use at a time, and its topic is compacted
   std::string dead_letters{};  ///< the queue for what the consumers of its own reject

@@ -80,6 +80,7 @@ class Run {
     if (const Machine* leader = cluster_.leader()) note_leader(*leader);
     if (cluster_.problem().empty()) faults_.note_whole();
     most_led_by_guests_ = std::max(most_led_by_guests_, cluster_.shards_led_by_guests());
+    most_kept_elsewhere_ = std::max(most_kept_elsewhere_, cluster_.shards_kept_elsewhere());
   }
 
   /// One that follows itself is not appointed again, so that shows only when it serves.
@@ -126,6 +127,7 @@ class Run {
                       {"received", stage_.count_of(Event::Kind::received)},
                       {"leaders", stage_.count_of(Event::Kind::leads)},
                       {"led_by_guests", most_led_by_guests_},
+                      {"kept_elsewhere", most_kept_elsewhere_},
                       {"sent_bytes", sent_bytes},
                       {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
                       {"trace", fmt::format("{:016x}", stage_.world.trace_hash())}};
@@ -144,7 +146,7 @@ class Run {
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
   std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed
-  std::int64_t recovery_ms_ = -1, most_led_by_guests_ = 0;
+  std::int64_t recovery_ms_ = -1, most_led_by_guests_ = 0, most_kept_elsewhere_ = 0;
 };
 
 }  // namespace

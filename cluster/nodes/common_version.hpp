@@ -27,6 +27,8 @@ inline constexpr std::uint16_t version_of_guests = 9;
 inline constexpr std::uint16_t version_of_rows = 10;
 /// A deletion of topics says what it expects of the catalog.
 inline constexpr std::uint16_t version_of_fenced_deletions = 11;
+/// Shards with replica sets of their own (cluster/shards/replica_set.hpp), and remote calls to their leaders.
+inline constexpr std::uint16_t version_of_replica_sets = 12;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

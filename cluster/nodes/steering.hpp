@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // From who is a member to who should be, one step at a time. A living replica is moved by adding before removing, a
-// dead one by removing before adding: either way the majority is never harder to get than it was.
+// dead one by removing before adding: either way the majority is never harder to get than it was. A shard's
+// leader takes only those for dead that cannot come back (cluster/shards/replica_leading.cpp).
 #pragma once
 
 #include <functional>

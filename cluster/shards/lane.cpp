@@ -68,6 +68,9 @@ void LaneStatus::add(const LaneStatus& other) {
   is_disk_low |= other.is_disk_low;
   if (ending.empty()) ending = other.ending;
   is_second_behind |= other.is_second_behind;
+  apart.insert(other.apart.begin(), other.apart.end());
+  remains.insert(other.remains.begin(), other.remains.end());
+  lacks_apart |= other.lacks_apart;
 }
 
 Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
@@ -89,12 +92,13 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
 
 void Lane::follow(const LaneOrder& order) {
   if (is_stopped_) return;
-  if (order_ && (order.generation != order_->generation || order.own != order_->own)) {
+  if (order_ && (order.all_generations() != all_generations_ || order.own != order_->own)) {
     end("the shards begin anew");
     return stop();
   }
   const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
   order_ = order;
+  all_generations_ = order.all_generations();
   stir();
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
@@ -119,8 +123,7 @@ void Lane::follow(std::shared_ptr<const Loans> loans) {
 void Lane::pass_on_loans() {
   const Loans none;
   const Loans& loans = loans_->generation == order_->generation ? *loans_ : none;
-  for (const auto& replica : replicas_)
-    replica->follow_loan(loans.of(replica->shard()), guest_of(loans.guests, replica->shard()));
+  for (const auto& replica : replicas_) replica->follow_loans(loans);
 }
 
 /// One question to the catalog for all replicas that have one.
@@ -163,17 +166,17 @@ std::optional<NodeId> Lane::contradicted_by() const {
 LaneFigures Lane::figures() const {
   LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
   for (const auto& replica : replicas_) {
+    if (replica->is_kept_elsewhere()) continue;
     ++(replica->leads() || !is_replicated() ? figures.led
        : replica->lacks_copy()              ? figures.without_copy
                                             : figures.followed);
-    figures.under_replicated +=
-        replica->leads() && replica->in_sync().size() < voters_among_keepers(order_->keepers.size());
+    figures.under_replicated += replica->leads() && replica->in_sync().size() < replica->wanted_voters();
   }
   return figures;
 }
 
 void Lane::hear(NodeId from, const Parcel& parcel) {
-  if (!order_ || parcel.generation != order_->generation) return;
+  if (!order_ || parcel.generation != all_generations_) return;
   // Entries are counted by their sizes, and keep what they came in. That may be mostly for other lanes, or of a copy.
   std::size_t own_bytes = 0, pinned_bytes = 0;
   for (const ShardMessage& message : parcel.messages)
@@ -186,7 +189,12 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
   for (const ShardMessage& message : parcel.messages) {
     if (!has(message.shard)) continue;
     ShardReplica& replica = *by_shard_[message.shard.value];
-    is_wasteful&& append_in(message) ? replica.hear(from, with_own_entries(message)) : replica.hear(from, message);
+    if (std::holds_alternative<RemoteCall>(message.body) || std::holds_alternative<RemoteReply>(message.body))
+      options_.hear_remote(from, message);
+    else if (is_wasteful && append_in(message))
+      replica.hear(from, with_own_entries(message));
+    else
+      replica.hear(from, message);
   }
   count_followers();
 }
@@ -249,6 +257,10 @@ void Lane::finish_shared(SharedAppend& append, Errc error) {
   }
 }
 
+void Lane::send_remote(NodeId to, ShardMessage message) {
+  if (order_) options_.send(to, {all_generations_, {std::move(message)}});
+}
+
 void Lane::stop() {
   is_stopped_ = true;
   if (!is_replicated()) return;
@@ -293,7 +305,7 @@ void Lane::send(NodeId to, ShardMessage message) {
 }
 
 void Lane::send_parcel(NodeId to, Outbox& outbox) {
-  if (!outbox.messages.empty()) options_.send(to, {order_->generation, std::exchange(outbox, {}).messages});
+  if (!outbox.messages.empty()) options_.send(to, {all_generations_, std::exchange(outbox, {}).messages});
 }
 
 void Lane::answer(AppendDone done, Errc error) {
@@ -456,7 +468,7 @@ void Lane::end_turn() {
 void Lane::make_offers() {
   std::size_t open = 0;
   for (const auto& replica : replicas_) open += replica->open_offers();
-  // A guest's copy may take hours, and must not keep a keeper from being repaired.
+  // The copy for a guest or a move may take hours, and must not keep a keeper from being repaired.
   for (const bool also_to_guests : {false, true})
     for (const auto& replica : replicas_)
       while (open < most_open_offers / (also_to_guests ? 2 : 1) && replica->make_offer(also_to_guests)) ++open;

@@ -48,6 +48,8 @@ struct LaneOptions {
   std::function<bool(NodeId)> is_in_reach{};
   /// See ShardReplica::tenure. Perhaps within a resident's call.
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
+  /// A RemoteCall or a RemoteReply. They only travel with the replicas' messages.
+  std::function<void(NodeId, const ShardMessage&)> hear_remote = [](NodeId, const ShardMessage&) {};
 };
 
 class Lane {
@@ -92,6 +94,8 @@ class Lane {
   bool serve();
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
+  /// To that node's `hear_remote`; it may be lost.
+  void send_remote(NodeId to, ShardMessage message);
   /// Before the journals are closed.
   void stop();
 
@@ -174,6 +178,7 @@ class Lane {
   std::vector<ShardReplica*> by_shard_;
   std::set<Journal*> journals_;
   std::optional<LaneOrder> order_;
+  std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
   bool serves_;
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;

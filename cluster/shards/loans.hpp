@@ -15,6 +15,7 @@
 #include <set>
 #include <vector>
 
+#include "cluster/shards/replica_set.hpp"
 #include "model/ids.hpp"
 
 namespace braid::cluster {
@@ -38,14 +39,25 @@ inline std::size_t shards_of(const Guests& guests, NodeId node) {
 
 /// A fact of the catalog.
 struct Loans {
-  std::uint64_t generation = 0;  ///< of the shards; loans of another are void
+  std::uint64_t generation = 0;  ///< of the shards; loans of another are void, but for those of shards apart
   std::uint64_t changes = 0;     ///< so far
   /// A borrower serves only partitions with lower ids: of those the data node has seen that nobody there waits for
   /// them.
   PartitionId vetted{0};
-  std::vector<Loan> shards{};  ///< by shard; those behind its end are at home
-  Guests guests{};             ///< who is to have a copy, whether it borrows yet or not
+  std::vector<Loan> shards{};             ///< by shard; those behind its end are at home
+  Guests guests{};                        ///< who is to have a copy, whether it borrows yet or not
+  std::map<ShardId, ReplicaSet> apart{};  ///< each of them is lent, and has no guest
+  /// Of shards that were founded anew on their own, or were apart when all others were.
+  std::map<ShardId, std::uint64_t> generations{};
 
+  /// Null: the keepers have it.
+  const ReplicaSet* set_of(ShardId shard) const {
+    const auto found = apart.find(shard);
+    return found == apart.end() ? nullptr : &found->second;
+  }
+  PartitionId vetted_in(ShardId shard) const {
+    return set_of(shard) ? set_of(shard)->withheld_from.value_or(vetted) : vetted;
+  }
   Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : Loan{}; }
   /// As Kafka's clients are told it. A data node that begins does not disturb what is lent.
   LeaderEpoch epoch_of(ShardId shard, LeaderEpoch of_data_node) const {
@@ -64,28 +76,16 @@ struct Loans {
   friend bool operator==(const Loans&, const Loans&) = default;
 };
 
-/// The replicas of some shards, as their leader sees them.
-struct Followers {
-  std::set<NodeId> voters{};   ///< in every one of these shards
-  std::set<NodeId> in_sync{};  ///< who of those answers, needs no copy, and has not lagged for long
-  std::set<NodeId> members{};  ///< of any, but for guests
-
-  /// Further shards.
-  void add(const Followers& other) {
-    std::erase_if(voters, [&](NodeId node) { return !other.voters.contains(node); });
-    std::erase_if(in_sync, [&](NodeId node) { return !other.in_sync.contains(node); });
-    members.insert(other.members.begin(), other.members.end());
-  }
-  friend bool operator==(const Followers&, const Followers&) = default;
-};
-
 /// What a node tells the data node through the catalog.
 struct Borrower {
   NodeId node;
   bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
-  std::optional<Followers> followers{};  ///< of the loans that it leads
+  std::optional<Followers> followers{};  ///< of the loans that it leads, but for those apart
   Guests guests_in_sync{};               ///< of the shards that it leads; as a guest, itself
   bool has_copies = false;               ///< of any shard
+  SetReports apart{};
+  Remains remains{};
+  std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

@@ -17,6 +17,13 @@ constexpr std::size_t voters_among_keepers(std::size_t keepers) {
   return keepers >= 3 ? keepers : 1;
 }
 
+/// What stands for a LaneOrder's fields of these names in one shard (`Loans::generations`).
+struct Founding {
+  std::uint64_t generation = 0;
+  bool founds = false;
+  friend bool operator==(const Founding&, const Founding&) = default;
+};
+
 struct LaneOrder {
   /// What a journal has of other values of these two is nobody's word: its replicas begin anew.
   std::uint64_t generation = 0;
@@ -24,11 +31,21 @@ struct LaneOrder {
 
   std::optional<NodeId> leader{};  ///< who is to lead all shards that are at home
   bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
-  std::set<NodeId> keepers{};      ///< who is to have them; none: as it is
+  std::set<NodeId> keepers{};      ///< who is to have those that are not apart; none: as it is
   std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
   std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
+  std::map<ShardId, Founding> foundings{};
 
+  Founding founding_of(ShardId shard) const {
+    return foundings.contains(shard) ? foundings.at(shard) : Founding{generation, founds};
+  }
+  /// Another whenever any shard is founded anew.
+  std::uint64_t all_generations() const {
+    std::uint64_t sum = generation;
+    for (const auto& [shard, founding] : foundings) sum += founding.generation;
+    return sum;
+  }
   friend bool operator==(const LaneOrder&, const LaneOrder&) = default;
 };
 
@@ -39,7 +56,7 @@ struct LaneStatus {
   /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
   std::optional<Followers> own{}, borrowed{};
   Guests guests_in_sync{};       ///< likewise
-  std::size_t without_copy = 0;  ///< shards that have no whole replica here
+  std::size_t without_copy = 0;  ///< shards that have no whole replica here, but for those apart
   bool has_copies = false;       ///< whole or not
   std::vector<DamagedRange> damaged{};
   bool has_disk_failed = false, is_disk_low = false;
@@ -47,6 +64,9 @@ struct LaneStatus {
   std::string ending{};
   /// Of two keepers, that which does not vote has not caught up in some shard that this node leads.
   bool is_second_behind = false;
+  SetReports apart{};        ///< these are in neither `own` nor `borrowed`
+  bool lacks_apart = false;  ///< the catalog counts on a replica of a shard apart that is not whole here
+  Remains remains{};
 
   /// Two lanes as one.
   void add(const LaneStatus& other);

@@ -48,7 +48,8 @@ void ShardReplica::send(raft::ReplicaId to, ShardMessage::Body body) {
 
 void ShardReplica::follow_order(bool is_newly_wanted) {
   if (mark_.incarnation == 0) start();
-  if (lane_.order().founds && raft_ && mark_.members.voters.empty()) found(journal_.shard_position(shard()));
+  if (lane_.order().founding_of(shard()).founds && raft_ && mark_.members.voters.empty())
+    found(journal_.shard_position(shard()));
   if (is_newly_wanted && raft_ && !is_lent() && may_lead(id())) raft_->take_over();
   is_steering_due_ = true;
   lane_.wake(*this);
@@ -56,22 +57,23 @@ void ShardReplica::follow_order(bool is_newly_wanted) {
 
 void ShardReplica::start() {
   const LaneOrder& order = lane_.order();
+  const auto [generation, founds] = order.founding_of(shard());
   const ShardPosition stored = journal_.shard_position(shard());
   auto tail = journal_.take_tail(shard());
   const auto mark = decode_mark(stored.mark);
-  const bool is_own = mark && mark->generation == order.generation && mark->node_incarnation == order.own.incarnation;
+  const bool is_own = mark && mark->generation == generation && mark->node_incarnation == order.own.incarnation;
   if (is_own) mark_ = *mark;
   if (is_own && recover(stored, tail)) return;
-  if (is_own || (!is_whole_ && !order.founds))  // a journal that is not whole has no marks
+  if (is_own || (!is_whole_ && !founds))  // a journal that is not whole has no marks
     BRAID_LOG_LIMITED(error, "cluster", {{"shard", shard().value}},
                       "the journal has lost entries of the shard: its replica here is a new one, and gets a copy");
-  if (!order.founds) return begin_empty({});
-  mark_ = {order.generation, order.own.incarnation, lane_.loop().random() | 1};
+  if (!founds) return begin_empty({});
+  mark_ = {generation, order.own.incarnation, lane_.loop().random() | 1};
   found(stored);
 }
 
 void ShardReplica::begin_empty(std::span<const LogCut> cuts) {
-  mark_ = {lane_.order().generation, lane_.order().own.incarnation, lane_.loop().random() | 1};
+  mark_ = {lane_.order().founding_of(shard()).generation, lane_.order().own.incarnation, lane_.loop().random() | 1};
   save({}, {}, cuts, nullptr);
   begin_raft({});
 }
@@ -176,7 +178,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
     raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
   if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())
-    is_steering_due_ |= voters_among_keepers(lane_.order().keepers.size()) > 1;
+    is_steering_due_ |= wanted_voters() > 1;
 }
 
 void ShardReplica::tick() {

@@ -71,7 +71,8 @@ class ShardReplica final : public Quorum {
   /// else one would take a message away that another has refused to store.
   bool takes_changes() const;
   bool is_lent() const { return loan_.borrower.has_value(); }
-  void follow_loan(const Loan& loan, std::optional<NodeId> guest);
+  void follow_loans(const Loans& loans);
+  std::size_t wanted_voters() const;
   /// What it wants to go on with, once the catalog has confirmed the loan.
   struct Pursuit {
     Loan loan;
@@ -100,7 +101,8 @@ class ShardReplica final : public Quorum {
   void add_status_to(LaneStatus& all) const;
   /// Of copies that are on their way from here.
   std::size_t open_offers() const;
-  /// To a follower that waits for one; false if there is none.
+  /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
+  /// as a guest.
   bool make_offer(bool also_to_guest);
 
   // replica_copying.cpp
@@ -110,6 +112,8 @@ class ShardReplica final : public Quorum {
   // replica_leaving.cpp
   /// At the start. It may be of a replica that is no more, and is given up like a copy.
   void note_found_log() { has_found_logs_ = true; }
+  /// It is apart, and is neither here nor wanted here.
+  bool is_kept_elsewhere() const { return set_ && !has_copy() && !is_kept_here(); }
   /// False if it is wanted here, or has nothing to give up.
   bool ask_to_leave();
 
@@ -169,6 +173,8 @@ class ShardReplica final : public Quorum {
 
   std::optional<NodeId> wanted_leader() const;
   bool is_wanted() const;
+  /// Those of all shards, unless it is apart.
+  const std::set<NodeId>& keepers() const;
   std::optional<NodeId> guest() const;
   /// Another learner is promoted first: as the leader it would wait for that for ever.
   bool may_lead(raft::ReplicaId replica) const;
@@ -188,6 +194,7 @@ class ShardReplica final : public Quorum {
   void end_offer(raft::ReplicaId follower);
   void count_silence();
   void count_lags();
+  void add_status_of_set_to(LaneStatus& all) const;
 
   void look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame);
   void hear_offer(raft::ReplicaId from, const CopyOffer& offer);
@@ -222,6 +229,7 @@ class ShardReplica final : public Quorum {
 
   Loan loan_;
   std::optional<NodeId> guest_;
+  std::optional<ReplicaSet> set_;
   std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
   bool has_tenure_;
   bool has_stood_for_loan_ = false;

@@ -92,7 +92,8 @@ void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()>
 void ShardReplica::go_on_copying() {
   const auto wanted = copy_->wanted();
   if (!wanted) return end_copy(true);
-  is_copy_held_back_ = !lane_.may_copy() || (guest() == id().node && lane_.options().is_disk_low());
+  const bool is_newcomer = set_ ? !set_->found.voters.contains(id().node) : guest() == id().node;
+  is_copy_held_back_ = !lane_.may_copy() || (is_newcomer && lane_.options().is_disk_low());
   // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
   send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});
 }

@@ -22,7 +22,7 @@ constexpr std::uint32_t reads_before_loss = 10;
 
 void ShardReplica::lead() {
   if (!std::exchange(is_steering_due_, false) || !leads()) return;
-  if (!lane_.order().keepers.empty() && !are_members_as_wanted()) steer_members();
+  if (!keepers().empty() && !are_members_as_wanted()) steer_members();
   // What it has taken is answered first, so that a move leaves no outcome unknown.
   if (is_wanted() || !answers_.empty()) return;
   bool is_cut_off = false;
@@ -41,15 +41,14 @@ void ShardReplica::lead() {
 /// As nearly always; to find out that no step leads anywhere was most of what an idle shard cost.
 bool ShardReplica::are_members_as_wanted() const {
   const raft::Membership& members = raft_->log().members();
-  const std::set<NodeId>& keepers = lane_.order().keepers;
   const auto is_wanted = [&](raft::ReplicaId member) {
     const auto said = incarnations_.find(member.node);
-    return (keepers.contains(member.node) || (member.node == guest_ && members.is_learner(member))) &&
+    return (keepers().contains(member.node) || (member.node == guest_ && members.is_learner(member))) &&
            (said == incarnations_.end() || said->second == member.incarnation);
   };
-  return members.voters.size() + members.learners.size() == keepers.size() + guest().has_value() &&
-         members.voters.size() >= voters_among_keepers(keepers.size()) &&
-         std::ranges::all_of(members.voters, is_wanted) && std::ranges::all_of(members.learners, is_wanted);
+  return members.voters.size() + members.learners.size() == keepers().size() + guest().has_value() &&
+         members.voters.size() >= wanted_voters() && std::ranges::all_of(members.voters, is_wanted) &&
+         std::ranges::all_of(members.learners, is_wanted);
 }
 
 void ShardReplica::steer_members() {
@@ -63,13 +62,13 @@ void ShardReplica::steer_members() {
     else
       send({node, 0}, RaftFrame{raft_->term(), raft::Heartbeat{}});  // for nobody, so it says who is there
   };
-  for (const NodeId node : lane_.order().keepers) want(node, true);
+  for (const NodeId node : keepers()) want(node, true);
   if (guest()) want(*guest(), false);
   const auto is_alive = [&](raft::ReplicaId member) {
     return member == id() || (known.at(member.node) == member.incarnation &&
                               raft_->leadership()->followers().at(member).is_alive(answers_soon));
   };
-  const std::size_t voters = voters_among_keepers(lane_.order().keepers.size());
+  const std::size_t voters = wanted_voters();
   // A new leader takes all for alive. A fourth voter beside one that is in fact gone would leave none to spare.
   const raft::Leadership& leadership = *raft_->leadership();
   const bool doubts_voter = std::ranges::any_of(members.voters, [&](raft::ReplicaId voter) {
@@ -165,7 +164,9 @@ bool ShardReplica::make_offer(bool also_to_guest) {
   if (!raft_ || !raft_->leadership()) return false;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
-    if (follower.node == guest() && !also_to_guest) continue;
+    const bool is_further = set_ ? !mark_.members.is_voter(follower) && mark_.members.voters.size() >= wanted_voters()
+                                 : follower.node == guest();
+    if (is_further && !also_to_guest) continue;
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
     if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
     std::map<PartitionId, Offset> ends;
@@ -253,9 +254,25 @@ std::set<NodeId> ShardReplica::in_sync() const {
   return nodes;
 }
 
+void ShardReplica::add_status_of_set_to(LaneStatus& all) const {
+  all.lacks_apart |= lacks_copy() && set_->wanted.contains(id().node) && set_->found.in_sync.contains(id().node);
+  if (raft_ && set_->is_given_up([this](NodeId node) { return lane_.order().enrolled.contains(node); }))
+    all.remains[shard()] = lacks_copy() ? raft::Position{} : raft_->log().last();
+  if (!leads() || !is_wanted()) return;
+  SetReport& report = all.apart[shard()] = {loan_.epoch, set_->wanted};
+  for (const auto member : mark_.members.everybody()) report.found.members.insert(member.node);
+  for (const auto voter : mark_.members.voters) {
+    report.found.voters.insert(voter.node);
+    // A new leader's credit is only for those that were in sync before: its successor is chosen by this.
+    if (is_in_sync(voter) && (set_->found.in_sync.contains(voter.node) || has_caught_up(voter)))
+      report.found.in_sync.insert(voter.node);
+  }
+}
+
 void ShardReplica::add_status_to(LaneStatus& all) const {
-  all.without_copy += lacks_copy();
   all.has_copies |= has_copy();
+  if (set_) return add_status_of_set_to(all);
+  all.without_copy += lacks_copy();
   all.leads_all &= is_lent() || is_able();
   if (!leads() || (is_lent() && !is_wanted())) return;
   const auto& voters = mark_.members.voters;

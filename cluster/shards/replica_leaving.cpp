@@ -8,9 +8,8 @@
 namespace braid::cluster {
 
 bool ShardReplica::is_kept_here() const {
-  const LaneOrder& order = lane_.order();
-  return order.keepers.empty() || order.keepers.contains(order.own.node) || guest_ == order.own.node ||
-         wanted_leader() == order.own.node;
+  const NodeId own = lane_.order().own.node;
+  return keepers().empty() || keepers().contains(own) || guest_ == own || wanted_leader() == own;
 }
 
 bool ShardReplica::ask_to_leave() {

@@ -34,8 +34,16 @@ bool ShardReplica::is_wanted() const {
   return wanted_leader() == lane_.order().own.node && !lane_.has_ending();
 }
 
+const std::set<NodeId>& ShardReplica::keepers() const {
+  return set_ ? set_->wanted : lane_.order().keepers;
+}
+
+std::size_t ShardReplica::wanted_voters() const {
+  return set_ ? keepers().size() : voters_among_keepers(keepers().size());
+}
+
 std::optional<NodeId> ShardReplica::guest() const {
-  return guest_ && !lane_.order().keepers.contains(*guest_) ? guest_ : std::nullopt;
+  return guest_ && !keepers().contains(*guest_) ? guest_ : std::nullopt;
 }
 
 bool ShardReplica::may_lead(raft::ReplicaId replica) const {
@@ -46,8 +54,12 @@ bool ShardReplica::is_able() const {
   return leads() && !raft_->leadership()->is_handing_over();
 }
 
-void ShardReplica::follow_loan(const Loan& loan, std::optional<NodeId> guest) {
-  if (loan == loan_ && guest == guest_) return;
+void ShardReplica::follow_loans(const Loans& loans) {
+  const Loan loan = loans.of(shard());
+  const auto guest = guest_of(loans.guests, shard());
+  const ReplicaSet* set = loans.set_of(shard());
+  if (loan == loan_ && guest == guest_ && (set ? *set == set_ : !set_)) return;
+  set_ = set ? std::optional(*set) : std::nullopt;
   guest_ = guest;
   if (std::exchange(loan_, loan) != loan) {
     ticks_of_loan_ = 0;

@@ -31,6 +31,15 @@ wire::Sighting flat(Sighting seen) {
 wire::LogRange flat(LogRange range) {
   return {range.partition.value, range.start.value, range.end.value};
 }
+wire::Partition flat(PartitionId partition) {
+  return {partition.value};
+}
+wire::LogSize flat(LogSize log) {
+  return {log.start.value, log.end.value, log.bytes};
+}
+wire::Aborted flat(AbortedTransaction it) {
+  return {it.producer.value, it.first.value, it.marker.value};
+}
 
 /// Builders take structs by address; a temporary lives as long as the call that it is made for.
 template <class T>
@@ -215,6 +224,22 @@ class Packer {
   Offset<wire::LeaveWanted> pack(const LeaveWanted&) { return wire::CreateLeaveWanted(out_); }
   Offset<wire::LeaveGranted> pack(const LeaveGranted& it) {
     return wire::CreateLeaveGranted(out_, address_of(flat(it.as_of)));
+  }
+  auto batches(const std::vector<Bytes>& all) {
+    std::vector<Offset<wire::Batch>> offsets;
+    for (const Bytes& batch : all) offsets.push_back(wire::CreateBatch(out_, pack(batch)));
+    return out_.CreateVector(offsets);
+  }
+  Offset<wire::RemoteCall> pack(const RemoteCall& it) {
+    return wire::CreateRemoteCall(out_, static_cast<std::uint8_t>(it.kind), structs(it.partitions), it.at, it.max_bytes,
+                                  it.number, batches(it.batches));
+  }
+  Offset<wire::RemoteReply> pack(const RemoteReply& it) {
+    std::vector<std::uint8_t> outcomes;
+    for (const Errc outcome : it.outcomes) outcomes.push_back(static_cast<std::uint8_t>(outcome));
+    return wire::CreateRemoteReply(out_, static_cast<std::uint8_t>(it.error), structs(it.logs), it.last_stable.value,
+                                   it.offset.value, batches(it.batches), structs(it.aborted), it.number,
+                                   out_.CreateVector(outcomes));
   }
   Offset<wire::ShardMessage> pack(const ShardMessage& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {

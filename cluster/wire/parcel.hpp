@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cluster/raft/messages.hpp"
+#include "cluster/wire/remote_call.hpp"
 
 namespace braid::cluster {
 
@@ -53,8 +54,8 @@ struct LeaveGranted {
 };
 
 struct ShardMessage {
-  using Body =
-      std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted, LeaveGranted>;
+  using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted,
+                            LeaveGranted, RemoteCall, RemoteReply>;
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;

@@ -71,9 +71,10 @@ class AdminCall final : public AdminAgent {
   template <class Request>
   void inquire_partition(PartitionId partition, Request question,
                          std::function<void(const PartitionReply<Request>&)> then) {
-    constexpr bool only_looks = std::is_same_v<Request, ReadBatches> || std::is_same_v<Request, FindOffset>;
-    (only_looks ? services.kept_partitions : services.partitions)
-        .request(this, partition, std::move(question), std::move(then));
+    if constexpr (std::is_same_v<Request, ReadBatches> || std::is_same_v<Request, FindOffset>)
+      look_at(this, services, partition, std::move(question), std::move(then));
+    else
+      services.partitions.request(this, partition, std::move(question), std::move(then));
   }
 
   /// False: it is denied, and that is answered.

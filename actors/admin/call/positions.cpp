@@ -73,6 +73,7 @@ void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition positi
   call.measure_logs(std::move(wanted), [=, &call, &places](const std::vector<AdminAgent::LogFigures>& logs) {
     for (std::size_t i = 0; i < places.size(); ++i) {
       TopicPlace& place = places[i];
+      if (!logs[i].is_known) return call.fail(Errc::not_leader, "a partition has no leader in reach");
       place.start = logs[i].start;
       place.end = logs[i].end;
       const auto from = [&](Offset otherwise) {

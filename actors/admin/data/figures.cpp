@@ -39,6 +39,15 @@ struct Gathered {
   std::shared_ptr<const cluster::Loans> loans;
   std::uint64_t replicas = 1, in_sync = 1, least_disk_bytes = 0;
   bool memory_is_short = false, disk_is_low = false;
+
+  std::uint64_t replicas_of(std::size_t i) const {
+    const cluster::ReplicaSet* set = loans->set_of(partitions[i].log.shard);
+    return set ? set->wanted.size() : replicas;
+  }
+  std::uint64_t in_sync_of(std::size_t i) const {
+    const cluster::ReplicaSet* set = loans->set_of(partitions[i].log.shard);
+    return set ? std::min(set->found.in_sync.size(), set->wanted.size()) : in_sync;
+  }
 };
 
 /// What a family has a sample for, and its labels.
@@ -117,10 +126,11 @@ constexpr Family kKafkaExporter[] = {
      BRAID_FIGURE(it.partitions[i].log.start.value)},
     {"kafka_topic_partition_leader", "The node that leads it", kOfPartition,
      BRAID_FIGURE(it.loans->of(it.partitions[i].log.shard).borrower.value_or(it.node_id).value)},
-    {"kafka_topic_partition_replicas", "Nodes that keep it", kOfPartition, BRAID_FIGURE(it.replicas)},
-    {"kafka_topic_partition_in_sync_replica", "Those of them that are in sync", kOfPartition, BRAID_FIGURE(it.in_sync)},
+    {"kafka_topic_partition_replicas", "Nodes that keep it", kOfPartition, BRAID_FIGURE(it.replicas_of(i))},
+    {"kafka_topic_partition_in_sync_replica", "Those of them that are in sync", kOfPartition,
+     BRAID_FIGURE(it.in_sync_of(i))},
     {"kafka_topic_partition_under_replicated_partition", "1 while not all are", kOfPartition,
-     BRAID_FIGURE(it.in_sync < it.replicas)},
+     BRAID_FIGURE(it.in_sync_of(i) < it.replicas_of(i))},
     {"kafka_consumergroup_members", "How many it has", kOfGroup, BRAID_FIGURE(it.members[i].second)},
     {"kafka_consumergroup_current_offset", "What the group has committed", kOfOffset,
      BRAID_FIGURE(it.lags[i].committed.value)},
@@ -199,6 +209,9 @@ void gather_partitions(AdminCall& call, const std::shared_ptr<Gathered>& gathere
       next();
     });
   };
+  const auto leave_out_unknown = [gathered] {
+    std::erase_if(gathered->partitions, [](const Gathered::Partition& it) { return !it.log.is_known; });
+  };
   walk_topics(
       &call, call.caller.rights(),
       [gathered](std::string_view, const TopicRef& topic) {
@@ -210,7 +223,8 @@ void gather_partitions(AdminCall& call, const std::shared_ptr<Gathered>& gathere
       [=, &call] {
         const std::size_t count = gathered->partitions.size();
         if (call.count_memory(count * sizeof(Gathered::Partition)))
-          call.one_by_one(count / AdminAgent::kPerStep + 1, measure_some, done);
+          call.one_by_one(count / AdminAgent::kPerStep + 1, measure_some,
+                          [=, &call] { call.elsewhere(leave_out_unknown, done); });
       });
 }
 

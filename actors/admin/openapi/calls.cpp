@@ -80,7 +80,7 @@ constexpr NamedShape kNamedShapes[] = {
      "Problems are told to who may describe the cluster"},
     {"Node",
      "{roles:[text] rack:text version:int drain:text id:int address:text role:text state:text has_messages:bool "
-     "shards:text leads:int|null catalog_index:int|null note:text}",
+     "shards:text keeps:int|null leads:int|null catalog_index:int|null note:text}",
      "Of the cluster"},
     {"Settings", "{settings:[{setting:text value:any from:'cluster'|'node'}]}", "Those that all nodes share"},
     {"User", "{name:text roles:[text] tenant:text password:'none'|'set'|'imported' token:bool}", "Without secrets"},

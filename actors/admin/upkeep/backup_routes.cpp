@@ -26,6 +26,10 @@ void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std
 }
 
 void begin_backup(AdminCall& call) {
+  if (!call.services.loans->apart.empty())
+    return call.fail(
+        409, "kept_apart", "shards are kept apart, so no node has all that a backup needs",
+        "if the keepers have room for all, set cluster.spread_replicas to false and wait until they have it");
   // Of a shard that is lent the data node may lack what was acknowledged last.
   if (call.services.has_residents && !call.services.lending.claim_all())
     return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call] { begin_backup(call); })));

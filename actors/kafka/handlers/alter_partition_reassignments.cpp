@@ -3,6 +3,8 @@
 // AlterPartitionReassignments: the keepers in any order, and perhaps one more node, are a wish for the leader and the
 // guest of the partition's shard. But all shards have the same keepers, so a wish for others moves all, and there can
 // be only one such wish at a time. To take it back leaves the replicas where they have got to.
+//
+// Where shards are kept apart, any nodes are a wish for the replica set of that one shard.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -11,25 +13,35 @@
 namespace braid::kafka {
 namespace {
 
+/// To take back the wish for a guest or a replica set is to wish for these.
+std::vector<std::int32_t> as_they_are(const Brokers& brokers, ShardId shard) {
+  std::vector<std::int32_t> ids = brokers.replicas;
+  if (const cluster::ReplicaSet* set = brokers.loans->set_of(shard)) {
+    ids = brokers.wished_move_of(shard).removing;
+    for (const NodeId node : set->found.voters)
+      if (ids.size() < brokers.status->replicas && std::ranges::count(ids, node.value) == 0) ids.push_back(node.value);
+  }
+  std::ranges::stable_partition(ids, [&](std::int32_t id) { return id == brokers.leader_of(shard); });
+  return ids;
+}
+
 struct Reassignment {
   using Wish = std::optional<std::vector<std::int32_t>>;  ///< nothing: take it back
 
   AlterPartitionReassignmentsResponse response;
   std::optional<Wish> wish;  ///< of the partitions that exist
   bool has_other_wishes = false;
-  /// While leaders are spread, and all wishes name all keepers.
+  /// While leaders are spread, and all wishes are for single shards.
   std::optional<std::map<ShardId, std::vector<NodeId>>> orders;
   bool has_two_for_a_shard = false;
 
   void note_order(const Brokers& brokers, const PartitionPlacement* partition, const Wish& order) {
-    // To take back the wish for a guest is to wish for the keepers.
     std::vector<std::int32_t> ids = order.value_or(std::vector<std::int32_t>());
-    if (!order && partition && brokers.awaited_guest_of(partition->shard))
-      std::ranges::stable_partition(ids = brokers.replicas,
-                                    [&](std::int32_t id) { return id == brokers.leader_of(partition->shard); });
+    if (!order && partition && !brokers.wished_move_of(partition->shard).empty())
+      ids = as_they_are(brokers, partition->shard);
     const std::vector<NodeId> nodes(ids.begin(), ids.end());
-    if (!cluster::is_order_of(std::set<NodeId>(brokers.replicas.begin(), brokers.replicas.end()), nodes))
-      orders.reset();
+    const std::set<NodeId> keepers(brokers.replicas.begin(), brokers.replicas.end());
+    if (orders && !brokers.status->keeps_apart() && !cluster::is_order_of(keepers, nodes)) orders.reset();
     if (!orders || !partition) return;
     has_two_for_a_shard |= orders->try_emplace(partition->shard, nodes).first->second != nodes;
   }
@@ -38,7 +50,7 @@ struct Reassignment {
 /// Also while all shards are at home for a time, as behind a backup.
 bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
   if (!brokers.status || !brokers.status->wishes.replicas.empty()) return false;
-  return !brokers.loans->borrowers().empty() ||
+  return brokers.status->keeps_apart() || !brokers.loans->borrowers().empty() ||
          (!brokers.loans->shards.empty() && takes_part_in_loans(settings) && brokers.replicas.size() >= 3);
 }
 
@@ -46,12 +58,14 @@ bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
 ErrorCode own_error(const Brokers& brokers, const PartitionPlacement* partition, const Reassignment::Wish& wish,
                     bool may_change_factor) {
   if (!wish)
-    return brokers.is_reassigning || (partition && brokers.awaited_guest_of(partition->shard))
+    return brokers.is_reassigning || (partition && !brokers.wished_move_of(partition->shard).empty())
                ? ErrorCode::none
                : ErrorCode::no_reassignment_in_progress;
   if (!brokers.can_hold(*wish)) return ErrorCode::invalid_replica_assignment;
   const std::size_t factor =
-      (partition ? brokers.replicas_of(partition->shard) : brokers.replicas).size() - brokers.removing.size();
+      brokers.status && brokers.status->keeps_apart()
+          ? brokers.status->replicas
+          : (partition ? brokers.replicas_of(partition->shard) : brokers.replicas).size() - brokers.removing.size();
   return may_change_factor || wish->size() == factor ? ErrorCode::none : ErrorCode::invalid_replication_factor;
 }
 
@@ -77,7 +91,7 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   });
   if (work->orders && work->has_two_for_a_shard)
     return end(ErrorCode::invalid_replica_assignment,
-               "some of these partitions are in one shard, and cannot have different leaders or guests");
+               "some of these partitions are in one shard, and cannot have different leaders or replicas");
   if (work->orders) return session.access().direct({cluster::Direction::Kind::order, {}, *work->orders}, answer);
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,

@@ -36,11 +36,12 @@ struct LogDirsWork {
     } else {
       for (std::size_t i = 0; i < topic->partitions.size(); ++i) known.push_back(static_cast<std::int32_t>(i));
     }
-    if (!keeps)
-      std::erase_if(known, [&](std::int32_t index) {
-        return topic->settings.durability == Durability::memory ||
-               cluster::guest_of(brokers.loans->guests, topic->partition(PartitionIndex{index})->shard) != own;
-      });
+    std::erase_if(known, [&](std::int32_t index) {
+      const ShardId shard = topic->partition(PartitionIndex{index})->shard;
+      if (topic->settings.durability == Durability::memory) return !keeps;
+      if (const cluster::ReplicaSet* set = brokers.loans->set_of(shard)) return !set->found.members.contains(own);
+      return !keeps && cluster::guest_of(brokers.loans->guests, shard) != own;
+    });
     if (!known.empty()) wanted.emplace_back(topic, std::move(known));
   }
 

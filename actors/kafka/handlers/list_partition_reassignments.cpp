@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ListPartitionReassignments: while one partition moves to the keepers that were wished, all do. A guest that was
-// wished gets the partitions of one shard.
+// ListPartitionReassignments: while one partition moves to the keepers that were wished, all do. A guest or a replica
+// set that was wished gets the partitions of one shard.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
@@ -31,8 +31,8 @@ void list_partition_reassignments(Session& session, const Call& call, ListPartit
         const ShardId shard = topic->partition(PartitionIndex{index})->shard;
         if (brokers.is_reassigning)
           place.partitions.push_back({index, brokers.replicas, brokers.adding, brokers.removing});
-        else if (const auto guest = brokers.awaited_guest_of(shard))
-          place.partitions.push_back({index, brokers.replicas_of(shard), {*guest}, {}});
+        else if (const auto move = brokers.wished_move_of(shard); !move.empty())
+          place.partitions.push_back({index, brokers.replicas_of(shard), move.adding, move.removing});
       }
       if (!place.partitions.empty()) response.topics.push_back(std::move(place));
     });

@@ -300,7 +300,8 @@ class Appender {
       return ++p_, Next{};
     }
     if (known_->settings.min_in_sync_replicas > 1 && known_->settings.durability != Durability::memory &&
-        request_.acks == kAllAcks && work_->session.access().has_fewer_in_sync(*known_))
+        request_.acks == kAllAcks &&
+        work_->session.access().has_fewer_in_sync(*known_, known_.partition(data.index)->shard))
       return fail(ErrorCode::not_enough_replicas, "fewer replicas are in sync than min.insync.replicas");
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);
     if (refusal.error == ErrorCode::none) refusal = work_->session.first_batches().check(batch);

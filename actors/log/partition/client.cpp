@@ -64,7 +64,19 @@ void PartitionClient::opened(PartitionId partition, const PartitionOpened& answe
   } else {
     slots_.erase(at);
   }
-  for (auto& resume : waiting) resume(answer.error, answer.actor);
+  for (Waiting& each : waiting) each.resume(answer.error, answer.actor);
+}
+
+bool PartitionClient::settle(PartitionId partition, const std::vector<std::optional<Errc>>& outcomes) {
+  std::vector<Waiting>& all = slots_.at(partition).waiting;
+  std::vector<std::pair<Waiting, Errc>> settled;
+  for (std::size_t i = 0; i < outcomes.size(); ++i)
+    if (outcomes[i]) settled.emplace_back(std::exchange(all[i], {}), *outcomes[i]);
+  std::erase_if(all, [](const Waiting& it) { return !it.resume; });
+  const bool is_any_left = !all.empty();
+  if (!is_any_left) slots_.erase(partition);
+  for (const auto& [request, outcome] : settled) request.resume(outcome, {});
+  return is_any_left;
 }
 
 void PartitionClient::forget(PartitionId partition) {

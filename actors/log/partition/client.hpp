@@ -41,18 +41,21 @@ class PartitionClient {
     auto go_on = self->guard([this, self, partition, done = std::move(done)](Errc error, const PartitionActor& actor,
                                                                              Request& waited, bool& asked) mutable {
       asked = true;
-      if (error == Errc::none) return send(self, partition, actor, std::move(waited), std::move(done));
+      if (actor) return send(self, partition, actor, std::move(waited), std::move(done));
       PartitionReply<Request> reply;
       reply.error = error;
       done(reply);
     });
-    slot.waiting.push_back(
-        [request = std::move(request), go_on = std::move(go_on)](Errc error, const PartitionActor& actor) mutable {
-          bool asked = false;
-          go_on(error, actor, request, asked);
-          if constexpr (std::is_same_v<Request, AppendBatch>)
-            if (!asked && error == Errc::none) tell_from_outside(actor, std::move(request));
-        });
+    Waiting& waiting = slot.waiting.emplace_back();
+    if constexpr (std::is_same_v<Request, AppendBatch>)
+      if (claim_) waiting = {std::make_unique<AppendBatch>(request), loop_->now_ms()};
+    waiting.resume = [request = std::move(request), go_on = std::move(go_on)](Errc error,
+                                                                              const PartitionActor& actor) mutable {
+      bool asked = false;
+      go_on(error, actor, request, asked);
+      if constexpr (std::is_same_v<Request, AppendBatch>)
+        if (!asked && actor) tell_from_outside(actor, std::move(request));
+    };
     if (slot.waiting.size() == 1 && opener_) opener_(partition);
   }
 
@@ -66,6 +69,16 @@ class PartitionClient {
 
   /// The opener's answer.
   void opened(PartitionId partition, const PartitionOpened& answer);
+  struct Waiting {
+    std::unique_ptr<const AppendBatch> append;  ///< if it is one, for Reach::home
+    std::int64_t since_ms = 0;                  ///< likewise
+    /// Without an actor that error is the reply, also `none`.
+    std::function<void(Errc, const PartitionActor&)> resume{};
+  };
+  /// These two for an opener that has not answered yet.
+  const std::vector<Waiting>& waiting(PartitionId partition) const { return slots_.at(partition).waiting; }
+  /// Answers those of the first ones that have an outcome. False: they were all, and it is not to answer any more.
+  bool settle(PartitionId partition, const std::vector<std::optional<Errc>>& outcomes);
   /// The actor is about to rest, or is gone: the next request opens the partition anew.
   void forget(PartitionId partition);
 
@@ -87,7 +100,7 @@ class PartitionClient {
 
   struct Slot {
     PartitionActor actor;  ///< null while the partition is being opened
-    std::vector<std::function<void(Errc, const PartitionActor&)>> waiting;
+    std::vector<Waiting> waiting;
     ShardId shard{0};
     bool has_parked = false;  ///< any reader of this loop may be, so one that leaves does not clear it
   };

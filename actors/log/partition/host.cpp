@@ -53,6 +53,7 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   serve(services_.kept_partitions, Reach::kept);
   services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
                                  ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
+  services_.hear_remote = guard([this](NodeId from, const cluster::ShardMessage& it) { remote_calls_.hear(from, it); });
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
   sync_regularly();
   count_memory_regularly();
@@ -74,6 +75,12 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
         return PartitionForgotten{};
       },
       [this](const MeasureLogs& request) { return measure(request); },
+      [this](const CallLeader& request) {
+        Promise<cluster::RemoteReply> promise(this);
+        auto later = promise.later();
+        remote_calls_.call(request, std::move(promise));
+        return later;
+      },
   };
 }
 

@@ -25,6 +25,7 @@
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/partition/producer_census.hpp"
+#include "actors/log/partition/remote_calls.hpp"
 #include "actors/log/services.hpp"
 #include "runtime/pinned.hpp"
 
@@ -88,6 +89,12 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   /// Those from `first` on that are of another tenure; then it is told to the lending.
   void end_old_partitions(PartitionId first, std::set<ShardId> shards);
 
+  // host_forwarding.cpp
+  bool may_forward(const PartitionPlace& place) const;
+  /// Of what waits for that partition. It ends in `ask_owner` while any is left.
+  void forward(const PartitionPlace& place);
+  void forwarded(const PartitionPlace& place, const std::vector<Errc>& told);
+
   void forget(PartitionId partition);
   void rest(PartitionId partition);
   void rest_together(const std::vector<PartitionId>& partitions);
@@ -122,11 +129,13 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   std::size_t guests_ = 0;            ///< among them
   std::vector<PartitionId> to_rest_;  ///< have asked for it in this turn
   std::deque<std::function<bool()>> awaited_;
+  std::map<std::optional<NodeId>, std::size_t> forwarding_;  ///< calls under way, by borrower
   std::set<ShardId> changed_shards_;
   std::int64_t tenure_changed_at_ms_ = INT64_MIN;
   const std::shared_ptr<ReadersOfResting> resting_readers_ = std::make_shared<ReadersOfResting>();
   Timer awaited_timer_, readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
   Compactor compactor_;
+  RemoteCalls remote_calls_{*this, services_};
   std::size_t sweeping_journal_ = 0;        ///< where the current sweep is
   std::uint32_t sweeping_cursor_ = 0;       ///< in that journal
   std::map<std::string, Removed> removed_;  ///< by topic, in the current sweep

@@ -11,8 +11,6 @@ namespace braid {
 
 namespace {
 constexpr std::size_t kLeastAwake = 64;
-/// A resident has no other node to turn to.
-constexpr std::int64_t kAwaitHomecomingMs = 10'000;
 }  // namespace
 
 // -- on the loop of who asks ------------------------------------------------------------------------------------------
@@ -26,12 +24,13 @@ void PartitionHostActor::serve(PartitionClient& client, Reach reach) {
 void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) {
   const auto place = services_.directory.find_partition(wish.partition);
   if (!place) return client.opened(wish.partition, {Errc::unknown_partition, {}});
+  const ShardId shard = place->topic->partition(place->index)->shard;
+  if (wish.reach == Reach::home && may_forward(*place)) return forward(*place);
   // It is about to come home anyway, and the client need not go round.
   if (wish.reach == Reach::led && services_.has_residents && services_.is_replicated() &&
-      services_.lending.is_bound(*place->topic))
+      !services_.loans->set_of(shard) && services_.lending.is_bound(*place->topic))
     wish.reach = Reach::home;
-  await([this, &client, wish, shard = place->topic->partition(place->index)->shard,
-         until_ms = loop().now_ms() + kAwaitHomecomingMs] {
+  await([this, &client, wish, shard, until_ms = loop().now_ms() + Lending::kAwaitHomecomingMs] {
     if (wish.reach == Reach::home && !services_.lending.claim(shard)) {
       if (loop().now_ms() < until_ms) return false;
       client.opened(wish.partition, {Errc::not_leader, {}});
@@ -86,7 +85,8 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   const bool is_as_borrower = reach == Reach::led && is_lent;
   if (!(is_as_borrower ? services_.has_borrowed(shard) : services_.has_residents)) return refuse(Errc::not_leader);
   const bool is_ready =
-      is_as_borrower ? partition < services_.loans->vetted && services_.lending.may_be_lent(*place->topic) : !is_lent;
+      is_as_borrower ? partition < services_.loans->vetted_in(shard) && services_.lending.may_be_lent(*place->topic)
+                     : !is_lent;
   if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);
 

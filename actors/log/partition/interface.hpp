@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/log/published.hpp"
+#include "cluster/wire/remote_call.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
@@ -219,7 +220,7 @@ using PartitionReply = typename PartitionReplyOf<Request>::type;
 enum class Reach : std::uint8_t {
   home,  ///< a resident: the shard comes home to the data node, and stays while it is used
   led,   ///< a Kafka client: not_leader, unless this node leads it or is about to
-  kept,  ///< who only looks, on the data node: if another node leads it, what is known here to be committed
+  kept,  ///< who only looks (look_at.hpp): if another node leads it, what is known here to be committed
 };
 
 /// Starts partition actors on the loop that owns them; one per loop.
@@ -252,10 +253,16 @@ struct LogsMeasured {
   };
   std::vector<Log> logs;
 };
+/// For whichever node leads that shard of the host's loop (remote_calls.hpp).
+struct CallLeader {
+  ShardId shard;
+  cluster::RemoteCall call;
+};
 using PartitionHost =
     caf::typed_actor<caf::replies_to<OpenPartition>::with<PartitionOpened>, caf::reacts_to<PartitionIdle>,
                      caf::replies_to<ForgetPartition>::with<PartitionForgotten>,
-                     caf::replies_to<MeasureLogs>::with<LogsMeasured>>;
+                     caf::replies_to<MeasureLogs>::with<LogsMeasured>,
+                     caf::replies_to<CallLeader>::with<cluster::RemoteReply>>;
 
 }  // namespace braid
 
@@ -279,6 +286,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::DescribeProducers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::ProducersDescribed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MeasureLogs)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::LogsMeasured)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::CallLeader)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::cluster::RemoteReply)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Rest)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::TopicRemoved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::TopicChanged)

@@ -17,21 +17,6 @@ namespace {
 constexpr std::size_t kCommandBytes = 8u << 20;
 constexpr std::size_t kMaxVhostNameBytes = 255;
 
-std::string without_line_ends(const std::string& name) {
-  std::string clean;
-  std::copy_if(name.begin(), name.end(), std::back_inserter(clean), [](char c) { return c != '\r' && c != '\n'; });
-  return clean;
-}
-
-/// As it is kept: names without line ends, arguments in one order, and nobody's.
-DefineBinding clean(const DefineBinding& binding) {
-  DefineBinding cleaned = binding;
-  cleaned.source = without_line_ends(binding.source);
-  cleaned.destination = without_line_ends(binding.destination);
-  cleaned.arguments = Bytes::copy(in_order(Table(binding.arguments.view())));
-  return cleaned;
-}
-
 /// One of an auto-delete exchange's queues, if all of them may have lost their client and wait for their dead letters.
 std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::string_view exchange) {
   const Vhost& topology = view.topology();
@@ -52,6 +37,12 @@ std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::strin
 }
 
 }  // namespace
+
+std::string without_line_ends(const std::string& name) {
+  std::string clean;
+  std::copy_if(name.begin(), name.end(), std::back_inserter(clean), [](char c) { return c != '\r' && c != '\n'; });
+  return clean;
+}
 
 DefinitionsKeeper::DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
                                      std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners,
@@ -139,25 +130,6 @@ void DefinitionsKeeper::watch(VhostView& view) {
                         exchange.name = info.name;
                         next_.edits.push_back(forget(amqp::store(exchange)));
                       }});
-}
-
-void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new) {
-  if (binding.source != bridge_exchange || binding.vhost != default_vhost || binding.destination == bridge_queue)
-    return;
-  const auto filter = to_topic_filter(binding.key);
-  if (!filter) return;
-  const Bytes bytes = Bytes::copy(*filter);
-  // What is added and removed within one batch is neither.
-  const auto change = [&bytes](std::vector<Bytes>& list, std::vector<Bytes>& opposite) {
-    if (std::erase(opposite, bytes) == 0) list.push_back(bytes);
-  };
-  auto& count = topic_filters_[*filter];
-  if (is_new) {
-    if (count++ == 0) change(next_filters_.add, next_filters_.remove);
-  } else if (--count == 0) {
-    topic_filters_.erase(*filter);
-    change(next_filters_.remove, next_filters_.add);
-  }
 }
 
 Refusal DefinitionsKeeper::apply(DefinitionChange change) {
@@ -350,34 +322,6 @@ void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promi
   loop().post(guard([this, request, held = std::make_shared<Promise<Defined>>(std::move(promise))] {
     drop(request, std::move(*held));
   }));
-}
-
-void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
-  const DefineBinding binding = clean(request);
-  const auto view = services_.amqp.find(binding.vhost);
-  const std::size_t before = view ? view->topology().bindings() : 0;
-  if (view && view->topology().is_missing(binding.to_exchange, binding.destination, binding.source, binding.key,
-                                          Table(binding.arguments.view())))
-    if (auto full = check_limit("bind", binding.to_exchange ? "exchange" : "queue", binding.destination, "binding",
-                                *view, before - own_objects(*view), services_.settings.amqp_protocol.max_bindings))
-      return promise.deliver({std::move(full)});
-  if (auto refused = apply({binding})) return promise.deliver({std::move(refused)});
-  const Vhost& topology = view->topology();
-  if (topology.bindings() > before) count_binding(binding, true);
-  const auto durable_exchange = [&](const std::string& name) {
-    return topology.info(*topology.find_exchange(name)).durable;
-  };
-  const bool durable = durable_exchange(binding.source) &&
-                       (binding.to_exchange ? durable_exchange(binding.destination)
-                                            : topology.is_durable(*topology.find_queue(binding.destination)));
-  const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
-  if (durable && topology.bindings() > before) next_.edits.push_back(edit);
-  answer_later(std::move(promise), Defined{}, edit.key);
-}
-
-void DefinitionsKeeper::unbind(const DropBinding& request, Promise<Defined> promise) {
-  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
-  answer_later(std::move(promise), Defined{});
 }
 
 void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> promise) {

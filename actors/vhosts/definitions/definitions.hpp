@@ -9,7 +9,8 @@
 // too when one goes by itself.
 //
 //   definitions_start.cpp    what was there before
-//   definitions.cpp          batches, virtual hosts, exchanges, bindings
+//   definitions.cpp          batches, virtual hosts, exchanges
+//   definitions_bindings.cpp bindings
 //   definitions_queues.cpp   queues
 //   definitions_streams.cpp  queues on their way to topics
 //   definitions_policies.cpp policies
@@ -35,6 +36,9 @@
 #include "runtime/request_gate.hpp"
 
 namespace braid::amqp {
+
+/// As names are kept.
+std::string without_line_ends(const std::string& name);
 
 class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
  public:
@@ -78,8 +82,6 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 
   // definitions.cpp
   void watch(VhostView& view);
-  /// Keeps the bridge's filters what the bindings of amq.topic are.
-  void count_binding(const DefineBinding& binding, bool is_new);
   /// Applies to the authority; what goes along with it is noted for the catalog.
   Refusal apply(DefinitionChange change);
   /// `answer` when all that was applied so far is everywhere.
@@ -111,8 +113,6 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void open(const OpenVhost& request, Promise<Defined> promise);
   void define(const DefineExchange& request, Promise<Defined> promise);
   void drop(const DropExchange& request, Promise<Defined> promise);
-  void bind(const DefineBinding& request, Promise<Defined> promise);
-  void unbind(const DropBinding& request, Promise<Defined> promise);
   void define(const DefineVhost& request, Promise<Defined> promise);
   struct WaitingVhost {
     DefineVhost request;
@@ -124,6 +124,19 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   struct VhostEnd;
   /// Of what was in it; true when that was all.
   bool drop_some(VhostEnd& end);
+
+  // definitions_bindings.cpp
+  /// Keeps the bridge's filters what the bindings of amq.topic are.
+  void count_binding(const DefineBinding& binding, bool is_new);
+  void bind(const DefineBinding& request, Promise<Defined> promise);
+  /// Its topics are at home, or can be in a moment.
+  void bind_at_once(const DefineBinding& request, Promise<Defined> promise);
+  struct WaitingBinding {
+    DefineBinding request;
+    std::shared_ptr<Promise<Defined>> promise;
+  };
+  void bind_waiting(const WaitingBinding& waiting) { bind_at_once(waiting.request, std::move(*waiting.promise)); }
+  void unbind(const DropBinding& request, Promise<Defined> promise);
 
   // definitions_policies.cpp
   using RulesRef = std::shared_ptr<const PolicyRules>;

@@ -13,8 +13,9 @@
 namespace braid::cli {
 namespace {
 
-const Columns node_columns{"NODE=id", "address", "role",    "state", "CATALOG=catalog_index", "shards", "leads",
-                           "rack",    "roles",   "version", "drain"};
+const Columns node_columns{"NODE=id", "address", "role",  "state", "CATALOG=catalog_index",
+                           "shards",  "keeps",   "leads", "rack",  "roles",
+                           "version", "drain"};
 
 std::string path_of_node(const Call& call) {
   if (call.operands.empty()) return "/api/v1/nodes/self";
@@ -173,7 +174,8 @@ void partition_move(Call& call) {
   const Json begun = call.ask("PUT", "/api/v1/cluster/replicas", Json::Object{{"nodes", nodes}});
   if (call.has("no-wait")) return call.say(begun, "all partitions are being moved to " + these);
   const auto are_there = [&](const Json& cluster) {
-    if (nodes_whose_shards(cluster, {"leader", "in sync"}) == wanted && nodes_whose_shards(cluster, {"behind"}).empty())
+    if (nodes_whose_shards(cluster, {"leader", "in sync"}) == wanted &&
+        nodes_whose_shards(cluster, {"behind", "share"}).empty())
       return true;
     if (is_up_to_date(cluster) && !std::ranges::is_permutation(cluster.items("wished"), nodes))
       fail("the move was taken back or replaced meanwhile, or one of its nodes was drained or removed");

@@ -154,6 +154,17 @@ class Cuts(CutsCase):
             self.doCleanups()
 
 
+@unittest.skipUnless(LONG, "five nodes")
+class CutsApart(Cuts):
+    """The same with five nodes, which share out what only Kafka's clients use."""
+    SETTINGS = (*Cuts.SETTINGS, "cluster.spread_replicas=true", "cluster.spread_replicas_after=0s", "node.loops=1")
+
+    def formed(self, *settings):
+        nodes = (*super().formed(*settings), *(self.joined(number, *settings, "node.roles=broker,journal") for number in (4, 5)))
+        eventually(lambda: min(each["keeps"] for each in nodes[0].status()["nodes"]) >= 76, nodes[0].status, pause_s=0.2)
+        return self.whole(*nodes)
+
+
 class NarrowLinks(CutsCase):
     def test_the_data_node_stays_while_a_message_takes_seconds_to_reach_the_others(self):
         data = self.serving(*self.formed())

@@ -15,10 +15,10 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds; the last four come on top.
+# And their shares of the seeds; the last five come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
-             "leftovers": 0.05, "groups": 0.15}.items()}
+             "leftovers": 0.05, "groups": 0.15, "apart": 0.1}.items()}
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
 PAGE = (ROOT / "docs/simulation.md").read_text()
@@ -79,14 +79,15 @@ class Simulation(unittest.TestCase):
     def test_no_mixture_of_faults_breaks_a_promise(self):
         for scenario, share in MIXTURES.items():
             with self.subTest(scenario.name):
-                seeds = max(round(share * SEEDS), 3 if scenario.stem == "guests" else 1)  # faults may leave no peace for a guest
+                shows = {"guests": "led_by_guests", "apart": "kept_elsewhere"}.get(scenario.stem)
+                seeds = max(round(share * SEEDS), 3 if shows else 1)  # faults may leave no peace for that
                 *verdicts, total = self.events(scenario, f"--seeds=1..{seeds}")
                 struck = sum((collections.Counter(verdict["faults"]) for verdict in verdicts), collections.Counter())
                 print(total, dict(struck))
                 self.assertEqual((len(verdicts), total["failed"]), (seeds, []))
                 self.assertTrue(all(verdict["acknowledged"] > 0 and verdict["received"] > 0 for verdict in verdicts))
-                if scenario.stem == "guests":
-                    self.assertGreater(sum(verdict["led_by_guests"] > 0 for verdict in verdicts), seeds / 2)
+                if shows:
+                    self.assertGreater(sum(verdict[shows] > 0 for verdict in verdicts), seeds / 2)
 
     def test_faults_that_were_found_stay_mended(self):
         for scenario in set(CHAOS.parent.glob("*.yaml")) - {*MIXTURES, IN_TURN, AT_PROMOTION}:
@@ -292,6 +293,27 @@ clients:
                 self.assertEqual(events[-1]["led_by_guests"], 1)
                 for client in topics:
                     self.assertLess(first_served(events, 19000, client), 21000, client)
+
+    def test_partitions_apart_are_served_while_a_fault_lasts(self):
+        topics = "abcdef"
+        scenario = f"""
+nodes: 5
+shards: 12
+duration: 22s
+disk_delay: [3ms, 30ms]
+delay: [2ms, 20ms]
+settings: {{cluster.spread_replicas: true, cluster.spread_replicas_after: 0s}}
+topics: {dict.fromkeys(topics, 1)}
+clients:
+""" + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
+        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "wipe", "replace")
+        for kind, node, seed in itertools.product(kinds, ("leader", 5), range(1, SEEDS // 1000 + 2)):
+            with self.subTest(kind, node=node, seed=seed):
+                events = self.events(scenario + f"faults: [{{at: 10s, do: {kind}, node: {node}, for: 12s}}]", f"--seed={seed}")
+                self.assertGreater(events[-1]["kept_elsewhere"], 0)
+                for client in topics:
+                    times = [event["ms"] for event in events if event["event"] == "acknowledged" and event["client"] == client]
+                    self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, client)
 
     def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
         for seed in range(1, 6):

@@ -54,6 +54,21 @@ TEST_CASE("a data node that is missed is followed by a copy in reach, one in syn
   CHECK(next_appointment({.catalog = follower, .noted = noted, .misses_data_node = true}) == noted);
 }
 
+TEST_CASE("lanes are told who may come back, and which shards they found", "[member]") {
+  const auto catalog = catalog_of(1, nodes_of({1, 2, 4}), nodes_of({2}));
+  const cluster::DataNode heir{replica_of(1), true, 8};
+  const cluster::Loans loans{.shards = {{}, {NodeId{1}}, {NodeId{1}}, {NodeId{2}}},
+                             .apart = {{ShardId{1}, {{}, {nodes_of({1, 2, 4})}}}, {ShardId{2}, {}}, {ShardId{3}, {}}},
+                             .generations = {{ShardId{1}, 7}, {ShardId{2}, 9}, {ShardId{3}, 9}}};
+  const cluster::LaneOrder order = order_for({catalog, heir}, loans, true);
+  CHECK(order.enrolled == nodes_of({1, 2, 4}));
+  CHECK(order.founding_of(ShardId{0}) == cluster::Founding{8, true});
+  CHECK(order.founding_of(ShardId{1}) == cluster::Founding{7, false});
+  CHECK(order.founding_of(ShardId{2}) == cluster::Founding{9, true});
+  CHECK(order.founding_of(ShardId{3}) == cluster::Founding{9, false});
+  CHECK_FALSE(order_for({catalog, heir}, loans, false).leader);
+}
+
 TEST_CASE("while a majority of the copies belongs to the cluster, nobody founds the shards anew", "[member]") {
   for (const auto& copies : {nodes_of({1}), nodes_of({1, 2}), nodes_of({1, 2, 3})})
     for (const std::int32_t own : {1, 2, 4})

@@ -57,6 +57,32 @@ TEST_CASE_METHOD(NotingNodes, "Nodes that note their own rows at once do not ref
   CHECK_FALSE(words().contains(7));
 }
 
+TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generation, and keep their own", "[nodes]") {
+  const NodeId one{1}, two{2}, three{3};
+  const Loan lent{two, LeaderEpoch{5}};
+  const ReplicaSet set{{two, three}, {{one, two}, {two}, {one, two, three}}, true, PartitionId{0}};
+  const Loans loans{7,
+                    1,
+                    PartitionId{9},
+                    {lent, lent, lent},
+                    {{ShardId{0}, three}},
+                    {{ShardId{1}, set}, {ShardId{2}, {{two}}}},
+                    {{ShardId{0}, 70}, {ShardId{2}, UINT64_MAX}}};
+  REQUIRE(taken({facts.note(DataNode{{one, 1}, false, 7})}) == 1);
+  REQUIRE(taken({facts.note(loans)}) == 1);
+  CHECK(facts.loans() == loans);
+  for (const std::uint64_t generation : {8u, 9u}) {
+    REQUIRE(taken({facts.note(DataNode{{one, 1}, true, generation})}) == 1);
+    CHECK(facts.loans() == Loans{generation,
+                                 0,
+                                 loans.vetted,
+                                 {{}, lent, lent},
+                                 {},
+                                 loans.apart,
+                                 {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
+  }
+}
+
 TEST_CASE_METHOD(NotingNodes, "The list of older versions becomes rows, and nobody's word is lost", "[nodes]") {
   constexpr std::uint16_t older = version_of_rows - 1;
   CHECK(taken({word_of(1, true, older), word_of(2, true, older)}) == 1);

@@ -55,6 +55,16 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(
       Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
+  const RemoteCall call{RemoteCall::Kind::append, {range.partition}, -48, 49, 50, {body}};
+  const RemoteReply reply{Errc::damaged,
+                          {{range.start, range.end, 51}},
+                          Offset{52},
+                          Offset{53},
+                          {body, body},
+                          {{ProducerId{54}, range.start, range.end}},
+                          55,
+                          {Errc::none, Errc::not_leader}};
+  bodies.push_back(Parcel{44, {{ShardId{45}, 0, 0, call}, {ShardId{45}, 0, 0, reply}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

@@ -1,0 +1,83 @@
+// Braid, Apache-2.0.
+//
+// Bindings, and the MQTT filters that those of amq.topic stand for.
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/topic_names.hpp"
+
+namespace braid::amqp {
+namespace {
+
+/// As it is kept: names without line ends, arguments in one order, and nobody's.
+DefineBinding clean(const DefineBinding& binding) {
+  DefineBinding cleaned = binding;
+  cleaned.source = without_line_ends(binding.source);
+  cleaned.destination = without_line_ends(binding.destination);
+  cleaned.arguments = Bytes::copy(in_order(Table(binding.arguments.view())));
+  return cleaned;
+}
+
+/// What the bridge subscribes to for it.
+std::optional<std::string> bridged_filter(const DefineBinding& binding) {
+  if (binding.source != bridge_exchange || binding.vhost != default_vhost || binding.destination == bridge_queue)
+    return std::nullopt;
+  return to_topic_filter(binding.key);
+}
+
+}  // namespace
+
+void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new) {
+  const auto filter = bridged_filter(binding);
+  if (!filter) return;
+  const Bytes bytes = Bytes::copy(*filter);
+  // What is added and removed within one batch is neither.
+  const auto change = [&bytes](std::vector<Bytes>& list, std::vector<Bytes>& opposite) {
+    if (std::erase(opposite, bytes) == 0) list.push_back(bytes);
+  };
+  auto& count = topic_filters_[*filter];
+  if (is_new) {
+    if (count++ == 0) change(next_filters_.add, next_filters_.remove);
+  } else if (--count == 0) {
+    topic_filters_.erase(*filter);
+    change(next_filters_.remove, next_filters_.add);
+  }
+}
+
+void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
+  const auto filter = bridged_filter(clean(request));
+  if (!filter || services_.lending.gather_for(*filter)) return bind_at_once(request, std::move(promise));
+  const auto go_on = [this, request, held = std::make_shared<Promise<Defined>>(std::move(promise))](bool is_gathered) {
+    if (!is_gathered) return held->deliver({TopologyError{ReplyCode::precondition_failed, Lending::kNotGathered}});
+    restored_.when_open(this, WaitingBinding{request, held}, &DefinitionsKeeper::bind_waiting);
+  };
+  services_.lending.await_gathered(*filter, guard(go_on));
+}
+
+void DefinitionsKeeper::bind_at_once(const DefineBinding& request, Promise<Defined> promise) {
+  const DefineBinding binding = clean(request);
+  const auto view = services_.amqp.find(binding.vhost);
+  const std::size_t before = view ? view->topology().bindings() : 0;
+  if (view && view->topology().is_missing(binding.to_exchange, binding.destination, binding.source, binding.key,
+                                          Table(binding.arguments.view())))
+    if (auto full = check_limit("bind", binding.to_exchange ? "exchange" : "queue", binding.destination, "binding",
+                                *view, before - own_objects(*view), services_.settings.amqp_protocol.max_bindings))
+      return promise.deliver({std::move(full)});
+  if (auto refused = apply({binding})) return promise.deliver({std::move(refused)});
+  const Vhost& topology = view->topology();
+  if (topology.bindings() > before) count_binding(binding, true);
+  const auto durable_exchange = [&](const std::string& name) {
+    return topology.info(*topology.find_exchange(name)).durable;
+  };
+  const bool durable = durable_exchange(binding.source) &&
+                       (binding.to_exchange ? durable_exchange(binding.destination)
+                                            : topology.is_durable(*topology.find_queue(binding.destination)));
+  const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
+  if (durable && topology.bindings() > before) next_.edits.push_back(edit);
+  answer_later(std::move(promise), Defined{}, edit.key);
+}
+
+void DefinitionsKeeper::unbind(const DropBinding& request, Promise<Defined> promise) {
+  if (auto refused = apply({request})) return promise.deliver({std::move(refused)});
+  answer_later(std::move(promise), Defined{});
+}
+
+}  // namespace braid::amqp

@@ -1,0 +1,208 @@
+// Braid, Apache-2.0.
+//
+// Who keeps and borrows the shards that are apart, with leaders that do at once what they are told.
+#include <catch2/catch.hpp>
+
+#include "actors/member/lender.hpp"
+
+namespace braid::member {
+namespace {
+
+struct ShardsApart {
+  static constexpr std::size_t kShards = 128;
+  cluster::Loans loans{.shards = std::vector(kShards, cluster::Loan{NodeId{1}, LeaderEpoch{1}})};
+  Fitness fitness{.may_keep = {NodeId{1}, NodeId{2}, NodeId{3}}};
+  SetOutlook& now = fitness.sets;
+  std::size_t copies = 0;
+
+  /// A letter for the rack of each node.
+  explicit ShardsApart(std::string_view racks) {
+    now = {
+        .keeps_apart = true, .data_node = NodeId{1}, .keepers = fitness.may_keep, .keepers_in_sync = fitness.may_keep};
+    for (const char rack : racks) join(rack);
+    for (ShardId shard{0}; shard.value < kShards; ++shard.value) now.ripe.insert(shard);
+    settle();
+  }
+  void join(char rack) {
+    now.nodes.emplace(static_cast<std::int32_t>(now.nodes.size() + 1),
+                      SetOutlook::Node{{rack}, true, true, true, true, true, true});
+  }
+  void fall_silent(NodeId node) { now.nodes.at(node) = {now.nodes.at(node).rack, false, true}; }
+
+  /// Whether anything has changed.
+  bool step(const cluster::ShardClaims::Asked& asked = {}) {
+    const cluster::Loans before = std::exchange(loans, next_loans(loans, asked, fitness, LeaderEpoch{2}));
+    now.ripe.clear();
+    now.reports.clear();
+    return before != loans;
+  }
+  void report() {
+    for (const auto& [shard, set] : loans.apart) {
+      cluster::Followers found{set.wanted};
+      found.voters.insert(*loans.of(shard).borrower);
+      for (const NodeId node : found.members = found.voters) {
+        copies += !set.found.voters.contains(node);
+        if (now.nodes.contains(node) && now.nodes.at(node).is_reached) found.in_sync.insert(node);
+      }
+      now.reports[shard] = {{}, set.wanted, found};
+    }
+  }
+  void settle() {
+    copies = 0;
+    for (int rounds = 0; report(), step(); ++rounds) REQUIRE(rounds < 100);
+  }
+  std::size_t kept_by(NodeId node) const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(loans.apart, [&](auto& it) { return it.second.involves(node); }));
+  }
+  void is_even(std::size_t nodes) const {
+    for (const auto& [id, node] : now.nodes) {
+      if (!node.may_stay) continue;
+      CHECK(kept_by(id) - 3 * kShards / nodes <= 1);
+      CHECK(loans.count_of(id) + 1 - kShards / nodes <= 3);
+    }
+  }
+  /// One that the data node does not have.
+  ShardId far_shard() const {
+    return std::ranges::find_if(loans.apart, [](auto& it) { return !it.second.involves(NodeId{1}); })->first;
+  }
+};
+
+TEST_CASE("each node that joins gets its share of replicas and loans, and little else is copied", "[member]") {
+  ShardsApart it("aaa");
+  for (std::int32_t id = 4; id <= 12; ++id) {
+    CAPTURE(id);
+    it.join('a');
+    it.settle();
+    it.is_even(it.now.nodes.size());
+    CHECK(it.copies <= it.kept_by(NodeId{id}) * 11 / 10);
+  }
+}
+
+TEST_CASE("replica sets are spread over racks before they are over nodes", "[member]") {
+  const ShardsApart it("aaabbc");
+  CHECK(it.kept_by(NodeId{6}) == 128);
+  for (const std::int32_t id : {4, 5}) CHECK(it.kept_by(NodeId{id}) == 64);
+  for (const std::int32_t id : {1, 2, 3}) CHECK(it.kept_by(NodeId{id}) - 42 <= 1);
+}
+
+TEST_CASE("a node that is away loses its loans, and one that is drained or removed its replicas", "[member]") {
+  ShardsApart it("aaaaaa");
+  const NodeId last{6};
+  it.fall_silent(last);
+  it.settle();
+  CHECK(it.loans.count_of(last) == 0);
+  CHECK(it.copies == 0);
+  GENERATE(true, false) ? void(it.now.nodes.erase(last)) : void(it.now.nodes.at(last).may_stay = false);
+  it.settle();
+  CHECK(it.kept_by(last) == 0);
+  CHECK(it.loans.generations.empty());
+  it.is_even(5);
+}
+
+TEST_CASE("a shard apart that is claimed is at home only when the keepers have it", "[member]") {
+  ShardsApart it("aaaaaa");
+  const ShardId shard = it.far_shard();
+  const cluster::ShardClaims::Asked asked{.vetted = PartitionId{9}, .gathered = {shard}, .withheld = {shard}};
+  it.report();
+  REQUIRE(it.step(asked));
+  CHECK_FALSE(it.step(asked));
+  CHECK(it.loans.of(shard).borrower);
+  CHECK(it.loans.vetted == PartitionId{9});
+  CHECK(it.loans.vetted_in(shard) == PartitionId{0});
+
+  // A leader that has not heard of that may be about to take the data node's vote again.
+  it.now.reports[shard] = {{}, {}, {it.now.keepers, it.now.keepers, it.now.keepers}};
+  it.step();
+  CHECK(it.loans.set_of(shard));
+  it.settle();
+  CHECK_FALSE(it.loans.set_of(shard));
+  CHECK_FALSE(it.loans.of(shard).borrower);
+}
+
+TEST_CASE("the copy for a claim that nobody repeats is given up", "[member]") {
+  ShardsApart it("aaaaaa");
+  const ShardId shard = it.far_shard();
+  const cluster::ReplicaSet before = *it.loans.set_of(shard);
+  cluster::ShardClaims claims;
+  claims.claim(shard, 300'000);
+  claims.vet(PartitionId{9});
+  it.report();
+  it.step(claims.take(it.loans, true, 300'000));
+  CHECK(it.loans.set_of(shard)->wanted == it.now.keepers);
+  CHECK(it.loans.vetted_in(shard) == PartitionId{9});
+  it.step(claims.take(it.loans, true, 320'000));
+  CHECK(*it.loans.set_of(shard) == before);
+  CHECK_FALSE(it.step(claims.take(it.loans, true, 320'000)));
+}
+
+TEST_CASE("new partitions are withheld for a while longer than their shard is recalled", "[member]") {
+  ShardsApart it("aaaaaa");
+  const ShardId shard = it.far_shard();
+  cluster::ShardClaims claims;
+  claims.withhold(shard);
+  claims.claim(shard, 0);
+  claims.vet(PartitionId{9});
+  for (const std::int64_t now_ms : {0, 100, 60'000, 60'100}) it.step(claims.take(it.loans, true, now_ms));
+  CHECK_FALSE(it.loans.set_of(shard)->is_recalled);
+  CHECK(it.loans.vetted_in(shard) == PartitionId{0});
+  it.step(claims.take(it.loans, true, 71'000));
+  CHECK(it.loans.vetted_in(shard) == PartitionId{9});
+}
+
+TEST_CASE("the heir of a shard has its longest log, and is chosen when all that are left have spoken", "[member]") {
+  ShardsApart it("aaaaaaa");
+  const ShardId shard{0};
+  const std::set five{NodeId{3}, NodeId{4}, NodeId{5}, NodeId{6}, NodeId{7}};
+  it.loans.apart = {{shard, {five, {five, {NodeId{3}}, five}}}};
+  for (const std::int32_t id : {5, 6, 7}) it.now.nodes.erase(NodeId{id});
+  it.now.nodes.at(NodeId{3}).remains[shard] = {Term{2}, RaftIndex{8}};
+  it.step();
+  CHECK(it.loans.generations.empty());
+  it.now.nodes.at(NodeId{4}).remains[shard] = {Term{2}, RaftIndex{9}};
+  it.step();
+  CHECK(it.loans.of(shard).borrower == NodeId{4});
+  it.now.nodes.erase(NodeId{4});
+  it.step();
+  CHECK(it.loans.of(shard).borrower == NodeId{3});
+}
+
+TEST_CASE("the loan of a stalled shard goes round its voters", "[member]") {
+  ShardsApart it("aaaaaa");
+  const ShardId shard = it.far_shard();
+  for (int round = 0; round < 3; ++round) {
+    std::set<NodeId> tried;
+    for (int turn = 0; turn < 3; ++turn) {
+      it.now.stalled = {shard};
+      it.step();
+      it.now.stalled.clear();
+      CHECK_FALSE(it.step());
+      tried.insert(*it.loans.of(shard).borrower);
+    }
+    CHECK(tried == it.loans.set_of(shard)->wanted);
+  }
+}
+
+TEST_CASE("only shards whose majority was removed are founded anew, by the replica that is left", "[member]") {
+  ShardsApart it("aaaaaa");
+  const cluster::Loans before = it.loans;
+  for (const std::int32_t id : {4, 5}) it.fall_silent(NodeId{id});
+  it.step();
+  CHECK(it.loans.generations.empty());
+  for (const std::int32_t id : {4, 5}) it.now.nodes.erase(NodeId{id});
+  it.step();
+  CHECK(it.loans.generations.empty());
+  for (auto& [id, node] : it.now.nodes)
+    for (const auto& [shard, set] : before.apart) node.remains[shard] = {};
+  it.step();
+  CHECK_FALSE(it.loans.generations.empty());
+  for (const auto& [shard, set] : before.apart) {
+    CHECK(it.loans.generations.contains(shard) == (set.involves(NodeId{4}) && set.involves(NodeId{5})));
+    CHECK(set.involves(*it.loans.of(shard).borrower));
+  }
+  it.settle();
+  it.is_even(4);
+}
+
+}  // namespace
+}  // namespace braid::member
