@@ -201,6 +201,27 @@ def guests(options):
         row(str(groups), str(nodes), f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
 
 
+def apart(options):
+    """Six nodes in turns: three keepers with three guests, and with a share of the replicas each."""
+    found = collections.defaultdict(list)
+    with three(BraidNode) as braid:
+        braid.grow(), braid.grow(), braid.grow()
+        kept = lambda: sorted(node["keeps"] for node in json.loads(tell(braid, "node", "list", "-o", "json"))["nodes"])
+        written = lambda: [int(pathlib.Path(f"/proc/{pid}/io").read_text().split("write_bytes:")[1].split()[0]) for pid in braid.pids()]
+        for is_apart in (True, False) * (options.runs + 1):
+            tell(braid, "settings", "set", f"cluster.spread_replicas={str(is_apart).lower()}", "cluster.spread_replicas_after=0s")
+            wanted = [64] * 3 + [192] * 3 if is_apart else [0] * 3 + [256] * 3
+            clusters.wait_until(lambda: kept() == wanted and min(shards_led(braid)) >= 19, "replicas and leaders have moved")
+            before = written()
+            window, shares = window_and_shares(braid, options, partitions=30, payload=1024, window=20000)
+            on_disks = [now - then for now, then in zip(written(), before)]
+            found[is_apart].append((window.rate, window.cpu_us, window.cpu_us * max(shares), max(on_disks) / sum(on_disks)))
+    table("1 KiB, six nodes", "written a second", "CPU for each, us", "of that at the busiest node", "of all bytes on the busiest disk")
+    for is_apart, windows in sorted(found.items()):
+        rate, cpu_us, busiest_us, on_disk = map(statistics.median, zip(*windows[1:]))
+        row("replicas spread" if is_apart else "guests", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}", f"{on_disk:.0%}")
+
+
 def confirm(cluster, options, payload):
     port = cluster.ports_of("amqp")[0]
     events = measure.generate(brokers.BUILD / "bench/peers/bench_amqp_load",
@@ -304,7 +325,7 @@ def many_wills(options):
         row("of stored sessions" if has_session else "without sessions", *(f"{statistics.median(each):.1f}" for each in zip(*runs)))
 
 
-PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests,
+PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests, "apart": apart,
          "amqp": beside_rabbitmq, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up}
 
 
