@@ -167,8 +167,10 @@ class SetPlanner {
     if (others.empty()) return present;
     // In turn, when none is known to be in sync any more.
     if (now_.stalled.contains(shard))
-      return std::ranges::min(others, {},
-                              [&](NodeId it) { return std::pair(!set.found.in_sync.contains(it), it < present); });
+      return std::ranges::min(others, {}, [&](NodeId it) {
+        const bool is_in_sync = set.found.in_sync.contains(it);
+        return std::tuple(!is_in_sync, is_in_sync && !set.wanted.contains(it), it < present);
+      });
 
     // A leader neither removes nor promotes itself.
     const auto flaws_of = [&](NodeId it) {
@@ -183,8 +185,8 @@ class SetPlanner {
     if (!set.found.in_sync.contains(best)) return node(present).is_reached ? present : best;
     if (flaws_of(best) != flaws_of(present)) return flaws_of(best) < flaws_of(present) ? best : present;
     const bool is_better = is_preferred(best) || count_in(led_, best) + 1 < count_in(led_, present);
-    return is_better && node(best).is_trusted && !is_preferred(present) && now_.reports.contains(shard) ? best
-                                                                                                        : present;
+    const bool may_move = node(best).is_trusted && set.wanted.contains(best) && now_.reports.contains(shard);
+    return is_better && may_move && !is_preferred(present) ? best : present;
   }
 
   void lend(ShardId shard, NodeId to) {

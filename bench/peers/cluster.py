@@ -211,7 +211,7 @@ def apart(options):
         for is_apart in (True, False) * (options.runs + 1):
             tell(braid, "settings", "set", f"cluster.spread_replicas={str(is_apart).lower()}", "cluster.spread_replicas_after=0s")
             wanted = [64] * 3 + [192] * 3 if is_apart else [0] * 3 + [256] * 3
-            clusters.wait_until(lambda: kept() == wanted and min(shards_led(braid)) >= 19, "replicas and leaders have moved")
+            clusters.wait_until(lambda: kept() == wanted and min(shards_led(braid)) >= 16, "replicas and leaders have moved")
             before = written()
             window, shares = window_and_shares(braid, options, partitions=30, payload=1024, window=20000)
             on_disks = [now - then for now, then in zip(written(), before)]

@@ -75,11 +75,16 @@ void ShardReplica::steer_members() {
     return voter != id() && !wanted.is_enrolled(voter) && is_alive(voter) &&
            leadership.followers().at(voter).match() < leadership.first_index();
   });
+  // The next borrower of a shard apart is chosen among the voters that the catalog knows, so that has to hear first.
+  const bool is_catalog_behind = set_ && std::ranges::any_of(members.voters, [this](raft::ReplicaId voter) {
+                                   return !set_->found.voters.contains(voter.node);
+                                 });
   // Unless it is gone for good, a voter stays until its successor votes: else two could be left that both count, and
   // one lost disk would stop the shard for ever.
   const auto is_still_needed = [&](raft::ReplicaId member) {
     const bool may_return = lane_.order().enrolled.contains(member.node) && known.at(member.node) == member.incarnation;
-    return members.is_voter(member) && members.voters.size() <= voters && (may_return || is_alive(member));
+    return members.is_voter(member) && (members.voters.size() <= voters || is_catalog_behind) &&
+           (may_return || is_alive(member));
   };
   for (const MemberStep& step : steps_towards(wanted, voters, members, is_alive)) {
     const bool is_premature = step.change == raft::MemberChange::promote ? doubts_voter : is_still_needed(step.replica);

@@ -163,7 +163,7 @@ foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
-add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test
+add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
@@ -291,7 +291,7 @@ braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULE
 file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
-list(REMOVE_ITEM unnamed simulation_test ${named})
+list(REMOVE_ITEM unnamed simulation_test simulation_apart_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

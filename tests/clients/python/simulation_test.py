@@ -294,27 +294,6 @@ clients:
                 for client in topics:
                     self.assertLess(first_served(events, 19000, client), 21000, client)
 
-    def test_partitions_apart_are_served_while_a_fault_lasts(self):
-        topics = "abcdef"
-        scenario = f"""
-nodes: 5
-shards: 12
-duration: 22s
-disk_delay: [3ms, 30ms]
-delay: [2ms, 20ms]
-settings: {{cluster.spread_replicas: true, cluster.spread_replicas_after: 0s}}
-topics: {dict.fromkeys(topics, 1)}
-clients:
-""" + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
-        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "wipe", "replace")
-        for kind, node, seed in itertools.product(kinds, ("leader", 5), range(1, SEEDS // 1000 + 2)):
-            with self.subTest(kind, node=node, seed=seed):
-                events = self.events(scenario + f"faults: [{{at: 10s, do: {kind}, node: {node}, for: 12s}}]", f"--seed={seed}")
-                self.assertGreater(events[-1]["kept_elsewhere"], 0)
-                for client in topics:
-                    times = [event["ms"] for event in events if event["event"] == "acknowledged" and event["client"] == client]
-                    self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, client)
-
     def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
         for seed in range(1, 6):
             events = self.events(BUSY + "faults: [{at: 5s, do: hang_disk, node: 1, for: 10s}]", f"--seed={seed}")

@@ -49,6 +49,24 @@ struct WithGuest {
 
 }  // namespace
 
+TEST_CASE_METHOD(WithGuest, "a voter of a shard apart goes when the catalog knows of its successor", "[shards]") {
+  const std::set wanted{two.id, three.id, four.id};
+  const auto voters_when_told = [&](const std::set<NodeId>& found) {
+    const auto loans = std::make_shared<const Loans>(Loans{.generation = shards.order.generation,
+                                                           .shards = {{}, {two.id, LeaderEpoch{1}}},
+                                                           .apart = {{kLent, {wanted, {found, found, found}}}}});
+    for (Keeper& keeper : shards.keepers) shards.on(keeper, [&keeper, loans] { keeper.lane->follow(loans); });
+    shards.run_for(10'000);
+    return two.status.apart.at(kLent).found.voters;
+  };
+  const std::set<NodeId> on_the_way = voters_when_told(shards.order.keepers);
+  CHECK(on_the_way.size() == 4);
+  CHECK(voters_when_told(on_the_way) == wanted);
+  CHECK_FALSE(one.journal->knows(kItsTopic));
+  shards.crash(three);
+  CHECK(is_acknowledged_at(two));
+}
+
 TEST_CASE_METHOD(WithGuest, "a guest leads its shard, and counts in no majority", "[shards]") {
   lend_to_guest();
   CHECK(four.journal->partitions() == std::vector{kItsTopic});
