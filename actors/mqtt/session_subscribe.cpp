@@ -51,7 +51,8 @@ struct Session::Subscribing {
 };
 
 bool Session::waits(PacketType type) {
-  if (takes_lines_ && (!puts_line_off_ || type == PacketType::subscribe)) return true;
+  if (takes_lines_ && (!puts_line_off_ || type == PacketType::subscribe || type == PacketType::unsubscribe))
+    return true;
   switch (type) {
     case PacketType::publish:
       return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back()) ||
@@ -74,9 +75,8 @@ std::size_t Session::router_of(std::string_view filter) const {
   return is_shared(filter) ? routing::share_loop(filter, services_.loops) : state_.router;
 }
 
-/// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of
-/// the next turns when there are more than go into this one, or in a while from a line that is put off. True behind the
-/// last.
+/// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of the next turns
+/// when there are more than go into this one, or in a while from a line that is put off. True behind the last.
 template <class Request, class Take, class GoOn>
 bool Session::take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on) {
   std::size_t left = kLinesPerTurn;
@@ -145,6 +145,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
       puts_line_off_ = lines_put_off_ < Lending::kAwaitHomecomingMs / Lending::kGatherAgainMs;
       return puts_line_off_ ? void(++lines_put_off_) : answer(ReasonCode::unspecified_error);
     }
+    if (!kept.empty()) lines_put_off_ = 0;  // short waits do not add up
     if (!lasting_ && !state_.filters.contains(filter.view())) {
       if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);
