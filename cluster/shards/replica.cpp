@@ -166,15 +166,17 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
       return;
     }
   }
+  const bool was_of_older_term = raft_->term() < frame.term;
   if (raft_->step({from, id(), frame.term, frame.payload}) != raft::Receipt::taken)
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
   if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
   look_for_forgotten(from, frame);
   if (const auto* confirmed = std::get_if<raft::LeaderConfirmed>(&frame.payload)) note_arrival(from, confirmed->round);
-  // Who is to lead lacks entries, and only a leader can give them to it.
-  if (request && from.node == wanted_leader() && request->last < raft_->log().last() && !raft_->leader() &&
-      raft_->role() != raft::Role::candidate)
+  // Who is to lead lacks entries, and only a leader can give them to it. If it lacks this one's promotion it asks for
+  // no vote here, and only answers with its term, which it would have raised again before the next time-out.
+  const bool may_lack_entries = request ? request->last < raft_->log().last() : was_of_older_term;
+  if (may_lack_entries && from.node == wanted_leader() && !raft_->leader() && raft_->role() != raft::Role::candidate)
     raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
   if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())

@@ -67,6 +67,19 @@ TEST_CASE_METHOD(WithGuest, "a voter of a shard apart goes when the catalog know
   CHECK(is_acknowledged_at(two));
 }
 
+TEST_CASE_METHOD(WithGuest, "a borrower that has missed a move is led by the voter that it does not know", "[shards]") {
+  shards.isolate(two);
+  shards.order.keepers = {two.id, three.id, four.id};
+  shards.tell_order();
+  REQUIRE(lend(three, nullptr));
+  REQUIRE(
+      shards.run_until([&] { return three.status.borrowed && three.status.borrowed->voters == shards.order.keepers; }));
+  one.deaf_to = three.deaf_to = {one.id, two.id, three.id, four.id};
+  two.deaf_to = four.deaf_to = {one.id, three.id};
+  lend(two, nullptr);
+  CHECK(shards.run_until([&] { return two.lane->replica_of(kLent).has_tenure(); }));
+}
+
 TEST_CASE_METHOD(WithGuest, "a guest leads its shard, and counts in no majority", "[shards]") {
   lend_to_guest();
   CHECK(four.journal->partitions() == std::vector{kItsTopic});
